@@ -38,6 +38,11 @@ inline void store(std::byte* to, T value) noexcept { std::memcpy(to, &value, siz
     return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
+/// What can be offered as it is, without a last zero: a literal, a string, a view of one.
+template <typename T>
+concept TextMessage = std::is_convertible_v<const T&, std::string_view> &&
+    !std::is_convertible_v<const T&, ConstBytes>;
+
 [[nodiscard]] inline ConstBytes as_bytes(std::string_view text) noexcept {
     return {reinterpret_cast<const std::byte*>(text.data()), text.size()};
 }

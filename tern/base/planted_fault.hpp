@@ -154,6 +154,7 @@
     X(older_leader_followed, "cluster", "a member follows a leader below the term it voted in")    \
     X(truncation_skipped, "cluster", "a follower keeps entries that its leader does not have")     \
     X(own_term_forgotten, "cluster", "a member follows a leader below the term that it has led")   \
+    X(followed_term_not_durable, "cluster", "a restart forgets a term that was followed")          \
     X(first_entry_unproved, "cluster",                                                             \
       "a term's first entry is appended before a quorum has joined")                               \
     X(late_ballot_won, "cluster", "votes count that came when their voters had stopped waiting")   \
@@ -171,6 +172,7 @@
     X(follower_skips_replay, "cluster", "a follower's services miss what came while it was away")  \
     X(truncation_keeps_row, "cluster", "a truncated log keeps the terms that were cut")            \
     X(catchup_ends_early, "cluster", "a catch-up ends before the follower has the leader's log")   \
+    X(catchup_ends_before_live, "cluster", "a catch-up ends before the live log can arrive")       \
     X(catchup_ends_unheard, "cluster", "a follower that has caught up is never told so")           \
     X(other_service_swept, "cluster",                                                              \
       "what the log has of one service is taken for messages of another")                          \
@@ -185,6 +187,8 @@
     X(session_ids_begin_anew, "cluster", "a new leader opens sessions with ids that are in use")   \
     X(cut_session_kept, "cluster", "a session stays open whose opening was cut")                   \
     X(cut_close_forgotten, "cluster", "a session that was closed by what was cut is never closed") \
+    X(future_sign_of_life_awaited, "cluster",                                                      \
+      "a start waits for as long as the clock was set back")                                       \
     X(cut_timer_lost, "cluster", "a timer that had fired in what was cut never fires again")       \
     X(cut_service_message_lost, "cluster",                                                         \
       "a service's message in what was cut is never sent again")                                   \

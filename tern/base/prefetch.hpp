@@ -7,6 +7,12 @@
 
 namespace tern {
 
+/// Fetches two lines: a small frame.
+inline void prefetch_to_read(const std::byte* begin) noexcept {
+    __builtin_prefetch(begin);
+    __builtin_prefetch(begin + kCacheLineLength);
+}
+
 /// Fetches the lines of `length` bytes to be written soon. Nothing happens where no memory is.
 inline void prefetch_to_write(const std::byte* begin, std::size_t length) noexcept {
     for (const std::byte* line = begin; line < begin + length; line += kCacheLineLength) {

@@ -71,6 +71,7 @@ std::unique_ptr<platform::UdpSocket> open_send_socket(const UdpChannel& channel,
         options.bind_address = with_bind_port(channel.local(), bind_port);
     }
     if (is_connected(channel, defaults)) options.peer = channel.remote_data();
+    options.stream = platform::StreamWay::out;
     return open(options, channel, network);
 }
 
@@ -99,6 +100,7 @@ std::unique_ptr<platform::UdpSocket> open_receive_socket(const UdpChannel& chann
         options.bind_address = with_bind_port(channel.remote_data(), bind_port);
     }
     options.receive_timestamps = defaults.receive_timestamps;
+    options.stream = platform::StreamWay::in;
     return open(options, channel, network);
 }
 

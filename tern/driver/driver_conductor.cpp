@@ -46,8 +46,8 @@ DriverConductor::DriverConductor(const DriverServices& services, AgentProxies ag
       timer_deadline_ns_(now_ns_),
       time_of_last_consumption_ns_(now_ns_) {}
 
-int DriverConductor::do_work() {
-    now_ns_ = clock_.nano_time();
+int DriverConductor::work_at(std::int64_t now_ns) {
+    now_ns_ = now_ns;
     duty_cycle_.update(now_ns_);
     int work = 0;
     if (now_ns_ >= heartbeat_deadline_ns_) {

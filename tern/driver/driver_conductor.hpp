@@ -35,7 +35,8 @@ class DriverConductor final : public Agent, private RequestHandler {
     DriverConductor(const DriverServices& services, AgentProxies agents, AgentRequests& requests,
                     memory::LossReport& loss_report);
 
-    int do_work() override;
+    int do_work() override { return work_at(clock_.nano_time()); }
+    int work_at(std::int64_t now_ns);
     /// Frees every resource, whatever state it is in; no client is told.
     void on_close() override;
     [[nodiscard]] std::string_view role_name() const override { return "driver-conductor"; }

@@ -510,6 +510,7 @@ TEST_F(Conductor, many_setups_at_once_leave_it_time_for_its_other_duties) {
     for (std::int32_t session = 0; session < 100; ++session) {
         deliver(world_.network, setup_of(session));
     }
+    world_.cycle();  // in which they arrive
     for (std::size_t cycle = 1; cycle <= 100; ++cycle) {
         world_.cycle();
         ASSERT_EQ(driver_.log_count(), cycle) << "the making of one image may take long";

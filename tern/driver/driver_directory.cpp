@@ -123,6 +123,13 @@ void refuse_active_driver(const DriverContext& context, const platform::Platform
     const bool is_starting = presence == memory::DriverPresence::starting && start.pid > 0 &&
                              start.timestamp_ms > now_ms - timeout_ms;
     if (presence != memory::DriverPresence::active && !is_starting) return;
+    if (!memory::is_owner_seen(platform.system, start.pid)) {  // for the next attempt
+        try {
+            memory::date_heartbeat_back(platform.storage, context.aeron_directory, platform.clock);
+        } catch (const Error&) {
+            // Another user's: that it is in use says more.
+        }
+    }
     throw memory::OwnerActiveError(
         fmt::format("Active media driver detected: {} (process {}; stop it, wait {} ms after it "
                     "died, or use another aeron.dir)",

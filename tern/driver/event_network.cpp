@@ -5,13 +5,13 @@
 namespace tern::driver {
 namespace {
 
-class EventSocket final : public WrappedSocket {
+class EventSocket final : public platform::WrappedSocket {
   public:
     EventSocket(std::unique_ptr<platform::UdpSocket> real, EventLog& log)
-        : WrappedSocket(std::move(real)), log_(log) {}
+        : platform::WrappedSocket(std::move(real)), log_(log) {}
 
     platform::SendResult send(std::span<const platform::Train> trains) noexcept override {
-        const platform::SendResult result = WrappedSocket::send(trains);
+        const platform::SendResult result = platform::WrappedSocket::send(trains);
         auto left = static_cast<std::size_t>(result.bytes);
         for (const platform::Train& train : trains) {
             const std::size_t sent = std::min(left, train.bytes.size());
@@ -21,7 +21,7 @@ class EventSocket final : public WrappedSocket {
         return result;
     }
     std::size_t receive(std::span<platform::Datagram> out) noexcept override {
-        const std::size_t count = WrappedSocket::receive(out);
+        const std::size_t count = platform::WrappedSocket::receive(out);
         for (const platform::Datagram& datagram : out.first(count)) {
             log_.on_frame(DriverEvent::frame_in, datagram.source, datagram.bytes);
         }
@@ -42,7 +42,8 @@ class EventSocket final : public WrappedSocket {
 
 }  // namespace
 
-std::unique_ptr<WrappedSocket> EventNetwork::wrap(std::unique_ptr<platform::UdpSocket> socket) {
+std::unique_ptr<platform::WrappedSocket> EventNetwork::wrap(
+    std::unique_ptr<platform::UdpSocket> socket, const platform::UdpSocketOptions& /*options*/) {
     return std::make_unique<EventSocket>(std::move(socket), log_);
 }
 

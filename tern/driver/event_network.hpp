@@ -5,18 +5,20 @@
 // Thread safety: as of Network.
 
 #include "tern/driver/event_log.hpp"
-#include "tern/driver/wrapped_network.hpp"
+#include "tern/platform/wrapped_network.hpp"
 
 namespace tern::driver {
 
-class EventNetwork final : public WrappedNetwork {
+class EventNetwork final : public platform::WrappedNetwork {
   public:
     /// Both outlive this.
-    EventNetwork(platform::Network& real, EventLog& log) : WrappedNetwork(real), log_(log) {}
+    EventNetwork(platform::Network& real, EventLog& log)
+        : platform::WrappedNetwork(real), log_(log) {}
 
   protected:
-    [[nodiscard]] std::unique_ptr<WrappedSocket> wrap(
-        std::unique_ptr<platform::UdpSocket> socket) override;
+    [[nodiscard]] std::unique_ptr<platform::WrappedSocket> wrap(
+        std::unique_ptr<platform::UdpSocket> socket,
+        const platform::UdpSocketOptions& options) override;
 
   private:
     EventLog& log_;

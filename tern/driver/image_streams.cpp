@@ -148,6 +148,7 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
     LogFile file = services_.logs.create_image(
         log_parameters(stream, setup, first, (*oldest)->params.sparse, group));
     stream.mapping = std::move(file.mapping);
+    stream.pages = file.pages;
     stream.stream.log_path = stream.mapping->path();
     allocate_counters(stream, first);
 
@@ -314,6 +315,7 @@ int ImageStreams::track_rebuild(std::int64_t now_ns) {
     for (auto& stream : streams_) {
         if (stream.is_resting()) continue;
         work += stream->image->track_rebuild(now_ns, working(*stream));
+        work += stream->pages.follow(stream->counters.receiver_position.get_plain());
         stream.rest_at(stream->image->resting_position());
     }
     return work;

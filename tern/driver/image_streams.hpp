@@ -13,6 +13,7 @@
 #include "tern/driver/agent_requests.hpp"
 #include "tern/driver/driver_services.hpp"
 #include "tern/driver/ipc_streams.hpp"
+#include "tern/driver/pages_ahead.hpp"
 #include "tern/driver/publication_image.hpp"
 #include "tern/driver/receive_endpoints.hpp"
 #include "tern/driver/stream_index.hpp"
@@ -27,6 +28,7 @@ struct ImageStream {
     Stream stream;
     ReceiveEndpoint* endpoint = nullptr;  ///< null once the image is unavailable
     std::unique_ptr<platform::Mapping> mapping;
+    PagesAhead pages;
     PublicationImageCounters counters;
     memory::Counter cubic_rtt;     ///< null unless cc=cubic
     memory::Counter cubic_window;  ///< null unless cc=cubic

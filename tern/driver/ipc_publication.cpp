@@ -8,6 +8,13 @@
 
 namespace tern::driver {
 
+namespace {
+/// What all have read is cleaned soon, in pieces that hold up nothing else.
+constexpr std::int64_t kCleaningStep = 64 * 1024;
+/// So much behind the publisher is taken to be in a cache.
+constexpr std::int64_t kCachedLength = 2 << 20;
+}  // namespace
+
 IpcPublication::IpcPublication(const IpcPublicationParams& params, LogFile file,
                                memory::Position publisher_position,
                                memory::Position publisher_limit,
@@ -43,7 +50,11 @@ int IpcPublication::update_publisher_limit(const WorkingPositions& subscribers) 
     const std::int64_t slowest =
         planted(Fault::ipc_ignores_slowest_subscriber) ? subscribers.max : subscribers.min;
     const std::int64_t limit = slowest + params_.window_length;
-    if (limit <= trip_limit_) return 0;
+    if (limit <= trip_limit_) {
+        if (subscribers.min < clean_position_ + kCleaningStep) return 0;
+        clean_towards(subscribers.min);
+        return 1;
+    }
     clean_towards(subscribers.min);
     publisher_limit_.set(limit);
     trip_limit_ = limit + trip_gain_;
@@ -162,7 +173,9 @@ void IpcPublication::clean_towards(std::int64_t position) {
     const std::int32_t offset = logbuffer::term_offset_of(clean_position_, file_.log.term_length());
     const auto length = static_cast<std::int32_t>(
         std::min<std::int64_t>(position - clean_position_, file_.log.term_length() - offset));
-    logbuffer::clean_term(file_.log.term_at(clean_position_), offset, length);
+    const bool is_cached = producer_position() <= clean_position_ + kCachedLength;
+    (is_cached ? logbuffer::clean_cached : logbuffer::clean_term)(
+        file_.log.term_at(clean_position_), offset, length);
     clean_position_ += length;
 }
 

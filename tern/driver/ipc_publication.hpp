@@ -46,6 +46,7 @@ class IpcPublication {
     /// Once per duty cycle. `subscribers` as Stream::working(lowest_position(),
     /// producer_position()).
     int update_publisher_limit(const WorkingPositions& subscribers);
+    int bring_pages_in(std::int64_t published) noexcept { return file_.pages.follow(published); }
     /// Once per timer tick.
     [[nodiscard]] Action on_time_event(std::int64_t now_ns, const WorkingPositions& subscribers);
 

@@ -208,7 +208,8 @@ int IpcStreams::update_publisher_limits() {
         // Before all else: what is published from here on ends the rest.
         const std::int64_t published = stream->publication.producer_position();
         const WorkingPositions subscribers = working(*stream);
-        const int moved = stream->publication.update_publisher_limit(subscribers);
+        int moved = stream->publication.update_publisher_limit(subscribers);
+        moved += stream->publication.bring_pages_in(published);
         const bool all_is_done = moved == 0 && subscribers.all_reached(published);
         stream.rest_at(all_is_done ? published : stream.kNowhere);
         work += moved;

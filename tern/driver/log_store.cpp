@@ -54,7 +54,8 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
         promised_ += length;
     }
     const auto log = logbuffer::LogBuffers::initialise(mapping->bytes(), parameters);
-    return {std::move(mapping), log};
+    const auto pages = parameters.sparse ? PagesAhead(*mapping, log.term_length()) : PagesAhead();
+    return {std::move(mapping), log, pages};
 }
 
 /// Ids of clients begin anew with each driver: a file made there could be in its way.

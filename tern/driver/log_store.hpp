@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tern/driver/context.hpp"
+#include "tern/driver/pages_ahead.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/system_counters.hpp"
 #include "tern/platform/storage.hpp"
@@ -27,6 +28,7 @@ class ErrorRecorder;
 struct LogFile {
     std::unique_ptr<platform::Mapping> mapping;
     logbuffer::LogBuffers log;
+    PagesAhead pages{};
 };
 
 class LogStore {

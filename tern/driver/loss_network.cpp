@@ -7,14 +7,14 @@ namespace tern::driver {
 
 namespace {
 
-class LossSocket final : public WrappedSocket {
+class LossSocket final : public platform::WrappedSocket {
   public:
     LossSocket(std::unique_ptr<platform::UdpSocket> real,
                std::vector<std::unique_ptr<LossRule>> rules)
-        : WrappedSocket(std::move(real)), rules_(std::move(rules)) {}
+        : platform::WrappedSocket(std::move(real)), rules_(std::move(rules)) {}
 
     std::size_t receive(std::span<platform::Datagram> out) noexcept override {
-        const auto received = out.first(WrappedSocket::receive(out));
+        const auto received = out.first(platform::WrappedSocket::receive(out));
         const auto lost = std::ranges::remove_if(
             received, [this](const platform::Datagram& datagram) { return loses(datagram.bytes); });
         return received.size() - lost.size();
@@ -31,11 +31,12 @@ class LossSocket final : public WrappedSocket {
 }  // namespace
 
 LossNetwork::LossNetwork(platform::Network& real, LossConfig config)
-    : WrappedNetwork(real), config_(std::move(config)) {
+    : platform::WrappedNetwork(real), config_(std::move(config)) {
     static_cast<void>(make_loss_rules(config_));  // refuses now what it would refuse later
 }
 
-std::unique_ptr<WrappedSocket> LossNetwork::wrap(std::unique_ptr<platform::UdpSocket> socket) {
+std::unique_ptr<platform::WrappedSocket> LossNetwork::wrap(
+    std::unique_ptr<platform::UdpSocket> socket, const platform::UdpSocketOptions& /*options*/) {
     return std::make_unique<LossSocket>(std::move(socket), make_loss_rules(config_));
 }
 

@@ -5,18 +5,19 @@
 // Thread safety: as of Network.
 
 #include "tern/driver/loss_rules.hpp"
-#include "tern/driver/wrapped_network.hpp"
+#include "tern/platform/wrapped_network.hpp"
 
 namespace tern::driver {
 
-class LossNetwork final : public WrappedNetwork {
+class LossNetwork final : public platform::WrappedNetwork {
   public:
     /// `real` outlives this. Throws ConfigurationError.
     LossNetwork(platform::Network& real, LossConfig config);
 
   protected:
-    [[nodiscard]] std::unique_ptr<WrappedSocket> wrap(
-        std::unique_ptr<platform::UdpSocket> socket) override;
+    [[nodiscard]] std::unique_ptr<platform::WrappedSocket> wrap(
+        std::unique_ptr<platform::UdpSocket> socket,
+        const platform::UdpSocketOptions& options) override;
 
   private:
     const LossConfig config_;

@@ -11,6 +11,7 @@
 #include "tern/driver/driver_directory.hpp"
 #include "tern/driver/event_network.hpp"
 #include "tern/driver/loss_network.hpp"
+#include "tern/driver/shared_turn.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/platform/agent_runner.hpp"
 
@@ -143,6 +144,7 @@ struct MediaDriver::Parts {
     Sender sender;
     Receiver receiver;
     DriverConductor conductor;
+    SharedTurn shared_turn;
 
     std::vector<std::unique_ptr<platform::CompositeAgent>> composites;
     std::vector<std::unique_ptr<platform::AgentRunner>> runners;  // closed first to last
@@ -199,14 +201,14 @@ MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform
       sender(context, platform, system_counters, sender_commands, requests),
       receiver(context, platform, system_counters, receiver_commands, requests),
       conductor(services, {sender, sender_commands, receiver, receiver_commands}, requests,
-                loss_report) {
+                loss_report),
+      shared_turn(sender, receiver, conductor, platform.clock, errors.as_handler()) {
     system_counters[SystemCounter::bytes_currently_mapped].set(cnc_mapping->size() +
                                                                loss_report_mapping->size());
 }
 
 void MediaDriver::Parts::start() {
     // Every runner is there before the first agent runs, and clients come last.
-    Agent& conductor_and_log = with_event_log(conductor);
     const auto place = [this](std::string_view name, int cpu) {
         return context.threads.place(name, cpu);
     };
@@ -216,25 +218,23 @@ void MediaDriver::Parts::start() {
                 place("aeron-md-snd", context.sender_cpu_affinity));
             run(receiver, context.receiver_idle_strategy,
                 place("aeron-md-rcv", context.receiver_cpu_affinity));
-            run(conductor_and_log, context.conductor_idle_strategy,
+            run(with_event_log(conductor), context.conductor_idle_strategy,
                 place("aeron-md-cnd", context.conductor_cpu_affinity));
             break;
         case ThreadingMode::shared_network:
             run(combine("[sender, receiver]", {&sender, &receiver}),
                 context.shared_network_idle_strategy,
                 place("aeron-md-net", context.sender_cpu_affinity));
-            run(conductor_and_log, context.conductor_idle_strategy,
+            run(with_event_log(conductor), context.conductor_idle_strategy,
                 place("aeron-md-cnd", context.conductor_cpu_affinity));
             break;
         case ThreadingMode::shared:
-            run(combine("[conductor, sender, receiver]", {&sender, &receiver, &conductor_and_log}),
-                context.shared_idle_strategy,
+            run(with_event_log(shared_turn), context.shared_idle_strategy,
                 place("aeron-md-shd", context.conductor_cpu_affinity));
             break;
         case ThreadingMode::invoker:
-            invoker = std::make_unique<platform::AgentInvoker>(
-                combine("[conductor, sender, receiver]", {&sender, &receiver, &conductor_and_log}),
-                errors.as_handler());
+            invoker = std::make_unique<platform::AgentInvoker>(with_event_log(shared_turn),
+                                                               errors.as_handler());
             invoker->start();
             break;
     }

@@ -18,7 +18,7 @@
 #include "tern/base/agent.hpp"
 #include "tern/driver/context.hpp"
 #include "tern/memory/counters.hpp"
-#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::driver {
 
@@ -27,8 +27,9 @@ class MediaDriver {
     /// Takes over the directory, creates its files and starts the agents. Throws
     /// ConfigurationError when the context cannot work, and Error when another driver is active in
     /// the directory or a file cannot be created; then nothing is left behind but what was there.
-    [[nodiscard]] static std::unique_ptr<MediaDriver> launch(DriverContext context,
-                                                             const platform::Platform& platform);
+    [[nodiscard]] static std::unique_ptr<MediaDriver> launch(
+        DriverContext context,
+        const platform::Platform& platform = platform::posix::make_platform());
 
     ~MediaDriver();  ///< closes
     MediaDriver(const MediaDriver&) = delete;

@@ -210,6 +210,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
     log.group = channel.has_group_semantics();
     LogFile file = services_.logs.create_publication(log);
     stream.mapping = std::move(file.mapping);
+    stream.pages = file.pages;
     stream.stream = Stream{.correlation_id = command.correlation_id,
                            .session_id = request.session_id,
                            .stream_id = command.stream_id,
@@ -375,6 +376,7 @@ int NetworkStreams::update_publisher_limits() {
         const StreamNews& news = news_[i];
         if (!news.has_any.load(std::memory_order_relaxed)) continue;
         work += news.stream->publication->update_publisher_limit(working(*news.stream));
+        work += news.stream->pages.follow(news.stream->counters.publisher_position.get_plain());
     }
     return work;
 }

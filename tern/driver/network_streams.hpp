@@ -15,6 +15,7 @@
 #include "tern/driver/cell_table.hpp"
 #include "tern/driver/driver_services.hpp"
 #include "tern/driver/network_publication.hpp"
+#include "tern/driver/pages_ahead.hpp"
 #include "tern/driver/send_endpoints.hpp"
 #include "tern/driver/session_ids.hpp"
 #include "tern/driver/stream_index.hpp"
@@ -37,6 +38,7 @@ struct NetworkStream {
     Stream stream;
     SendEndpoint* endpoint = nullptr;
     std::unique_ptr<platform::Mapping> mapping;
+    PagesAhead pages;
     NetworkPublicationCounters counters;
     memory::Counter flow_control_receivers;  ///< null unless the strategy counts them
     std::optional<std::size_t> news_cell;

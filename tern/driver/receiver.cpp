@@ -27,8 +27,7 @@ Receiver::Receiver(const DriverContext& context, const platform::Platform& platf
       re_resolution_deadline_ns_(platform.clock.nano_time() +
                                  context.re_resolution_check_interval_ns) {}
 
-int Receiver::do_work() {
-    const std::int64_t now_ns = clock_.nano_time();
+int Receiver::work_at(std::int64_t now_ns) {
     duty_cycle_.update(now_ns);
     int work = commands_.run(kReceiverCommandsPerCycle);
     if (const std::int64_t bytes = poll_sockets(now_ns); bytes > 0) {

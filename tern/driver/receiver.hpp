@@ -32,7 +32,8 @@ class Receiver final : public Agent {
              const memory::SystemCounters& counters, CommandQueue& commands,
              ConductorRequests& requests);
 
-    int do_work() override;
+    int do_work() override { return work_at(clock_.nano_time()); }
+    int work_at(std::int64_t now_ns);
     [[nodiscard]] std::string_view role_name() const override { return "receiver"; }
 
     // --- Commands ------------------------------------------------------------------------------

@@ -33,8 +33,7 @@ Sender::Sender(const DriverContext& context, const platform::Platform& platform,
       re_resolution_deadline_ns_(platform.clock.nano_time() +
                                  context.re_resolution_check_interval_ns) {}
 
-int Sender::do_work() {
-    const std::int64_t now_ns = clock_.nano_time();
+int Sender::work_at(std::int64_t now_ns) {
     duty_cycle_.update(now_ns);
     int work = commands_.run(kSenderCommandsPerCycle);
 

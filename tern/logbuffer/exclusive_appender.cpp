@@ -7,6 +7,7 @@
 #include <cstring>
 
 #include "tern/base/error.hpp"
+#include "tern/base/math.hpp"
 
 namespace tern::logbuffer {
 
@@ -136,7 +137,17 @@ std::int64_t ExclusiveAppender::end_term() noexcept {
     return kAdminAction;
 }
 
+/// The kernel maps pages that the driver has brought in one by one for who writes them, but with
+/// their neighbours for who reads.
+void ExclusiveAppender::map_up_to(std::int32_t offset) noexcept {
+    constexpr std::int32_t kLeastPage = 4096;
+    static_cast<void>(*static_cast<const volatile std::byte*>(term_ + offset - 1));
+    mapped_offset_ = std::min(align_up(offset, kLeastPage), log_.term_length());
+}
+
 void ExclusiveAppender::rotate() noexcept {
+    new_terms_ = std::max(new_terms_ - 1, 0);
+    mapped_offset_ = new_terms_ > 0 ? 0 : log_.term_length();
     LogMetadata& metadata = log_.metadata();
     partition_ = (partition_ + 1) % kPartitionCount;
     term_ = log_.term(partition_).data();

@@ -103,14 +103,17 @@ class alignas(kCacheLineLength) ExclusiveAppender {
         }
         const std::int32_t result_offset = term_offset_ + required;
         log_.metadata().set_raw_tail(partition_, pack_tail(term_id_, result_offset));
-        if (result_offset > log_.term_length()) [[unlikely]]
-            return end_term();
+        if (result_offset > mapped_offset_) [[unlikely]] {
+            if (result_offset > log_.term_length()) return end_term();
+            map_up_to(result_offset);
+        }
         offset = term_offset_;
         term_offset_ = result_offset;
         return term_begin_position_ + result_offset;
     }
 
     [[nodiscard]] std::int64_t end_term() noexcept;
+    void map_up_to(std::int32_t offset) noexcept;
     void rotate() noexcept;
     [[nodiscard]] std::int64_t begin_block(std::int64_t limit, std::int32_t length, Bytes& space);
     void check_block(const wire::DataHeader& first, std::int64_t length) const;
@@ -123,6 +126,8 @@ class alignas(kCacheLineLength) ExclusiveAppender {
     std::int32_t term_id_;
     std::int32_t partition_;
     std::int32_t max_message_length_;
+    std::int32_t mapped_offset_ = 0;            // this process has the term's pages so far
+    std::int32_t new_terms_ = kPartitionCount;  // that it has not been through, this one included
 };
 
 }  // namespace tern::logbuffer

@@ -46,19 +46,24 @@ void map_pages(const std::byte* begin, std::size_t length) noexcept {
     }
 }
 
+void write_zeros(std::byte* begin, std::size_t length) noexcept { std::memset(begin, 0, length); }
+
+void clean_by(auto zero, std::byte* from, std::int32_t length) noexcept {
+    if (length <= 0) return;
+    map_pages(from, static_cast<std::size_t>(length));
+    zero(from + 8, static_cast<std::size_t>(length) - 8);
+    store_release<std::int64_t>(from, 0);
+}
+
 }  // namespace
 
 void clean_term(Bytes term, std::int32_t offset, std::int32_t length) noexcept {
-    if (length <= 0) return;
-    std::byte* const from = term.data() + offset;
-    const auto rest = static_cast<std::size_t>(length) - 8;
-    map_pages(from, static_cast<std::size_t>(length));
-    if (term.size() < kUncachedTermLength) {
-        std::memset(from + 8, 0, rest);
-    } else {
-        stream_zeros(from + 8, rest);
-    }
-    store_release<std::int64_t>(from, 0);
+    clean_by(term.size() < kUncachedTermLength ? write_zeros : stream_zeros, term.data() + offset,
+             length);
+}
+
+void clean_cached(Bytes term, std::int32_t offset, std::int32_t length) noexcept {
+    clean_by(write_zeros, term.data() + offset, length);
 }
 
 void clean_word(Bytes term, std::int32_t offset) noexcept {

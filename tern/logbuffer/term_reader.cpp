@@ -22,6 +22,7 @@ std::int32_t scan_block(ConstBytes term, std::int32_t offset, std::int32_t limit
         const std::int32_t end = offset + align_frame(frame_length);
         if (is_padding(frame)) return begin == offset ? end : offset;
         if (end > limit) break;
+        __builtin_prefetch(frame + std::max(kFramesAhead * (end - offset), kBytesAhead));
         offset = end;
     }
     return offset;

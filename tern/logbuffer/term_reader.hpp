@@ -6,6 +6,7 @@
 #include <cstdint>
 
 #include "tern/base/bytes.hpp"
+#include "tern/base/prefetch.hpp"
 #include "tern/logbuffer/frame.hpp"
 
 namespace tern::logbuffer {
@@ -23,6 +24,10 @@ enum class ReadStep : std::uint8_t {
     stop,   ///< consumed, stop
     retry,  ///< not consumed, stop; the offset stays at this frame
 };
+
+/// Who finds so many frames in a row is behind, where no cache has them, and fetches so far ahead.
+inline constexpr std::int32_t kBacklogFrames = 4;
+inline constexpr std::ptrdiff_t kBytesAhead = 2048;
 
 /// Calls handler(const Frame&) -> ReadStep for up to `frame_limit` data frames from `offset`,
 /// skipping padding, to at most `end_offset`. `offset` moves past each frame before the handler is
@@ -42,6 +47,7 @@ TermRead read_term(ConstBytes term, std::int32_t& offset, std::int32_t frame_lim
         }
         const std::int32_t frame_offset = offset;
         offset += align_frame(frame_length);
+        if (result.frames >= kBacklogFrames) prefetch_to_read(frame + kBytesAhead);
         if (is_padding(frame)) continue;
         const ReadStep step = handler(Frame(frame, frame_length));
         if (step == ReadStep::retry) {

@@ -11,6 +11,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/math.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/memory/owner.hpp"
 #include "tern/memory/ring_buffer_layout.hpp"
 #include "tern/memory/system_counters.hpp"
 
@@ -75,6 +76,11 @@ std::unique_ptr<platform::Mapping> try_map(platform::Storage& storage, const std
     }
 }
 
+std::byte* heartbeat_in(Bytes to_driver) noexcept {
+    return to_driver.data() + to_driver.size() - kRingTrailerLength +
+           ring::kConsumerHeartbeatOffset;
+}
+
 }  // namespace
 
 std::int64_t cnc_file_length(const CncHeader& header) {
@@ -131,8 +137,7 @@ std::int32_t CncFile::file_page_size() const noexcept {
 }
 
 std::int64_t CncFile::driver_heartbeat_ms() const noexcept {
-    return load_acquire<std::int64_t>(to_driver_.data() + to_driver_.size() - kRingTrailerLength +
-                                      ring::kConsumerHeartbeatOffset);
+    return load_acquire<std::int64_t>(heartbeat_in(to_driver_));
 }
 
 std::int32_t CncFile::control_protocol_version() const {
@@ -180,6 +185,19 @@ DriverPresence check_driver_presence(platform::Storage& storage, const std::stri
     // No subtraction of what the file says: it may say anything.
     const bool recent = CncFile(file).driver_heartbeat_ms() >= now_epoch_ms - driver_timeout_ms;
     return recent ? DriverPresence::active : DriverPresence::stale;
+}
+
+void date_heartbeat_back(platform::Storage& storage, const std::string& directory,
+                         const platform::Clock& clock) {
+    const auto mapping = try_map(storage, platform::join_path(directory, kCncFileName),
+                                 platform::Access::read_write);
+    if (!mapping) return;
+    const Bytes file = mapping->bytes();
+    if (version_of(file) == 0) {
+        date_back(file.data() + cnc::kStartTimestampOffset, clock);
+    } else if (is_whole(file)) {
+        date_back(heartbeat_in(CncFile(file).to_driver()), clock);
+    }
 }
 
 bool is_current_cnc_file(platform::Storage& storage, const std::string& directory,

@@ -116,6 +116,10 @@ enum class DriverPresence : std::uint8_t {
                                                    std::int64_t now_epoch_ms,
                                                    std::int64_t driver_timeout_ms);
 
+/// date_back() (owner.hpp) for the last sign of life of the directory's driver.
+void date_heartbeat_back(platform::Storage& storage, const std::string& directory,
+                         const platform::Clock& clock);
+
 /// Whether the driver that made the mapped file still has the directory. The next driver that
 /// starts there removes all that it finds, and puts a file of its own in place.
 [[nodiscard]] bool is_current_cnc_file(platform::Storage& storage, const std::string& directory,

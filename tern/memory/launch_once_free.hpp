@@ -3,6 +3,7 @@
 
 #include <cstdint>
 
+#include "tern/base/duration.hpp"
 #include "tern/memory/owner.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -18,13 +19,13 @@ inline constexpr std::int64_t kOwnerRetryNs = 100'000'000;  ///< between two att
 template <typename Launch>
 auto launch_once_free(const platform::Platform& platform, platform::posix::ShutdownSignal& stop,
                       Launch&& launch) {
-    const std::int64_t deadline_ms = platform.clock.epoch_ms() + kMaxOwnerWaitMs;
+    const std::int64_t deadline_ns = platform.clock.nano_time() + kMaxOwnerWaitMs * kNanosPerMilli;
     while (true) {
         try {
             return launch();
         } catch (const OwnerActiveError& error) {
             if (is_owner_seen(platform.system, error.pid()) ||
-                platform.clock.epoch_ms() > deadline_ms || stop.wait(kOwnerRetryNs)) {
+                platform.clock.nano_time() > deadline_ns || stop.wait(kOwnerRetryNs)) {
                 throw;
             }
         }

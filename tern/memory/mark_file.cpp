@@ -198,6 +198,11 @@ bool MarkFile::is_abandoned(const MarkFileAcquisition& acquisition) const {
 }
 
 void MarkFile::take_over_existing(const MarkFileAcquisition& acquisition) {
+    if (acquisition.clock != nullptr && acquisition.system != nullptr &&
+        !is_owner_seen(*acquisition.system, pid())) {
+        date_back(at(kActivityOffset), *acquisition.clock);
+        date_back(at(kStartOffset), *acquisition.clock);
+    }
     const bool abandoned = is_abandoned(acquisition);
     const std::int32_t found_version = version();
     const bool unready = found_version == 0 || found_version == format_.start_failed_version;

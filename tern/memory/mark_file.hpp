@@ -70,6 +70,8 @@ struct MarkFileAcquisition {
     bool take_over = false;
     /// Tells whether the process named in the file lives; without, only its age counts.
     const platform::System* system = nullptr;
+    /// With `system`: what a dead owner wrote before this clock was set back ages all the same.
+    const platform::Clock* clock = nullptr;
 };
 
 class MarkFile {

@@ -7,13 +7,15 @@
 // or on another machine that shares the directory. Owners show life once a second; one that cannot
 // be seen and has been silent for twice that is gone.
 //
-// Thread safety: pure functions.
+// Thread safety: from any thread.
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <string>
 
 #include "tern/base/error.hpp"
+#include "tern/platform/clock.hpp"
 #include "tern/platform/system.hpp"
 
 namespace tern::memory {
@@ -43,5 +45,10 @@ class OwnerActiveError : public Error {
                                                    std::int64_t timeout_ms) {
     return is_owner_seen(system, pid) ? timeout_ms : std::min(timeout_ms, kUnseenOwnerTimeoutMs);
 }
+
+/// Of an owner that cannot be seen: a time in its file that lies in the future, since the wall
+/// clock was set back, becomes now and ages from there. An owner that lives writes the next one in
+/// time. INT64_MAX is no time, and stays.
+void date_back(std::byte* time_ms, const platform::Clock& clock) noexcept;
 
 }  // namespace tern::memory

@@ -10,6 +10,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/platform/crowding.hpp"
 #include "tern/platform/posix/clock.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/wake_set.hpp"
@@ -35,14 +36,6 @@ struct BackoffOptions {
     bool is_sleep_for_yield = false;  ///< where a yield has let somebody else run
 };
 
-/// A yield that takes longer has let somebody else run. Whoever then yields again may wait for a
-/// whole time slice; whoever sleeps is woken by a datagram, and runs at once. So a thread that has
-/// sockets does not yield again for so many times as long as that yield took.
-constexpr std::int64_t kLongYieldNs = 5'000;
-constexpr std::int64_t kSleepsForYield = 50;
-/// The shortest of these sleeps: what comes by shared memory wakes nobody.
-constexpr std::int64_t kMinSleepNs = 50'000;
-
 /// Where agents share CPUs.
 constexpr BackoffOptions kCrowdedBackoff{
     .max_spins = 0, .max_yields = 10, .repeats = 8, .is_sleep_for_yield = true};
@@ -63,21 +56,14 @@ class BackoffIdle final : public IdleStrategy {
         } else if (spins_ < options_.max_spins) {
             ++spins_;
             posix::relax_cpu();
-        } else if (is_crowded()) {
-            park_ns_ = std::max(park_ns_, std::min(kMinSleepNs, options_.max_park_ns));
-            park_longer();
-        } else if (yields_ < options_.max_yields) {
-            ++yields_;
-            yield();
-        } else if (repeats_ < options_.repeats) {
-            posix::WakeSet::of_this_thread().park(park_ns_);
-            ++repeats_;
-            yields_ = options_.max_yields / 2;
+        } else if (options_.is_sleep_for_yield && posix::WakeSet::of_this_thread().has_sockets()) {
+            wait_in_crowd();
         } else {
-            park_longer();
+            back_off();
         }
     }
     void reset() override {
+        crowding_.on_work();
         spins_ = 0;
         yields_ = 0;
         repeats_ = 0;
@@ -85,30 +71,41 @@ class BackoffIdle final : public IdleStrategy {
     }
 
   private:
-    void park_longer() {
-        posix::WakeSet::of_this_thread().park(park_ns_);
-        park_ns_ = std::min(park_ns_ * 2, options_.max_park_ns);
-    }
-    void yield() {
-        const bool is_timed =
-            options_.is_sleep_for_yield && posix::WakeSet::of_this_thread().has_sockets();
-        if (!is_timed) return posix::yield_thread();
+    void wait_in_crowd() {
         const std::int64_t begin_ns = clock_.nano_time();
-        posix::yield_thread();
-        const std::int64_t end_ns = clock_.nano_time();
-        if (end_ns - begin_ns > kLongYieldNs) {
-            crowded_until_ns_ = end_ns + kSleepsForYield * (end_ns - begin_ns);
+        if (crowding_.is_crowded(begin_ns)) {
+            const std::int64_t sleep_ns = park_ns_ = std::max(park_ns_, Crowding::kFirstSleepNs);
+            crowding_.on_sleep(begin_ns, sleep_ns, park_longer());
+        } else if (back_off()) {
+            crowding_.on_yield(begin_ns, clock_.nano_time());
         }
     }
-    [[nodiscard]] bool is_crowded() {
-        if (crowded_until_ns_ == 0) return false;
-        if (clock_.nano_time() >= crowded_until_ns_) crowded_until_ns_ = 0;
-        return crowded_until_ns_ != 0;
+    /// Whether that was a yield.
+    bool back_off() {
+        if (yields_ < options_.max_yields) {
+            ++yields_;
+            posix::yield_thread();
+            return true;
+        }
+        if (repeats_ < options_.repeats) {
+            posix::WakeSet::of_this_thread().park(park_ns_);
+            ++repeats_;
+            yields_ = options_.max_yields / 2;
+        } else {
+            park_longer();
+        }
+        return false;
+    }
+    /// Whether a datagram has ended it.
+    bool park_longer() {
+        const bool is_woken = posix::WakeSet::of_this_thread().park(park_ns_);
+        park_ns_ = std::min(park_ns_ * 2, options_.max_park_ns);
+        return is_woken;
     }
 
     BackoffOptions options_;
     posix::PosixClock clock_;
-    std::int64_t crowded_until_ns_ = 0;  // 0: there is a CPU to wait on
+    Crowding crowding_;
     std::int64_t spins_ = 0;
     std::int64_t yields_ = 0;
     std::int64_t repeats_ = 0;

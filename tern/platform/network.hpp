@@ -30,7 +30,7 @@ struct Train {
 };
 
 /// One received datagram. `bytes` points into the socket's own buffers: writable, valid until the
-/// next receive() on the same socket.
+/// next receive() on the same socket, or the next poll() of its poller.
 struct Datagram {
     Bytes bytes;
     SocketAddress source;
@@ -44,6 +44,9 @@ struct SendResult {
     int error = 0;  ///< errno of that failure unless it was "would block"; 0 if none
 };
 
+/// Which way a stream goes through a socket; only a few control frames come the other way.
+enum class StreamWay : std::uint8_t { none, out, in };
+
 struct UdpSocketOptions {
     SocketAddress bind_address;                   ///< never empty; port 0: ephemeral
     SocketAddress multicast_group;                ///< joined when not empty
@@ -56,6 +59,7 @@ struct UdpSocketOptions {
     bool reuse_address = false;                   ///< SO_REUSEADDR, for multicast receivers
     bool receive_timestamps = false;
     std::uint8_t traffic_class = 0;  ///< IP_TOS, IPV6_TCLASS; 0: the system's default
+    StreamWay stream = StreamWay::none;
 };
 
 class UdpSocket {

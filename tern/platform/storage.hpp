@@ -46,6 +46,9 @@ class Mapping {
     virtual void sync() = 0;  ///< msync, waiting
     /// Whether path() still names this file: nobody has removed it, or put another in its place.
     [[nodiscard]] virtual bool is_in_place() const = 0;
+    /// Has the pages of this part of bytes() in memory before their first use. Advice: it changes
+    /// no byte, and may do nothing.
+    virtual void bring_in(Bytes /*part*/) noexcept {}
     [[nodiscard]] std::int64_t size() noexcept { return static_cast<std::int64_t>(bytes().size()); }
 };
 

@@ -4,6 +4,8 @@
 //
 // Thread safety: none; one thread.
 
+#include <sys/resource.h>
+
 #include <cstdint>
 
 namespace tern::cost {
@@ -23,5 +25,12 @@ struct Counted {
     std::int64_t sockets = 0;     ///< that were opened
 };
 extern Counted counted;
+
+/// Of this thread so far, without those that read a disk.
+inline std::int64_t page_faults() {
+    rusage usage{};
+    ::getrusage(RUSAGE_THREAD, &usage);
+    return usage.ru_minflt;
+}
 
 }  // namespace tern::cost

@@ -8,6 +8,7 @@ namespace tern::data_path {
 namespace {
 
 using cost::counted;
+using cost::page_faults;
 
 constexpr std::int64_t kFrame = 1'056;  // of 1 KiB with its header
 
@@ -52,6 +53,31 @@ TEST_F(Cost, ACubicWindowAllocatesNothingEither) {
     stream("|cc=cubic", 5'000);
     EXPECT_EQ(counted.allocations, 0);
     EXPECT_GT(counted.sends.bytes, 20 << 20);
+}
+
+TEST_F(Cost, APublisherFindsThePagesOfANewLogInMemory) {
+    constexpr int kPages = 1'000;
+    Host& host = start();
+    for (const std::string& media :
+         {std::string("aeron:ipc?"), "aeron:udp?endpoint=" + free_endpoint() + "|"}) {
+        const std::string channel = media + "term-length=4m|sparse=true";
+        const auto subscription = host.aeron().add_subscription(channel, kStream);
+        const auto publication = host.aeron().add_exclusive_publication(channel, kStream);
+        await([&] { return publication->is_connected() && subscription->is_connected(); },
+              "a connection");
+        const std::vector<std::byte> message(1'024);
+        std::int64_t faults = 0;
+        await(
+            [&] {
+                faults -= page_faults();
+                publication->offer(message);
+                faults += page_faults();
+                subscription->poll([](ConstBytes, const client::Header&) {}, 10);
+                return publication->position() > kPages * 4'096;
+            },
+            "the stream");
+        EXPECT_LT(faults, kPages / 10) << channel;
+    }
 }
 
 }  // namespace

@@ -2,7 +2,6 @@
 // the kernel has to map.
 
 #include <gtest/gtest.h>
-#include <sys/resource.h>
 
 #include <algorithm>
 #include <array>
@@ -19,11 +18,6 @@ namespace {
 class PagesCost : public ::testing::Test {
   protected:
     ~PagesCost() override { storage_.remove(path_); }
-    static std::int64_t page_faults() {
-        rusage usage{};
-        ::getrusage(RUSAGE_THREAD, &usage);
-        return usage.ru_minflt;
-    }
 
     platform::Platform platform_ = platform::posix::make_platform();
     platform::Storage& storage_ = platform_.storage;

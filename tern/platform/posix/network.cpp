@@ -65,7 +65,7 @@ std::expected<std::unique_ptr<UdpSocket>, SocketFailure> PosixNetwork::open(
 }
 
 std::unique_ptr<SocketPoller> PosixNetwork::make_poller() {
-    return std::make_unique<PosixSocketPoller>();
+    return std::make_unique<PosixSocketPoller>(readiness_);
 }
 
 std::expected<SocketAddress, std::string> PosixNetwork::resolve(std::string_view host,

@@ -11,9 +11,13 @@ struct Offload {
     bool coalescing = true;    ///< UDP_GRO: trains arrive in one piece and are split here
 };
 
+/// Whether the kernel may tell by itself that a socket has something.
+enum class Readiness : std::uint8_t { told, asked };
+
 class PosixNetwork final : public Network {
   public:
-    explicit PosixNetwork(Offload offload = {}) : offload_(offload) {}
+    explicit PosixNetwork(Offload offload = {}, Readiness readiness = Readiness::told)
+        : offload_(offload), readiness_(readiness) {}
 
     [[nodiscard]] std::expected<std::unique_ptr<UdpSocket>, SocketFailure> open(
         const UdpSocketOptions& options) override;
@@ -28,6 +32,7 @@ class PosixNetwork final : public Network {
 
   private:
     Offload offload_;
+    Readiness readiness_;
 };
 
 }  // namespace tern::platform::posix

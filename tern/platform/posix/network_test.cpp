@@ -262,16 +262,20 @@ TEST_P(SocketPollers, TellWhicheverThreadPolls) {
     }
 }
 
-/// Reads as a duty cycle does, until no socket is told of; returns how many datagrams came.
+/// Reads as a duty cycle does, until two in a row find nothing, since a socket may be told of in
+/// vain; returns how many datagrams came.
 std::size_t read_all_told(SocketPoller& poller,
                           std::span<const std::unique_ptr<UdpSocket>> sockets) {
     std::size_t received = 0;
     std::array<Datagram, 64> batch;
-    for (std::size_t last = 1; last > 0; received += last) {
-        last = 0;
+    for (int fruitless = 0; fruitless < 2; ++fruitless) {
         std::array<std::uint64_t, 2 * kFewSockets> tokens{};
         const std::size_t count = poller.poll(tokens);
-        for (std::size_t i = 0; i < count; ++i) last += sockets[tokens[i]]->receive(batch);
+        for (std::size_t i = 0; i < count; ++i) {
+            const std::size_t last = sockets[tokens[i]]->receive(batch);
+            received += last;
+            if (last > 0) fruitless = -1;
+        }
     }
     return received;
 }

@@ -129,14 +129,17 @@ bool ReadinessRing::send(const io_uring_sqe& request) noexcept {
     return enter(ring_, waiting + 1, 0) == static_cast<long>(waiting) + 1;
 }
 
+bool ReadinessRing::has_more() const noexcept {
+    return (load_relaxed<std::uint32_t>(flags_) & kHasMore) != 0;
+}
+
+/// What the kernel could not do it does next time.
+void ReadinessRing::ask() noexcept { enter(ring_, 0, IORING_ENTER_GETEVENTS); }
+
 std::optional<ReadinessRing::Event> ReadinessRing::next() noexcept {
     const std::uint32_t head =
         load_relaxed<std::uint32_t>(events_.head);  // only this thread moves it
-    if (head == load_acquire<std::uint32_t>(events_.tail)) {
-        if ((load_relaxed<std::uint32_t>(flags_) & kHasMore) == 0) return std::nullopt;
-        enter(ring_, 0, IORING_ENTER_GETEVENTS);  // what it could not do it does next time
-        if (head == load_acquire<std::uint32_t>(events_.tail)) return std::nullopt;
-    }
+    if (head == load_acquire<std::uint32_t>(events_.tail)) return std::nullopt;
     const io_uring_cqe& event = events_.entries[head & events_.mask];
     // Where there is no room for an event the kernel ends the watch; some call that cancelled.
     const Event result{.id = event.user_data,

@@ -43,8 +43,12 @@ class ReadinessRing {
         bool is_last;     ///< the socket is not watched any more: watch it again
         bool is_refusal;  ///< and cannot be
     };
-    /// The next event, which may be of a socket that was forgotten; nullopt when there is none.
+    /// The next event, which may be of a socket that was forgotten; nullopt when there is none in
+    /// memory.
     [[nodiscard]] std::optional<Event> next() noexcept;
+    /// Some socket has become readable: which, next() tells after ask(), a system call.
+    [[nodiscard]] bool has_more() const noexcept;
+    void ask() noexcept;
 
   private:
     /// A queue in memory shared with the kernel: entries from `head` to `tail` are for who reads.

@@ -62,6 +62,7 @@ void PosixSocketPoller::remove(UdpSocket& socket) {
     WakeSet::of_this_thread().remove(removed.fd());
     if (std::exchange(removed.is_keeper_, false)) std::erase(keepers_, &removed);
     removed.poller_ = nullptr;
+    if (last_told_ == &removed) last_told_ = nullptr;
     // The last one takes its place.
     entries_.back().socket->place_ = removed.place_;
     entries_[removed.place_] = entries_.back();
@@ -89,6 +90,8 @@ bool PosixSocketPoller::has_ring() noexcept {
 
 void PosixSocketPoller::open_ring() noexcept {
     ring_ = ReadinessRing::open();
+    last_told_ = nullptr;
+    is_guess_ = false;
     if (!ring_) give_ring_up();
     for (std::size_t i = 0; ring_ && i < entries_.size(); ++i) watch_in_ring(entries_[i]);
 }
@@ -103,10 +106,34 @@ void PosixSocketPoller::give_ring_up() noexcept {
 }
 
 void PosixSocketPoller::take_events() noexcept {
+    take_known_events();
+    if (!ring_ || !ring_->has_more() || guess()) return;
+    do {  // there may be more events than have room at a time
+        ring_->ask();
+        take_known_events();
+    } while (ring_ && ring_->has_more());
+}
+
+/// That something has come the kernel tells in memory; whom for takes a system call. Where it was
+/// one socket's twice, that is read first, and the kernel asked after: a datagram then waits for
+/// one call and not two.
+bool PosixSocketPoller::guess() noexcept {
+    if (std::exchange(is_guess_, false)) {
+        is_same_again_ = last_told_ != nullptr && last_told_->filled_slots_ > 0;
+        return false;
+    }
+    if (!is_same_again_ || last_told_ == nullptr) return false;
+    last_told_->is_drained_ = false;
+    is_guess_ = true;
+    return true;
+}
+
+void PosixSocketPoller::take_known_events() noexcept {
     for (auto event = ring_->next(); event; event = ring_ ? ring_->next() : std::nullopt) {
         const auto entry = std::ranges::find(entries_, event->id, &Entry::id);
         if (entry == entries_.end()) continue;
         entry->socket->is_drained_ = false;
+        is_same_again_ = std::exchange(last_told_, entry->socket) == entry->socket;
         if (event->is_refusal) {
             give_ring_up();
         } else if (event->is_last) {

@@ -8,8 +8,8 @@
 #include <memory>
 #include <vector>
 
-#include "tern/platform/network.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
+#include "tern/platform/posix/network.hpp"
 #include "tern/platform/posix/readiness_ring.hpp"
 
 namespace tern::platform::posix {
@@ -21,13 +21,10 @@ class PosixUdpSocket;
 /// are (docs/performance.md).
 inline constexpr std::size_t kFewSockets = 16;
 
-/// Whether the kernel may tell by itself.
-enum class Readiness : std::uint8_t { told, asked };
-
-/// Level-triggered; a socket may be told twice in one poll, or in vain. A socket is in one poller
-/// at most, and leaves it when it is destroyed. What arrives ends the parks of the thread that
-/// polled last (wake_set.hpp). What a poll, an added and a removed socket cost does not grow with
-/// the number of those that have nothing.
+/// Level-triggered; a socket may be told twice in one poll, or in vain, and one poll late. A socket
+/// is in one poller at most, and leaves it when it is destroyed. What arrives ends the parks of the
+/// thread that polled last (wake_set.hpp). What a poll, an added and a removed socket cost does not
+/// grow with the number of those that have nothing.
 class PosixSocketPoller final : public SocketPoller {
   public:
     explicit PosixSocketPoller(Readiness readiness = Readiness::told) : readiness_(readiness) {}
@@ -56,6 +53,8 @@ class PosixSocketPoller final : public SocketPoller {
     void watch_in_ring(const Entry& entry) noexcept;
     void give_ring_up() noexcept;
     void take_events() noexcept;
+    void take_known_events() noexcept;
+    [[nodiscard]] bool guess() noexcept;
     std::size_t tell_known(std::span<std::uint64_t> tokens) noexcept;
     std::size_t tell_keepers(std::span<std::uint64_t> tokens) noexcept;
     std::size_t poll_few(std::span<std::uint64_t> tokens) noexcept;
@@ -64,6 +63,9 @@ class PosixSocketPoller final : public SocketPoller {
     Readiness readiness_;
     std::unique_ptr<ReadinessRing> ring_;  // while there are few
     std::uint64_t next_id_ = 1;
+    PosixUdpSocket* last_told_ = nullptr;   // by the ring
+    bool is_same_again_ = false;            // it was told of twice in a row, or a guess was right
+    bool is_guess_ = false;                 // last_told_ is read before the ring is asked
     FileDescriptor epoll_;                  // open while there are more than kFewSockets
     std::vector<Entry> entries_;            // a socket knows its place
     std::vector<PosixUdpSocket*> keepers_;  // of whom on_kept() told; has room for all

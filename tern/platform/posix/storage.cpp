@@ -206,6 +206,12 @@ class PosixMapping final : public Mapping {
         const Bytes bytes = memory_->bytes();
         if (::msync(bytes.data(), bytes.size(), MS_SYNC) != 0) fail("sync", path_, errno);
     }
+    /// Does nothing before Linux 5.14, and where there is no room: a read would get a SIGBUS.
+    void bring_in(Bytes part) noexcept override {
+        static const auto page_length = static_cast<std::size_t>(::getpagesize());
+        const auto before = static_cast<std::size_t>(part.data() - bytes().data()) % page_length;
+        ::madvise(part.data() - before, before + part.size(), MADV_POPULATE_READ);
+    }
     bool is_in_place() const override {  // its inode is nobody else's as long as it is mapped
         struct stat info {};
         return ::stat(path_.c_str(), &info) == 0 && info.st_dev == file_.st_dev &&

@@ -6,6 +6,7 @@
 // files and directories do not change, opening fails, and what they write to mapped memory stays
 // private to them. So a test kills first and destroys afterwards.
 
+#include <algorithm>
 #include <array>
 #include <map>
 #include <memory>
@@ -31,7 +32,14 @@ class HostClock final : public Clock {
         : timeline_(timeline), origin_ns_(origin_ns), epoch_offset_ns_(epoch_ns - origin_ns) {}
 
     /// The wall clock is set; the monotonic one goes on as it was.
-    void jump(std::int64_t by_ns) noexcept { epoch_offset_ns_ += by_ns; }
+    void jump(std::int64_t by_ns) noexcept {
+        latest_epoch_ns_ = latest_epoch_ns();
+        epoch_offset_ns_ += by_ns;
+    }
+    /// That it has ever shown.
+    [[nodiscard]] std::int64_t latest_epoch_ns() const noexcept {
+        return std::max(latest_epoch_ns_, epoch_ns());
+    }
     /// From now on both run so much faster (or slower) than virtual time; |ppm| < 1'000'000.
     void set_drift(std::int64_t ppm) noexcept;
 
@@ -46,6 +54,7 @@ class HostClock final : public Clock {
     std::int64_t drift_began_ns_ = 0;
     std::int64_t drift_ppm_ = 0;
     std::int64_t epoch_offset_ns_;
+    std::int64_t latest_epoch_ns_ = 0;
 };
 
 /// The clocks of its host as a process sees them: whoever looks may find that others were running

@@ -1,0 +1,42 @@
+#pragma once
+// Brings the pages of a sparse log into memory just before its stream gets there, the first time
+// round. Else whoever writes a message waits for the kernel at each new page.
+//
+// How far ahead follows the stream's pace: one that stands still takes no memory, a slow one a page
+// at a time, between two messages.
+//
+// Thread safety: the conductor's thread only.
+
+#include <cstdint>
+
+#include "tern/platform/storage.hpp"
+
+namespace tern::driver {
+
+class PagesAhead {
+  public:
+    static constexpr std::int64_t kMaxLead = 4 << 20;    ///< bytes ahead of the stream
+    static constexpr std::int64_t kMaxStep = 256 << 10;  ///< bytes in one duty cycle
+
+    /// Of a log that has all its pages.
+    PagesAhead() = default;
+    /// `mapping` has the log, and lives as long as follow() is called.
+    PagesAhead(platform::Mapping& mapping, std::int32_t term_length) noexcept
+        : mapping_(&mapping), term_length_(term_length) {}
+
+    /// The stream has come so far. Returns work done.
+    int follow(std::int64_t position) noexcept { return mapping_ == nullptr ? 0 : go_on(position); }
+
+  private:
+    int go_on(std::int64_t position) noexcept;
+
+    platform::Mapping* mapping_ = nullptr;  // null: nothing is left to do
+    std::int64_t term_length_ = 0;
+    std::int64_t lead_ = 0;
+    // Positions:
+    std::int64_t seen_ = -1;  // at the last look
+    std::int64_t ready_ = 0;  // pages before it have been seen to
+    std::int64_t end_ = 0;    // of the first time round
+};
+
+}  // namespace tern::driver

@@ -1,0 +1,70 @@
+#include "tern/driver/pages_ahead.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <vector>
+
+namespace tern::driver {
+namespace {
+
+/// A log that counts how often each of its pages was brought in.
+class PagesOfALog : public ::testing::Test, public platform::Mapping {
+  protected:
+    static constexpr std::int64_t kPage = 4096;
+    static constexpr std::int32_t kTerm = 4 << 20;
+    static constexpr std::int64_t kLog = 3 * std::int64_t{kTerm};
+
+    Bytes bytes() noexcept override { return memory_; }
+    const std::string& path() const noexcept override { return path_; }
+    void sync() override {}
+    bool is_in_place() const override { return true; }
+    void bring_in(Bytes part) noexcept override {
+        const std::int64_t offset = part.data() - memory_.data();
+        ASSERT_LE(offset + std::ssize(part), kLog);
+        longest_ = std::max(longest_, std::ssize(part));
+        for (std::int64_t at = 0; at < std::ssize(part); at += kPage) ++page_at(offset + at);
+    }
+    int& page_at(std::int64_t position) {
+        return pages_[static_cast<std::size_t>(position % kLog / kPage)];
+    }
+
+    std::string path_;
+    std::vector<std::byte> memory_ = std::vector<std::byte>(kLog);
+    std::vector<int> pages_ = std::vector<int>(kLog / kPage);
+    std::int64_t longest_ = 0;
+    PagesAhead ahead_{*this, kTerm};
+};
+
+TEST_F(PagesOfALog, that_has_a_few_messages_take_no_memory) {
+    for (const std::int64_t position : {0, 0, 64, 64, 128, 128}) ahead_.follow(position);
+    EXPECT_EQ(longest_, 0);
+}
+
+TEST_F(PagesOfALog, are_there_before_a_slow_stream_one_at_a_time_and_once) {
+    constexpr std::int64_t kStart = 5 * std::int64_t{kTerm} + 96;
+    for (std::int64_t position = kStart; position < kStart + 2 * kLog; position += 128) {
+        ASSERT_TRUE(position < kStart + kPage || page_at(position) == 1) << position;
+        ahead_.follow(position);
+    }
+    EXPECT_EQ(longest_, kPage);
+}
+
+TEST_F(PagesOfALog, are_a_bounded_way_ahead_of_a_burst) {
+    constexpr std::int64_t kBurst = 1 << 20;
+    ahead_.follow(0);
+    for (int i = 0; i < 100; ++i) ahead_.follow(kBurst);
+    EXPECT_EQ(longest_, PagesAhead::kMaxStep);
+    EXPECT_EQ(page_at(kBurst + PagesAhead::kMaxLead - 1), 1);
+    EXPECT_EQ(page_at(kBurst + PagesAhead::kMaxLead), 0);
+}
+
+TEST_F(PagesOfALog, whose_position_is_garbage_are_left_alone) {
+    for (const std::int64_t position : {INT64_MIN, INT64_MAX, INT64_MIN, INT64_MAX}) {
+        ahead_.follow(position);
+    }
+    EXPECT_EQ(longest_, 0);
+}
+
+}  // namespace
+}  // namespace tern::driver
