@@ -7,7 +7,6 @@
 #include "tern/client/aeron.hpp"
 #include "tern/driver/media_driver.hpp"
 #include "tern/platform/idle_strategy.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace {
 
@@ -15,14 +14,13 @@ constexpr std::string_view kGreetings = "aeron:ipc";
 constexpr std::int32_t kStream = 1001;
 
 void run(const std::string& aeron_directory, const std::vector<std::string>& lines) {
-    const tern::platform::Platform platform = tern::platform::posix::make_platform();
     // Other processes can use it, too. It ends after the client: what was opened last closes first.
     tern::driver::DriverContext settings;
     settings.aeron_directory = aeron_directory;
-    const auto driver = tern::driver::MediaDriver::launch(settings, platform);
+    const auto driver = tern::driver::MediaDriver::launch(settings);
     tern::client::Context context;
     context.aeron_directory = aeron_directory;
-    const auto aeron = tern::client::Aeron::connect(context, platform);
+    const auto aeron = tern::client::Aeron::connect(context);
 
     const auto subscription = aeron->add_subscription(kGreetings, kStream);
     const auto publication = aeron->add_publication(kGreetings, kStream);
@@ -31,7 +29,7 @@ void run(const std::string& aeron_directory, const std::vector<std::string>& lin
         fmt::print("{}\n", tern::as_text(line));
     };
     for (const std::string& line : lines) {
-        while (publication->offer(tern::as_bytes(line)) < 0) idle->idle(0);
+        while (publication->offer(line) < 0) idle->idle(0);
         while (subscription->poll(print, 1) == 0) idle->idle(0);
     }
 }

@@ -23,7 +23,6 @@
 #include "examples/numbered_requests.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/cluster_client.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace {
 
@@ -105,7 +104,7 @@ class Client {
             try {
                 if (!session_) connect();
                 const std::int64_t term = session_->async().leadership_term_id();
-                session_->send(tern::as_bytes(request));
+                session_->send(request);
                 session_->poll_until(
                     [&] {
                         return answered_ == number ||
@@ -136,7 +135,7 @@ class Client {
         tern::client::Context aeron;
         aeron.aeron_directory = aeron_directory_;
         aeron.error_handler = [](const std::exception&) {};  // what matters makes a call fail
-        session_ = ClusterClient::connect(context, aeron, platform_);
+        session_ = ClusterClient::connect(context, aeron);
     }
 
     void on_message(std::string_view text) {
@@ -148,7 +147,6 @@ class Client {
         answer_ = text;
     }
 
-    const tern::platform::Platform platform_ = tern::platform::posix::make_platform();
     std::string aeron_directory_;
     std::string ingress_endpoints_;
     std::string name_;

@@ -8,13 +8,11 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/cluster_client.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace {
 
 void run(const std::string& aeron_directory, const std::string& ingress_endpoints,
          const std::vector<std::string>& names) {
-    const tern::platform::Platform platform = tern::platform::posix::make_platform();
     std::size_t answers = 0;
 
     tern::cluster::ClusterClientContext context;
@@ -28,8 +26,8 @@ void run(const std::string& aeron_directory, const std::string& ingress_endpoint
     tern::client::Context aeron;
     aeron.aeron_directory = aeron_directory;
 
-    const auto cluster = tern::cluster::ClusterClient::connect(context, aeron, platform);
-    for (const std::string& name : names) cluster->send(tern::as_bytes(name));
+    const auto cluster = tern::cluster::ClusterClient::connect(context, aeron);
+    for (const std::string& name : names) cluster->send(name);
     cluster->poll_until([&] { return answers == names.size(); }, "all greetings");
     cluster->close();
 }

@@ -9,7 +9,6 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/platform/idle_strategy.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace {
 
@@ -17,14 +16,13 @@ void run(const std::string& aeron_directory, const std::string& channel, std::in
          const std::vector<std::string>& lines) {
     tern::client::Context context;
     context.aeron_directory = aeron_directory;
-    const auto aeron =
-        tern::client::Aeron::connect(context, tern::platform::posix::make_platform());
+    const auto aeron = tern::client::Aeron::connect(context);
     const auto publication = aeron->add_publication(channel, stream_id);
     const auto idle = tern::platform::make_idle_strategy("backoff");
 
     for (const std::string& line : lines) {
         // Negative: no subscriber yet, or it is behind. Its name says which.
-        while (publication->offer(tern::as_bytes(line)) < 0) idle->idle(0);
+        while (publication->offer(line) < 0) idle->idle(0);
     }
     fmt::print("published {} lines, up to position {}\n", lines.size(), publication->position());
     // Closing does not wait for subscribers: the driver sends what is left.

@@ -8,7 +8,6 @@
 #include "tern/archive/client/archive_client.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/platform/idle_strategy.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace {
 
@@ -21,7 +20,7 @@ std::int64_t record(tern::archive::ArchiveClient& archive, const std::vector<std
                     tern::platform::IdleStrategy& idle) {
     const auto publication = archive.add_recorded_exclusive_publication(kChannel, kLiveStream);
     for (const std::string& line : lines) {
-        while (publication->offer(tern::as_bytes(line)) < 0) idle.idle(0);
+        while (publication->offer(line) < 0) idle.idle(0);
     }
     std::int64_t id = -1;
     while (id < 0) {
@@ -34,13 +33,12 @@ std::int64_t record(tern::archive::ArchiveClient& archive, const std::vector<std
 
 void run(const std::string& aeron_directory, const std::string& control_channel,
          const std::vector<std::string>& lines) {
-    const tern::platform::Platform platform = tern::platform::posix::make_platform();
     const auto idle = tern::platform::make_idle_strategy("backoff");
     tern::archive::ArchiveClientContext context;
     context.aeron_directory = aeron_directory;
     context.control_request_channel = control_channel;
     context.control_response_channel = "aeron:udp?endpoint=localhost:0";
-    const auto archive = tern::archive::ArchiveClient::connect(context, platform);
+    const auto archive = tern::archive::ArchiveClient::connect(context);
 
     const std::int64_t id = record(*archive, lines, *idle);
     fmt::print("recording {} has {} lines\n", id, lines.size());

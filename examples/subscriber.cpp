@@ -9,15 +9,13 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/platform/idle_strategy.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace {
 
 void run(const std::string& aeron_directory, const std::string& channel, std::int32_t stream_id) {
     tern::client::Context context;
     context.aeron_directory = aeron_directory;
-    const auto aeron =
-        tern::client::Aeron::connect(context, tern::platform::posix::make_platform());
+    const auto aeron = tern::client::Aeron::connect(context);
     const auto subscription = aeron->add_subscription(channel, stream_id);
     const auto idle = tern::platform::make_idle_strategy("backoff");
     fmt::print("waiting on {} stream {}\n", channel, stream_id);

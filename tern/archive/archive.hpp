@@ -32,7 +32,7 @@
 
 #include "tern/archive/archive_context.hpp"
 #include "tern/base/agent.hpp"
-#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::archive {
 
@@ -42,8 +42,8 @@ class Archive {
 
     /// Throws ConfigurationError, CatalogError, platform::StorageError, or Error when another
     /// archive is active on the directory or no driver is there; nothing is left behind then.
-    [[nodiscard]] static std::unique_ptr<Archive> launch(ArchiveContext context,
-                                                         platform::Platform platform);
+    [[nodiscard]] static std::unique_ptr<Archive> launch(
+        ArchiveContext context, platform::Platform platform = platform::posix::make_platform());
     ~Archive();  ///< closes
     Archive(const Archive&) = delete;
     Archive& operator=(const Archive&) = delete;

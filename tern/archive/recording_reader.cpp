@@ -4,10 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 
 #include "tern/archive/frame_layout.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/logbuffer/term_reader.hpp"
+#include "tern/wire/udp_frames.hpp"
 
 namespace tern::archive {
 namespace {
@@ -108,25 +111,38 @@ std::expected<RecordingReader::Block, std::string> RecordingReader::read(Bytes b
     return block;
 }
 
+/// Most frames are as long as the one before: where the next one begins need not be waited for.
+std::int64_t RecordingReader::take_like(std::int32_t frame_length, std::byte* frames,
+                                        std::int64_t room, Identity identity) noexcept {
+    const std::int64_t aligned = aligned_frame_length(frame_length);
+    std::int64_t taken = 0;
+    for (; taken + aligned <= room; taken += aligned) {
+        prefetch_to_read(frames + taken + logbuffer::kBytesAhead);
+        const auto next = load<wire::FrameHeader>(frames + taken);
+        if (next.frame_length != frame_length || next.type != wire::kDataFrameType) break;
+        store(frames + taken + offsetof(wire::DataHeader, session_id), identity);
+    }
+    return taken;
+}
+
 std::expected<RecordingReader::Block, std::string> RecordingReader::take_frames(
     const Found& found, std::int64_t stop, std::int64_t limit, const Identity& identity) const {
     const std::int64_t term_remainder = geometry_.term_length - geometry_.term_offset(position_);
     const std::int64_t wanted = std::ssize(found.bytes);
-    std::array<std::byte, wire::kDataHeaderLength> first;
-    store(first.data(), found.head);
-    std::ranges::copy(found.bytes.first(first.size()).subspan(kHeadLength),
-                      first.begin() + kHeadLength);
     const auto block = [&](std::int64_t length, std::int32_t padding_length = 0) {
         return Block{found.bytes.first(static_cast<std::size_t>(length)), found.head,
                      padding_length};
     };
+    const std::int64_t end = std::min({wanted, found.length, limit - position_});
     std::int64_t offset = 0;
     while (offset < wanted && position_ + offset < limit) {
         if (position_ + offset + wire::kDataHeaderLength > stop) break;
         if (offset + wire::kDataHeaderLength > found.length)
             return std::unexpected(unexpected_end(offset));
         std::byte* const at = found.bytes.data() + offset;
-        const auto frame = load<wire::DataHeader>(offset == 0 ? first.data() : at);
+        prefetch_to_read(at + logbuffer::kBytesAhead);
+        const auto frame = offset == 0 ? std::bit_cast<wire::FrameHeader>(found.head)
+                                       : load<wire::FrameHeader>(at);
         const std::int64_t aligned = aligned_frame_length(frame.frame_length);
         if (frame.frame_length < wire::kDataHeaderLength || offset + aligned > term_remainder ||
             (frame.type != wire::kDataFrameType && frame.type != wire::kPadFrameType)) {
@@ -147,6 +163,9 @@ std::expected<RecordingReader::Block, std::string> RecordingReader::take_frames(
         }
         store(at + offsetof(wire::DataHeader, session_id), identity);
         offset += aligned;
+        if (checksum_ == Checksum::none)
+            offset +=
+                take_like(frame.frame_length, found.bytes.data() + offset, end - offset, identity);
     }
     return block(offset);
 }

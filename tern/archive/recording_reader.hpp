@@ -77,6 +77,9 @@ class RecordingReader {
                                                                 std::int64_t stop,
                                                                 std::int64_t limit,
                                                                 const Identity& identity) const;
+    /// Data frames of that length in a row, within `room` bytes. Returns how many bytes they are.
+    static std::int64_t take_like(std::int32_t frame_length, std::byte* frames, std::int64_t room,
+                                  Identity identity) noexcept;
 
     platform::Storage& storage_;
     std::string archive_directory_;

@@ -49,7 +49,7 @@
 #include "tern/client/subscription.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/platform/agent_runner.hpp"
-#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::client {
 
@@ -58,8 +58,8 @@ class Aeron {
     /// Connects to the driver, waiting for it at most for the driver timeout, between looks through
     /// Context::await_idle. Throws DriverTimeoutException naming what was awaited, Error when the
     /// driver's version is not compatible. What `platform` refers to must outlive the client.
-    [[nodiscard]] static std::unique_ptr<Aeron> connect(Context context,
-                                                        platform::Platform platform);
+    [[nodiscard]] static std::unique_ptr<Aeron> connect(
+        Context context = {}, platform::Platform platform = platform::posix::make_platform());
 
     /// Closes.
     ~Aeron();

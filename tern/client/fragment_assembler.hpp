@@ -98,8 +98,7 @@ class ImageControlledFragmentAssembler {
         if ((header.flags() & wire::data_flags::kUnfragmented) == wire::data_flags::kUnfragmented) {
             return handler(payload, header);
         }
-        if (!assemble(builder, payload, header)) return ControlledAction::continue_;
-        return deliver(handler, builder, header);
+        return handle_part(handler, builder, payload, header);
     }
 
     /// Hands on the message that is complete in a builder.
@@ -112,6 +111,13 @@ class ImageControlledFragmentAssembler {
     }
 
   private:
+    [[gnu::noinline]] static ControlledAction handle_part(Handler& handler, BufferBuilder& builder,
+                                                          ConstBytes payload,
+                                                          const Header& header) {
+        if (!assemble(builder, payload, header)) return ControlledAction::continue_;
+        return deliver(handler, builder, header);
+    }
+
     Handler handler_;
     BufferBuilder builder_;
 };
@@ -175,9 +181,7 @@ class ControlledFragmentAssembler {
         if ((header.flags() & wire::data_flags::kUnfragmented) == wire::data_flags::kUnfragmented) {
             return handler_(payload, header);
         }
-        const auto builder = builders_.assemble(payload, header);
-        if (builder == nullptr) return ControlledAction::continue_;
-        return ImageControlledFragmentAssembler<Handler>::deliver(handler_, *builder, header);
+        return handle_part(payload, header);
     }
 
     /// Frees what is kept for a session; false when there is nothing.
@@ -185,6 +189,12 @@ class ControlledFragmentAssembler {
     void clear() { builders_.clear(); }
 
   private:
+    [[gnu::noinline]] ControlledAction handle_part(ConstBytes payload, const Header& header) {
+        const auto builder = builders_.assemble(payload, header);
+        if (builder == nullptr) return ControlledAction::continue_;
+        return ImageControlledFragmentAssembler<Handler>::deliver(handler_, *builder, header);
+    }
+
     Handler handler_;
     SessionBuilders builders_;
 };

@@ -24,6 +24,9 @@ class Publication final : public PublicationBase {
 
     /// Copies the message into the log.
     std::int64_t offer(ConstBytes message);
+    std::int64_t offer(const TextMessage auto& text) {
+        return offer(as_bytes(std::string_view(text)));
+    }
     std::int64_t offer(ConstBytes message, ReservedValueSupplier reserved_value);
     /// One message made of the parts, in order.
     std::int64_t offer(std::span<const ConstBytes> parts);

@@ -21,7 +21,7 @@
 #include "tern/archive/archive.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/driver/media_driver.hpp"
-#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::node {
 
@@ -40,8 +40,9 @@ struct ArchivingDriverContext {
 
 class ArchivingDriver {
   public:
-    [[nodiscard]] static std::unique_ptr<ArchivingDriver> launch(ArchivingDriverContext context,
-                                                                 platform::Platform platform);
+    [[nodiscard]] static std::unique_ptr<ArchivingDriver> launch(
+        ArchivingDriverContext context,
+        platform::Platform platform = platform::posix::make_platform());
     ~ArchivingDriver();  ///< closes
     ArchivingDriver(const ArchivingDriver&) = delete;
     ArchivingDriver& operator=(const ArchivingDriver&) = delete;

@@ -20,7 +20,7 @@
 #include "tern/cluster/backup/cluster_backup.hpp"
 #include "tern/node/archiving_driver.hpp"
 #include "tern/platform/agent_runner.hpp"
-#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::node {
 
@@ -44,8 +44,8 @@ struct BackupNodeContext {
 
 class BackupNode {
   public:
-    [[nodiscard]] static std::unique_ptr<BackupNode> launch(BackupNodeContext context,
-                                                            platform::Platform platform);
+    [[nodiscard]] static std::unique_ptr<BackupNode> launch(
+        BackupNodeContext context, platform::Platform platform = platform::posix::make_platform());
     ~BackupNode();  ///< closes
     BackupNode(const BackupNode&) = delete;
     BackupNode& operator=(const BackupNode&) = delete;

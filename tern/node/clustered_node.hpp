@@ -42,7 +42,7 @@
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/driver/media_driver.hpp"
 #include "tern/platform/agent_runner.hpp"
-#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::node {
 
@@ -89,8 +89,8 @@ enum class CloseStep : std::uint8_t { stop_cluster, container, module, archive, 
 
 class ClusteredNode {
   public:
-    [[nodiscard]] static std::unique_ptr<ClusteredNode> launch(NodeContext context,
-                                                               platform::Platform platform);
+    [[nodiscard]] static std::unique_ptr<ClusteredNode> launch(
+        NodeContext context, platform::Platform platform = platform::posix::make_platform());
     ~ClusteredNode();  ///< closes
     ClusteredNode(const ClusteredNode&) = delete;
     ClusteredNode& operator=(const ClusteredNode&) = delete;

@@ -318,8 +318,10 @@ TEST_F(PersistentSubscriptions, AreClosedByTheirHandlers) {
     auto live = publish_recorded(kPublished);
     int offered = 50;
     offer(*live.publication, 0, offered);
-    for (const State wanted : {State::replay, State::attempt_switch, State::live}) {
+    // False where it went live without a message in that state.
+    const auto close_in = [&](State wanted) {
         auto reader = read(context_of(live.id));
+        bool was_there = false;
         await(
             [&] {
                 const bool is_near = reader->next() + 3 > offered;
@@ -327,13 +329,18 @@ TEST_F(PersistentSubscriptions, AreClosedByTheirHandlers) {
                 (*reader)->poll(
                     [&](ConstBytes message, const client::Header&) {
                         reader->check()(message);
-                        if ((*reader)->state() == wanted) (*reader)->begin_close();
+                        was_there |= (*reader)->state() == wanted;
+                        if (was_there || (*reader)->is_live()) (*reader)->begin_close();
                     },
                     2);
                 return (*reader)->is_closed();
             },
             fmt::format("the close in state {}", static_cast<int>(wanted)));
         EXPECT_THAT(reader->errors(), IsEmpty());
+        return was_there;
+    };
+    for (const State wanted : {State::replay, State::attempt_switch, State::live}) {
+        for (int attempts = 1; !close_in(wanted); ++attempts) ASSERT_LT(attempts, 20);
     }
 }
 

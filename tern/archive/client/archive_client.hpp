@@ -28,6 +28,7 @@
 
 #include "tern/archive/client/async_archive_client.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::archive {
 
@@ -39,14 +40,13 @@ class ArchiveClient {
     using Idle = std::function<void(int work_count)>;
 
     /// `aeron` must outlive the archive client.
-    [[nodiscard]] static std::unique_ptr<ArchiveClient> connect(ArchiveClientContext context,
-                                                                client::Aeron& aeron,
-                                                                platform::Platform platform,
-                                                                Idle idle = {});
+    [[nodiscard]] static std::unique_ptr<ArchiveClient> connect(
+        ArchiveClientContext context, client::Aeron& aeron,
+        platform::Platform platform = platform::posix::make_platform(), Idle idle = {});
     /// With an Aeron client of its own, on context.aeron_directory.
-    [[nodiscard]] static std::unique_ptr<ArchiveClient> connect(ArchiveClientContext context,
-                                                                platform::Platform platform,
-                                                                Idle idle = {});
+    [[nodiscard]] static std::unique_ptr<ArchiveClient> connect(
+        ArchiveClientContext context,
+        platform::Platform platform = platform::posix::make_platform(), Idle idle = {});
     ~ArchiveClient();  ///< closes
     ArchiveClient(const ArchiveClient&) = delete;
     ArchiveClient& operator=(const ArchiveClient&) = delete;

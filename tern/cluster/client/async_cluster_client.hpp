@@ -99,6 +99,9 @@ class AsyncClusterClient {
     // front of: a message has at most max_message_length() - 32 bytes, a claim at most
     // max_payload_length() - 32; longer ones throw Error.
     std::int64_t offer(ConstBytes message);
+    std::int64_t offer(const TextMessage auto& text) {
+        return offer(as_bytes(std::string_view(text)));
+    }
     /// One message made of the parts, in order.
     std::int64_t offer(std::span<const ConstBytes> parts);
     /// The message goes to claim.payload().subspan(kSessionHeaderLength).

@@ -1,7 +1,7 @@
 #pragma once
 // The cluster client for applications: calls that wait.
 //
-//     auto cluster = ClusterClient::connect(context, aeron_context, platform);
+//     auto cluster = ClusterClient::connect(context);
 //     cluster->send(command);
 //     while (!answered) cluster->poll();                 // egress arrives at context.listener
 //     cluster->close();
@@ -26,6 +26,7 @@
 
 #include "tern/client/context.hpp"
 #include "tern/cluster/client/async_cluster_client.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::cluster {
 
@@ -45,15 +46,13 @@ class ClusterClient {
     using Idle = std::function<void(int work_count)>;
 
     /// With an Aeron client of its own, which is run by the calls here and closed with it.
-    [[nodiscard]] static std::unique_ptr<ClusterClient> connect(ClusterClientContext context,
-                                                                client::Context aeron,
-                                                                platform::Platform platform,
-                                                                Idle idle = {});
+    [[nodiscard]] static std::unique_ptr<ClusterClient> connect(
+        ClusterClientContext context, client::Context aeron = {},
+        platform::Platform platform = platform::posix::make_platform(), Idle idle = {});
     /// On an Aeron client that outlives it.
-    [[nodiscard]] static std::unique_ptr<ClusterClient> connect(ClusterClientContext context,
-                                                                client::Aeron& aeron,
-                                                                platform::Platform platform,
-                                                                Idle idle = {});
+    [[nodiscard]] static std::unique_ptr<ClusterClient> connect(
+        ClusterClientContext context, client::Aeron& aeron,
+        platform::Platform platform = platform::posix::make_platform(), Idle idle = {});
     ~ClusterClient();  ///< closes
     ClusterClient(const ClusterClient&) = delete;
     ClusterClient& operator=(const ClusterClient&) = delete;
@@ -72,12 +71,16 @@ class ClusterClient {
 
     /// As AsyncClusterClient: does not wait.
     std::int64_t offer(ConstBytes message) { return async_.offer(message); }
+    std::int64_t offer(const TextMessage auto& text) {
+        return offer(as_bytes(std::string_view(text)));
+    }
     std::int64_t offer(std::span<const ConstBytes> parts) { return async_.offer(parts); }
     std::int64_t try_claim(std::int32_t length, client::BufferClaim& claim) {
         return async_.try_claim(length, claim);
     }
     /// Waits until the message is accepted, through back pressure and changes of leader.
     void send(ConstBytes message);
+    void send(const TextMessage auto& text) { send(as_bytes(std::string_view(text))); }
     /// Waits until it is sent.
     void send_keep_alive();
     /// Asks for a snapshot and waits until the leader has answered that it begins; throws Error
