@@ -61,11 +61,13 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
         if (is_alive() && options_.on_led && role == cluster::Role::leader)
             options_.on_led(term_id);
     };
+    context.module.on_progress = [this](const cluster::LogProgress& told) { progress = told; };
     return context;
 }
 
 void NodeActor::live(platform::Platform platform) {
     findings_.clear();
+    term_while_closing_ = -1;
     const auto node =
         launch([&] { return node::ClusteredNode::launch(make_context(platform), platform); });
     if (!node) return;
@@ -103,8 +105,9 @@ bool NodeActor::is_in_office() const {
 
 void NodeActor::after_turn_of_module(node::ClusteredNode& node) {
     if (node.module() == nullptr || !is_alive()) return;
-    const std::int64_t recording_id = node.module()->status().log_recording_id;
-    if (recording_id >= 0) log_recording_id_ = recording_id;
+    const auto status = node.module()->status();
+    if (status.log_recording_id >= 0) log_recording_id_ = status.log_recording_id;
+    if (node_ == nullptr && !status.is_closed) term_while_closing_ = status.last_recorded_term_id;
     try {
         node.module()->check_invariants();
     } catch (const Error& error) {

@@ -38,6 +38,11 @@ class NodeActor final : public Actor {
     [[nodiscard]] const NodeLayout& layout() const noexcept { return options_.layout; }
     /// Of the log, in this or an earlier life; -1 before the first.
     [[nodiscard]] std::int64_t log_recording_id() const noexcept { return log_recording_id_; }
+    /// The last term of recording.log while node() is null since it closes, and its module still
+    /// works; else -1.
+    [[nodiscard]] std::int64_t term_while_closing() const noexcept {
+        return is_alive() ? term_while_closing_ : -1;
+    }
     /// It leads, and its service reads the log.
     [[nodiscard]] bool is_serving() const;
     /// It leads or follows, and its service reads the log.
@@ -47,6 +52,8 @@ class NodeActor final : public Actor {
     /// The consensus module gets no turns for so long, as if its thread got no processor.
     void stall_module(std::int64_t duration_ns);
     void set_may_fail(bool may_fail) noexcept { options_.may_fail = may_fail; }
+    /// What its module has told last.
+    cluster::LogProgress progress{};
     /// Between two steps of its closing it waits until this says so. Empty: it does not wait.
     std::function<bool(node::CloseStep done)> may_close_on;
 
@@ -65,6 +72,7 @@ class NodeActor final : public Actor {
     node::ClusteredNode* node_ = nullptr;
     const Agent* module_turn_ = nullptr;
     std::int64_t log_recording_id_ = -1;
+    std::int64_t term_while_closing_ = -1;
     std::vector<std::string> findings_;
 };
 

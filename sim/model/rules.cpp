@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <utility>
 
 namespace tern::model {
@@ -161,12 +162,10 @@ void apply_up_to(Member& member, int position) {
 }
 
 int quorum_position(const Member& leader, int self) {
-    int best = 0;
-    for (int other = 0; other < kMembers; ++other) {
-        if (other == self) continue;
-        best = std::max<int>(best, nth(leader.others.counted, other));
-    }
-    return std::min<int>(best, leader.length);
+    auto counted = leader.others.counted;
+    nth(counted, self) = 0;
+    std::ranges::sort(counted, std::greater<int>{});
+    return std::min<int>(nth(counted, kOthersNeeded - 1), leader.length);
 }
 
 // --- messages
@@ -271,19 +270,20 @@ void Turn::on_request_vote(int self, int from, const Message& request) {
           .position = member.length});
 }
 
-/// One is enough, of three.
 void Turn::on_yes_vote(int self, int from, const Message& vote) {
     auto& member = nth(world_.members, self);
     if (member.state != State::candidate || vote.term != member.candidate) return;
-    forget_leadership(member);
+    nth(member.others.counted, from) =
+        options_.any_term_counts ? int{vote.position}
+                                 : std::min<int>(vote.position, end_of_term(member, vote.log_term));
+    member.others.voters |= bit(from);
+    if (!are_enough(member.others.voters)) return;
+    member.others.voters = 0;
     member.state = State::leader_replication;
     member.term = member.candidate;
     if (!options_.own_term_forgotten) member.lowest_to_follow = member.term;
     member.leader = self;
     member.notified = 0;
-    nth(member.others.counted, from) =
-        options_.any_term_counts ? int{vote.position}
-                                 : std::min<int>(vote.position, end_of_term(member, vote.log_term));
 }
 
 void Turn::on_new_term(int self, int from, const Message& message) {
@@ -327,6 +327,9 @@ void Turn::begin_following(Member& member, int from, const Message& message) con
     member.term = message.term;
     if (!options_.own_term_forgotten) {
         member.lowest_to_follow = std::max<int>(member.lowest_to_follow, member.term);
+        if (!options_.followed_term_not_durable) {
+            member.candidate_term = std::max<int>(member.candidate_term, member.term);
+        }
     }
     member.candidate = std::max<int>(member.candidate, message.term);
     member.is_behind = member.length < message.position ? 1 : 0;
@@ -443,7 +446,7 @@ void check(World& world) {
             world.violations |= kFollowerHasOtherLog;
         }
     }
-    if (holders < 2) world.violations |= kAcknowledgedNotOnQuorum;
+    if (holders <= kOthersNeeded) world.violations |= kAcknowledgedNotOnQuorum;
 }
 
 }  // namespace tern::model

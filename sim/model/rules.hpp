@@ -67,7 +67,7 @@ void forget_leadership(Member& member);
 void write_row(Member& member, int term, int base, int end);
 /// Its services read the log up to there; a replay and a catch-up write the rows that they meet.
 void apply_up_to(Member& member, int position);
-/// The best of the others, and not more than the leader has itself.
+/// What enough of the others have, and not more than the leader has itself.
 [[nodiscard]] int quorum_position(const Member& leader, int self);
 
 void remove_late(World& world, int index);

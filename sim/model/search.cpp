@@ -4,6 +4,8 @@
 
 #include <algorithm>
 #include <cstring>
+#include <span>
+#include <unordered_map>
 #include <utility>
 
 #include "sim/model/steps.hpp"
@@ -51,6 +53,7 @@ World renamed(const World& world, const Names& names) {
         member.others.at_term = renamed_set(old.others.at_term, names);
         member.others.joined = renamed_set(old.others.joined, names);
         member.others.catching_up = renamed_set(old.others.catching_up, names);
+        member.others.voters = renamed_set(old.others.voters, names);
     }
     for (LateMessage& late : result.late) {
         if (late.message.kind == Kind::none) continue;
@@ -69,20 +72,33 @@ std::uint64_t hash_nameless(const Member& member, int self) {
     return hash(nameless);
 }
 
+/// What a member is, and its name.
+using Rank = std::pair<std::uint64_t, int>;
+
+/// Goes through all orders of members that are alike; false after the last.
+bool next_order(std::span<Rank> ranks) {
+    for (auto begin = ranks.begin(); begin != ranks.end();) {
+        const auto end =
+            std::ranges::upper_bound(begin, ranks.end(), begin->first, {}, &Rank::first);
+        if (std::next_permutation(begin, end)) return true;
+        begin = end;
+    }
+    return false;
+}
+
 /// The same for all namings: the least one of those that sort the members by what they are.
 Fingerprint fingerprint(const World& world) {
-    constexpr std::array<Names, 6> kNamings{
-        {{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}}};
-    std::array<std::uint64_t, kMembers> keys{};
+    std::array<Rank, kMembers> ranks;
     for (int id = 0; id < kMembers; ++id) {
-        nth(keys, id) = hash_nameless(nth(world.members, id), id);
+        nth(ranks, id) = {hash_nameless(nth(world.members, id), id), id};
     }
+    std::ranges::sort(ranks);
     Fingerprint least = UINT64_MAX;
-    for (const Names& names : kNamings) {
-        std::array<std::uint64_t, kMembers> sorted{};
-        for (int id = 0; id < kMembers; ++id) nth(sorted, nth(names, id)) = nth(keys, id);
-        if (std::ranges::is_sorted(sorted)) least = std::min(least, hash(renamed(world, names)));
-    }
+    do {
+        Names names{};
+        for (int name = 0; name < kMembers; ++name) nth(names, nth(ranks, name).second) = name;
+        least = std::min(least, hash(renamed(world, names)));
+    } while (next_order(ranks));
     return std::max<Fingerprint>(least, 1);
 }
 
@@ -170,13 +186,30 @@ std::vector<std::string> trace_to(const Options& options, Seen& seen, Fingerprin
     return lines;
 }
 
-/// Moves `count` of the worlds, drawn with the seed, to the front, and drops the others.
+/// What is on the disks, who leads, and what was acknowledged.
+std::uint64_t kind_of(const World& world) {
+    std::uint64_t kind = hash(world.acknowledged);
+    for (const Member& member : world.members) {
+        const int office = member.leads() ? 8 * member.term + static_cast<int>(member.state) : 0;
+        kind += hash(hash(member.log) + static_cast<std::uint64_t>(8 * office + member.last_row));
+    }
+    return kind;
+}
+
+/// Keeps `count` of the worlds, drawn with the seed, and as many of a rare kind as of a common one:
+/// in most, members only look for each other.
 void sample(std::vector<World>& worlds, std::uint64_t count, std::uint64_t& draws) {
-    for (std::uint64_t at = 0; at < count; ++at) {
+    std::unordered_map<std::uint64_t, std::size_t> drawn;     // of each kind
+    std::vector<std::pair<std::size_t, std::size_t>> places;  // within its kind, and among all
+    for (std::size_t at = 0; at < worlds.size(); ++at) {
         draws += platform::kSplitMixIncrement;
         std::swap(worlds[at], worlds[at + platform::split_mix(draws) % (worlds.size() - at)]);
+        places.emplace_back(drawn[kind_of(worlds[at])]++, at);
     }
-    worlds.resize(count);
+    std::ranges::sort(places);
+    std::vector<World> kept(count);
+    for (std::size_t at = 0; at < count; ++at) kept[at] = worlds[places[at].second];
+    worlds = std::move(kept);
 }
 
 }  // namespace

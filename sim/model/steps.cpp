@@ -1,6 +1,7 @@
 #include "sim/model/steps.hpp"
 
 #include <algorithm>
+#include <cstring>
 
 namespace tern::model {
 namespace {
@@ -78,6 +79,7 @@ void Steps::play(const char* what, int self, int other, Change&& change) {
         sort_late(next);
         check(next);
         next.violations &= options_.violations;
+        if (std::memcmp(&next, &world_, sizeof next) == 0) continue;  // all was lost
         visit_(next, Step{what, self, other, story_});
     } while (choices.next());
 }
@@ -191,7 +193,7 @@ void Steps::leader(int self) {
     }
 }
 
-/// The row and the first entry of the term, once somebody has joined it.
+/// The row and the first entry of the term, once a quorum has joined it.
 void Steps::end_of_leader_election(int self) {
     const Member& own = member(self);
     const bool is_connected = std::ranges::any_of(world_.members, [&](const Member& follower) {
@@ -199,7 +201,7 @@ void Steps::end_of_leader_election(int self) {
                follower.leader == self && follower.term == own.term;
     });
     const int reported = options_.first_entry_unproved ? own.others.at_term : own.others.joined;
-    if (!is_connected || reported == 0) return;
+    if (!is_connected || !are_enough(reported)) return;
     if (own.last_row < own.term) {
         play("writes the row of its term", self, kNone, [](Turn&, Member& changed) {
             write_row(changed, changed.term, changed.length, kNone);
@@ -336,7 +338,8 @@ void run_term(World& world) {
     }
     Member& leader = world.members.front();
     leader.lowest_to_follow = 0;
-    leader.others.counted = {0, 1, 1};
+    leader.others.counted.fill(1);
+    leader.others.counted.front() = 0;
 }
 
 }  // namespace
@@ -344,8 +347,8 @@ void run_term(World& world) {
 World initial_world(int start) {
     World world = new_cluster();
     if (start == 0) return world;
-    constexpr std::array<std::array<int, kMembers>, 4> kEntries{
-        {{1, 1, 1}, {2, 1, 1}, {3, 2, 1}, {2, 2, 0}}};
+    constexpr std::array<std::array<int, 5>, 4> kEntries{
+        {{1, 1, 1, 1, 1}, {2, 1, 1, 1, 1}, {3, 2, 1, 1, 1}, {2, 2, 0, 1, 1}}};
     for (int id = 0; id < kMembers; ++id) {
         const int entries = nth(nth(kEntries, start - 1), id);
         if (entries > 0) give_term(nth(world.members, id), entries);

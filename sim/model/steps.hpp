@@ -55,6 +55,7 @@ class Steps {
 ///   2  term 1 is over; the logs have 2, 1 and 1 entries
 ///   3  term 1 is over; the logs have 3, 2 and 1 entries
 ///   4  term 1 is over; two logs have 2 entries, the third member has lost its disk
+/// Of five members the last two have 1 entry.
 [[nodiscard]] World initial_world(int start);
 
 }  // namespace tern::model

@@ -1,6 +1,6 @@
 #pragma once
-// The world of the consensus model: three members, what is on their disks, and messages between
-// them that were sent and not read yet.
+// The world of the consensus model: three members or five, what is on their disks, and messages
+// between them that were sent and not read yet.
 //
 // A log is a list of entries, and an entry is the term that wrote it; the first one of its term is
 // the NewLeadershipTermEvent. Terms count from 1; 0 is "no term". A position is a number of
@@ -9,13 +9,20 @@
 // A world is a plain value of bytes, without gaps: it is copied, compared and hashed as such.
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <type_traits>
 
 namespace tern::model {
 
+#ifdef TERN_MODEL_OF_FIVE
+inline constexpr int kMembers = 5;
+#else
 inline constexpr int kMembers = 3;
+#endif
+/// So many others make a quorum with a leader.
+inline constexpr int kOthersNeeded = kMembers / 2;
 inline constexpr int kMostEntries = 6;
 inline constexpr int kMostTerms = 4;
 inline constexpr int kMostLate = 3;
@@ -56,6 +63,11 @@ enum class State : std::uint8_t {
     live,
 };
 
+/// Of a set of others.
+[[nodiscard]] constexpr bool are_enough(int set) noexcept {
+    return std::popcount(static_cast<unsigned>(set)) >= kOthersNeeded;
+}
+
 using Log = std::array<Small, kMostEntries>;
 
 struct Member {
@@ -80,12 +92,13 @@ struct Member {
     Small replication_base;
     Small replication_stop;
 
-    /// What a leader knows of the others. Sets have a bit for each member.
+    /// What a candidate or a leader knows of the others. Sets have a bit for each member.
     struct Others {
         std::array<Small, kMembers> counted;  ///< positions, for what a quorum has
         Small at_term;                        ///< have reported from this term
         Small joined;                         ///< have reported from behind this term's row
         Small catching_up;
+        Small voters;  ///< until they are enough
     } others;
 
     [[nodiscard]] bool leads() const noexcept {
@@ -153,6 +166,7 @@ struct Options {
     bool catchup_without_row = false;
     bool first_entry_unproved = false;
     bool own_term_forgotten = false;
+    bool followed_term_not_durable = false;
 
     // Bounds.
     int start = 2;  ///< see initial_world()

@@ -347,7 +347,9 @@ void ClusterScenario::end_clients() {
 /// Sessions of those who went without a word time out, timers fire, messages come.
 void ClusterScenario::settle() {
     const auto& history = checks_.history();
-    run_.await("all timers and messages of the service", kEndsWithinNs,
+    const auto& clock = node_->host().clock();
+    const std::int64_t set_back_ns = clock.latest_epoch_ns() - clock.epoch_ns();
+    run_.await("all timers and messages of the service", kEndsWithinNs + set_back_ns,
                [&] { return history.pending() == 0; });
     run_.await("all sessions to end", kEndsWithinNs, [&] {
         return node_->node()->module()->status().open_session_count == 0 &&

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/scenarios/election_story.hpp"
+#include "tern/memory/mark_file.hpp"
 
 namespace tern::sim {
 namespace {
@@ -388,6 +389,50 @@ void follower_was_away(Run& run) {
     story.end();
 }
 
+/// A follower has caught up before its driver listens for the live log: here, its port is taken.
+void live_log_comes_late(Run& run) {
+    ElectionStory story(run, {.heartbeat_timeout_ns = kSlowHeartbeatNs});
+    auto& late = story.voter();
+    late.node->kill();
+    auto& squatter = late.host->start("squatter");
+    platform::UdpSocketOptions options;
+    options.bind_address = late.host->address().with_port(MembersStage::kLogPort);
+    auto port = squatter.platform().network.open(options);
+    if (!port) return run.violation(port.error().text);
+    story.speak();
+    story.until_it_commits(story.leader());
+    late.node->start();
+    story.until_in(late, ElectionState::follower_catchup);
+    const auto free_ns = run.now_ns() + kSlowHeartbeatNs / 4;
+    story.until("the port to be free", [&] {
+        return run.now_ns() >= free_ns || !story.is_in(late, ElectionState::follower_catchup);
+    });
+    if (run.now_ns() < free_ns) run.violation("a catch-up has ended without the live log");
+    port->reset();
+    run.await("the follower to be back", kSlowHeartbeatNs,
+              [&] { return late.node->is_in_office(); });
+    story.end();
+}
+
+/// What the dead one has left seems to be from the future.
+void clock_is_set_back(Run& run) {
+    constexpr std::int64_t kHourNs = 3'600 * kNanosPerSecond;
+    ElectionStory story(run);
+    auto& dead = story.voter();
+    dead.node->kill();
+    dead.host->clock().jump(-kHourNs);
+    dead.node->start();
+    run.await("the follower to be back", kBackWithinNs, [&] { return dead.node->is_in_office(); });
+    dead.host->clock().jump(-kHourNs);
+    story.stage().pass(2 * memory::kMarkUpdateIntervalMs * kNanosPerMilli);
+    const auto now_ms = dead.node->process()->platform().clock.epoch_ms();
+    if (dead.node->node()->container()->last_sign_of_life_ms() > now_ms) {
+        run.violation("a service shows no life since its clock was set back");
+    }
+    dead.host->clock().jump(2 * kHourNs);
+    story.end();
+}
+
 struct NamedStory {
     std::string_view name;
     void (*play)(Run& run);
@@ -409,6 +454,8 @@ constexpr std::array kElectionStories{
     NamedStory{"fetched tail is cut", fetched_tail_is_cut},
     NamedStory{"word of a dead leader", word_of_a_dead_leader},
     NamedStory{"candidate stands still", candidate_stands_still},
+    NamedStory{"clock is set back", clock_is_set_back},
+    NamedStory{"live log comes late", live_log_comes_late},
 };
 
 constexpr auto kStoryNames = [] {

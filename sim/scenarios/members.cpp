@@ -25,12 +25,13 @@ constexpr FaultSet kPossibleForMembers =
 
 class MembersScenario {
   public:
-    explicit MembersScenario(Run& run)
-        : run_(run), world_(run.make_world(kPossibleForMembers)), stage_(run, draw_spec()) {}
+    /// `members`: 0 draws three or five.
+    explicit MembersScenario(Run& run, int members = 0)
+        : run_(run), world_(run.make_world(kPossibleForMembers)), stage_(run, draw_spec(members)) {}
     void play(bool with_backup = false);
 
   private:
-    [[nodiscard]] MembersSpec draw_spec();
+    [[nodiscard]] MembersSpec draw_spec(int members);
     void operate();
     void replace_machine();
     void fail_over();
@@ -47,11 +48,12 @@ class MembersScenario {
     std::int64_t next_loss_ns_ = 0;
 };
 
-MembersSpec MembersScenario::draw_spec() {
+MembersSpec MembersScenario::draw_spec(int members) {
     auto& prng = run_.prng();
     const auto& on = run_.faults().on;
     MembersSpec spec;
     spec.members = prng.chance(kFiveMembersPpm) ? 5 : 3;
+    if (members != 0) spec.members = members;
     spec.clients = static_cast<int>(prng.between({2, 3}));
     const std::int64_t heartbeat_ms = prng.between({200, 2'000});
     spec.heartbeat_timeout_ns = heartbeat_ms * kNanosPerMilli;
@@ -201,6 +203,8 @@ void MembersScenario::start_on_copy() {
 }  // namespace
 
 void play_members(Run& run) { MembersScenario(run).play(); }
+
+void play_seven_members(Run& run) { MembersScenario(run, 7).play(); }
 
 void play_backup(Run& run) { MembersScenario(run).play(true); }
 

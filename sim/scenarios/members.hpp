@@ -8,6 +8,7 @@
 namespace tern::sim {
 
 void play_members(Run& run);
+void play_seven_members(Run& run);
 
 /// The same with a backup on another host, which has its faults, too. In the end a node that is
 /// started on the copy has the whole history.

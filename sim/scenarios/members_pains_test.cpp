@@ -35,7 +35,7 @@ TEST(Pains, pain_1433_a_member_that_cannot_open_its_log_lets_others_lead) {
         leader.node->kill();
         victim.node->kill();
         platform::UdpSocketOptions options;
-        options.bind_address = victim.host->address().with_port(9004);
+        options.bind_address = victim.host->address().with_port(MembersStage::kLogPort);
         const auto port = squatter.platform().network.open(options);
         if (!port) return run.violation(port.error().text);
         cluster.serve_again("while a port is taken");

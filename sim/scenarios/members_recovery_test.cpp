@@ -120,5 +120,54 @@ TEST(MembersRecovery, a_member_whose_archive_cannot_start_closes_at_once) {
     });
 }
 
+TEST(MembersRecovery, that_takes_long_tells_how_far_it_is) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.heartbeat_timeout_ns = 3 * kNanosPerSecond});
+        auto& away = cluster.await_leader();
+        cluster.pass(kNanosPerSecond);
+        cluster.lose(away, true);
+        cluster.serve_again("without it");
+        cluster.pass(kNanosPerSecond);
+        away.host->disk().bring_back("/tern", {});
+        cluster.bring_back();
+        for (const auto& step : {std::pair(ElectionState::follower_log_replication, "fetching"),
+                                 std::pair(ElectionState::follower_replay, "replaying"),
+                                 std::pair(ElectionState::follower_catchup, "catching up")}) {
+            run.await(step.second, kStoryPatienceNs,
+                      [&] { return status_of(away).election_state == step.first; });
+            const auto& told = away.node->progress;
+            for (int i = 0; i < 10 && !told.activity.starts_with(step.second); ++i) {
+                away.node->stall_module(kNanosPerSecond / 2);
+                run.pass(kNanosPerSecond / 2);
+            }
+            EXPECT_TRUE(told.activity.starts_with(step.second)) << step.second;
+            EXPECT_LE(told.position, told.end_position);
+            EXPECT_GT(told.end_position, 0);
+        }
+        cluster.finish();
+    });
+}
+
+/// What it says first is lost: its streams are not connected yet.
+TEST(MembersRecovery, of_a_follower_waits_for_no_status_interval) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.heartbeat_timeout_ns = 20 * kNanosPerSecond});  // 2 s, then
+        run.await("a follower", kStoryPatienceNs, [&] { return cluster.follower() != nullptr; });
+        auto& member = *cluster.follower();
+        const auto is_looking = [&] {
+            return status_of(member).election_state == ElectionState::canvass;
+        };
+        member.node->ask_to_end();
+        run.await("its end", kStoryPatienceNs, [&] { return !member.node->is_running(); });
+        cluster.lose(member, false);
+        member.node->start();
+        run.await("it to look for the leader", kStoryPatienceNs, is_looking);
+        run.pass(10 * kNanosPerMilli);
+        cluster.bring_back();
+        run.await("it to find the leader", kNanosPerSecond, [&] { return !is_looking(); });
+        cluster.finish();
+    });
+}
+
 }  // namespace
 }  // namespace tern::sim

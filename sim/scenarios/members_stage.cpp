@@ -41,8 +41,8 @@ void MembersStage::add_members(const MembersSpec& spec) {
         auto& host = world_.add_host(fmt::format("node-{}", id));
         members_.push_back({.id = id, .host = &host, .node = nullptr});
         const auto ip = address_of(host);
-        all += fmt::format("{}{},{ip}:9002,{ip}:9003,{ip}:9004,{ip}:0,{ip}:8010",
-                           id == 0 ? "" : "|", id, fmt::arg("ip", ip));
+        all += fmt::format("{}{},{ip}:9002,{ip}:9003,{ip}:{},{ip}:0,{ip}:8010", id == 0 ? "" : "|",
+                           id, kLogPort, fmt::arg("ip", ip));
         ingress_endpoints_ += fmt::format("{}{}={}:9002", id == 0 ? "" : ",", id, ip);
     }
     for (std::int32_t id = 0; id < spec.members; ++id) add_member(id, spec, all);
@@ -64,6 +64,7 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec, const st
         {"aeron.archive.control.channel", "aeron:udp?endpoint=" + ip + ":8010"},
         {"aeron.archive.file.sync.level", std::to_string(spec.sync_level)},
         {"aeron.archive.catalog.file.sync.level", std::to_string(spec.sync_level)},
+        {"aeron.archive.catalog.capacity", "64k"},  // a simulated sync copies all of it
         {"aeron.cluster.leader.heartbeat.timeout", fmt::format("{}ms", heartbeat_ms)},
         {"aeron.cluster.leader.heartbeat.interval", fmt::format("{}ms", heartbeat_ms / 8)},
         {"aeron.cluster.startup.canvass.timeout", fmt::format("{}ms", 3 * heartbeat_ms)},
@@ -168,18 +169,20 @@ cluster::ConsensusModule* MembersStage::module_of(const Member& member) const {
 
 /// Whose log outranks whose: all members at one moment, before anything happens to them.
 void MembersStage::watch_terms() {
+    statuses_.clear();
     for (const auto& member : members_) {
-        const auto* module = module_of(member);
-        if (module != nullptr) terms_.has(member.id, module->status().last_recorded_term_id);
-    }
-    for (const auto& member : members_) {
+        if (const auto term_id = member.node->term_while_closing(); term_id >= 0)
+            terms_.has(member.id, term_id);
         const auto* module = module_of(member);
         if (module == nullptr) continue;
-        const auto status = module->status();
+        const auto& status = statuses_.emplace_back(&member, module->status()).second;
+        terms_.has(member.id, status.last_recorded_term_id);
+    }
+    for (const auto& [member, status] : statuses_) {
         const bool is_ready = status.election_state == cluster::ElectionState::leader_ready ||
                               status.election_state == cluster::ElectionState::closed;
         if (status.role != cluster::Role::leader || !is_ready) continue;
-        const auto found = terms_.leads(member.id, status.leadership_term_id);
+        const auto found = terms_.leads(member->id, status.leadership_term_id);
         if (found) run_.violation(*found);
         if (status.election_state == cluster::ElectionState::closed) watch_followers(status);
     }
@@ -187,15 +190,14 @@ void MembersStage::watch_terms() {
 
 /// What a follower in office has applied its leader has committed: else it may still be cut.
 void MembersStage::watch_followers(const cluster::ConsensusModuleStatus& leader) {
-    for (const auto& member : members_) {
-        if (!member.node->is_in_office()) continue;
-        const auto status = module_of(member)->status();
+    for (const auto& [member, status] : statuses_) {
         const bool is_follower = status.role == cluster::Role::follower &&
                                  status.leadership_term_id == leader.leadership_term_id;
         if (!is_follower || status.commit_position <= leader.commit_position) continue;
+        if (!member->node->is_in_office()) continue;
         run_.violation(fmt::format(
             "member {} has applied the log up to {}, of which its leader has committed {}",
-            member.id, status.commit_position, leader.commit_position));
+            member->id, status.commit_position, leader.commit_position));
     }
 }
 
@@ -253,6 +255,10 @@ void MembersStage::fail_over(const std::function<Member&()>& whom, bool by_death
     for (auto& client : clients_) client->set_quiet(true);
     run_.await("all clients to be served, and quiet", kAllServedWithinNs, [&] {
         start_all();
+        // A majority has to be left: one that was killed as it started stays away for 10 s.
+        const auto running = std::ranges::count_if(
+            members_, [&](const Member& member) { return module_of(member) != nullptr; });
+        if (std::cmp_less_equal(running, cluster::quorum_threshold(members_.size()))) return false;
         return leader() != nullptr && std::ranges::all_of(clients_, [](const auto& client) {
                    return client->is_served();
                });
@@ -295,7 +301,14 @@ void MembersStage::agree() {
         return std::ranges::all_of(
             members_, [](const Member& member) { return member.node->is_in_office(); });
     });
-    run_.await("all timers and messages of the service", kAllEndWithinNs,
+    // A timer that was set by one leader's clock is due by the next one's.
+    std::int64_t latest_ns = 0;
+    std::int64_t earliest_ns = INT64_MAX;
+    for (const auto& member : members_) {
+        latest_ns = std::max(latest_ns, member.host->clock().latest_epoch_ns());
+        earliest_ns = std::min(earliest_ns, member.host->clock().epoch_ns());
+    }
+    run_.await("all timers and messages of the service", kAllEndWithinNs + latest_ns - earliest_ns,
                [&] { return checks_.history().pending() == 0; });
     run_.await("all services to have all of the log, and no sessions", kAllEndWithinNs, [&] {
         return std::ranges::all_of(members_, [&](const Member& member) {

@@ -38,6 +38,8 @@ struct MembersSpec {
 
 class MembersStage {
   public:
+    static constexpr std::uint16_t kLogPort = 9004;
+
     struct Member {
         std::int32_t id;
         virtual_world::Host* host;
@@ -101,6 +103,7 @@ class MembersStage {
     TermRowChecker terms_;
     SnapshotChecker snapshots_;
     std::vector<Member> members_;
+    std::vector<std::pair<const Member*, cluster::ConsensusModuleStatus>> statuses_;  // at a look
     virtual_world::Host* client_host_ = nullptr;
     std::unique_ptr<DriverActor> client_driver_;
     std::vector<std::unique_ptr<KvClientActor>> clients_;

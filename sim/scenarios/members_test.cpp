@@ -7,6 +7,7 @@
 
 #include <array>
 
+#include "sim/scenarios/members_story.hpp"
 #include "sim/scenarios/scenario.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -26,6 +27,47 @@ INSTANTIATE_TEST_SUITE_P(Some, MembersSeeds, ::testing::Range<std::uint64_t>(1, 
 TEST(MembersOfFreshSeeds, AreGood) {
     const platform::Platform machine = platform::posix::make_platform();
     for (int i = 0; i < 3; ++i) kMembersRuns.expect_good(machine.random.next_u64() >> 1);
+}
+
+TEST(SevenMembers, LiveThroughAllFaults) {
+    const Scenario seven{"seven members", "", "", play_seven_members};
+    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
+        const Report report = play(seven, {.seed = seed, .duration_ns = kMembersRuns.duration_ns});
+        EXPECT_TRUE(report.is_good()) << describe(seven, report);
+    }
+}
+
+TEST(SevenMembers, GoOnWithoutThreeAndNotWithoutFour) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.members = 7});
+        const auto& client = *cluster.clients().front();
+        for (int lost = 1; lost <= 3; ++lost) {
+            cluster.await_leader().node->kill();
+            cluster.await_leader();
+            const auto before = client.answered();
+            run.await("answers", kStoryPatienceNs, [&] { return client.answered() > before + 10; });
+        }
+        cluster.await_leader().node->kill();
+        cluster.pass(3 * kNanosPerSecond);
+        EXPECT_EQ(cluster.leader(), nullptr);
+        cluster.serve_again("with all");
+        cluster.finish();
+    });
+}
+
+TEST(AnAppointedLeader, IsTheOnlyOneThatLeads) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.settings = {{"aeron.cluster.appointed.leader.id", "2"}}});
+        auto& appointed = cluster.await_leader();
+        EXPECT_EQ(appointed.id, 2);
+        cluster.lose(appointed, false);
+        cluster.pass(3 * kNanosPerSecond);
+        EXPECT_EQ(cluster.leader(), nullptr);
+        cluster.bring_back();
+        cluster.serve_again("with it");
+        EXPECT_EQ(cluster.await_leader().id, 2);
+        cluster.finish();
+    });
 }
 
 #ifdef TERN_PLANTED_FAULTS

@@ -21,15 +21,18 @@ inline constexpr int kMaxPollsInTurn = 64;
 
 /// Calls poll(), which reads up to `fragment_limit` fragments and returns how many, until it finds
 /// fewer or the turn is over. Returns how many there were in all.
+/// It is one loop without calls, but for what its caller has marked `noinline`: all that is rare.
 template <typename Poll>
-int read_for_a_turn(platform::Clock& clock, int fragment_limit, Poll&& poll) {
-    int fragments = poll();
-    if (fragments < fragment_limit) return fragments;
-    const std::int64_t end_ns = clock.nano_time() + kReadingTurnNs;
-    for (int polls = 1; polls < kMaxPollsInTurn; ++polls) {
+[[gnu::flatten]] int read_for_a_turn(platform::Clock& clock, int fragment_limit, Poll&& poll) {
+    int fragments = 0;
+    std::int64_t end_ns = 0;
+    for (int polls = 0; polls < kMaxPollsInTurn; ++polls) {
         const int more = poll();
         fragments += more;
-        if (more < fragment_limit || clock.nano_time() >= end_ns) break;
+        if (more < fragment_limit) break;
+        const std::int64_t now_ns = clock.nano_time();
+        if (polls == 0) end_ns = now_ns + kReadingTurnNs;
+        if (now_ns >= end_ns) break;
     }
     return fragments;
 }

@@ -1,6 +1,6 @@
 #pragma once
-// Offers the messages of sessions: the session's header, and the application's bytes behind it
-// (CLF-3). One that fits a frame is written where it will be sent from.
+// Reads and offers the messages of sessions: the session's header, and the application's bytes
+// behind it (CLF-3). One that fits a frame is written where it will be sent from.
 //
 // Thread safety: that of the publication.
 
@@ -14,6 +14,26 @@
 #include "tern/wire/sbe.hpp"
 
 namespace tern::cluster {
+
+// Nearly all of a log, an ingress and an egress are such messages. These two tell what
+// wire::decode() does, in registers; readers have them in their loop, and all else out of line.
+
+/// False for other messages, and for malformed ones.
+[[nodiscard]] inline bool is_session_message(ConstBytes message) noexcept {
+    constexpr wire::Template kId = wire::cluster::SessionMessageHeader::kId;
+    if (message.size() < kSessionHeaderLength) return false;
+    const auto header = load<wire::MessageHeader>(message.data());
+    const std::size_t end = wire::MessageHeader::kLength + header.block_length;
+    return header.schema_id == kId.schema.id && header.template_id == kId.id &&
+           end >= kSessionHeaderLength && end <= message.size();
+}
+
+[[nodiscard]] inline wire::cluster::SessionMessageHeader session_header_of(
+    ConstBytes message) noexcept {
+    return {.leadership_term_id = load<std::int64_t>(message.data() + 8),
+            .cluster_session_id = load<std::int64_t>(message.data() + 16),
+            .timestamp = load<std::int64_t>(message.data() + 24)};
+}
 
 /// Whether a message with `payload_length` bytes of the application's can be claimed.
 template <typename Publication>

@@ -104,7 +104,7 @@ TEST_F(ClusterBackupOnTheMachine, goes_on_from_another_member_when_the_first_die
     rig_.count(100);
 }
 
-TEST_F(ClusterBackupOnTheMachine, later_snapshots_come_when_they_are_asked_for) {
+TEST_F(ClusterBackupOnTheMachine, pain_1467_later_snapshots_come_when_they_are_asked_for) {
     backup_.start();
     const std::int32_t supplier = backup_.await_supplier();
     backup_.await_line("up to date at");

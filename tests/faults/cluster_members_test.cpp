@@ -53,6 +53,21 @@ TEST_F(ClusterMembersOnTheMachine, a_killed_follower_catches_up) {
     rig_.expect_same_snapshots();
 }
 
+TEST(ClusterUnderLoad, a_follower_that_was_away_for_a_million_messages_catches_up) {
+    ClusterRig rig(10 * kNanosPerSecond);
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig.start(id);
+    const std::int32_t away = (rig.await_all_in_office() + 1) % ClusterRig::kMembers;
+    rig.terminate(away);
+    rig.user().open();
+    rig.user().set_max_unanswered(1'000);
+    for (int i = 0; i < 10; ++i) rig.count(100'000);
+    rig.user().set_max_unanswered(16);
+    rig.start(away);
+    rig.await_all_in_office();
+    rig.count(1'000);
+    rig.expect_same_snapshots();
+}
+
 TEST_F(ClusterMembersOnTheMachine, a_leader_that_stalls_steps_down) {
     const std::int32_t stalled = rig_.await_all_in_office();
     const auto& clock = rig_.platform().clock;

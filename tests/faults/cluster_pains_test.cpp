@@ -84,7 +84,7 @@ class OwnMessages final : public cluster::ClusteredService {
 /// The child: a member with that service, until it is told to end.
 TEST(ClusterPainsMember, DISABLED_Run) {
     const char* text = std::getenv(kMemberSettings);  // NOLINT(concurrency-mt-unsafe)
-    ASSERT_TRUE(text != nullptr) << "run by the tests of this program";
+    if (text == nullptr) FAIL() << "run by the tests of this program";
     Properties properties;
     properties.set_from_text(text, kMemberSettings);
     const auto platform = platform::posix::make_platform();

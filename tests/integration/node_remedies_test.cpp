@@ -19,7 +19,7 @@
 namespace tern::support {
 namespace {
 
-using ::testing::HasSubstr;
+using ::testing::ContainsRegex;
 
 class NodeRemedies : public ::testing::Test {
   protected:
@@ -32,7 +32,7 @@ class NodeRemedies : public ::testing::Test {
         node_.start();
         node_.await([&] { return node_.node().ended(); }, "the node's end");
         node_.close();
-        EXPECT_THAT(node_.node().failure(), HasSubstr(reason));
+        EXPECT_THAT(node_.node().failure(), ContainsRegex(reason));
     }
     /// Of the newest snapshot of the module, which then counts a message that it does not have.
     void damage_snapshot() {
@@ -81,10 +81,12 @@ TEST_F(NodeRemedies, of_another_application_version) {
     for (const bool has_snapshot : {false, true}) {
         version = pack_version(1, 4, 0);
         expect_start();
+        node_.await([&] { return node_.counter(memory::counter_type::kClusterCommitPosition) > 0; },
+                    "the version in the log");
         if (has_snapshot) node_.take_snapshot();
         node_.close();
         version = pack_version(2, 0, 0);
-        expect_refusal("incompatible version");
+        expect_refusal("incompatible (app )?version");  // module or service, whichever is first
     }
     version = pack_version(1, 5, 0);
     expect_start();

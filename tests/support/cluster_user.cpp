@@ -15,7 +15,6 @@ namespace {
 
 // Some 8,000 messages a second: a member that is starved for half a second does not fall out of the
 // log's window.
-constexpr int kMaxUnanswered = 16;
 constexpr std::int64_t kSendIntervalNs = 2 * kNanosPerMilli;
 constexpr std::int64_t kAnswerPatienceNs = 10 * kNanosPerSecond;
 /// Elections are over in a few seconds, on a busy machine in many.
@@ -102,7 +101,8 @@ int ClusterUser::send_ones() {
     }
     const std::int64_t one = 1;
     const int before = unanswered_;
-    while (unanswered_ < kMaxUnanswered && session_->offer(std::as_bytes(std::span(&one, 1))) > 0) {
+    while (unanswered_ < max_unanswered_ &&
+           session_->offer(std::as_bytes(std::span(&one, 1))) > 0) {
         ++sent_;
         ++unanswered_;
     }

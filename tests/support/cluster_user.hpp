@@ -38,6 +38,8 @@ class ClusterUser {
     void close();
     [[nodiscard]] bool has_session() const noexcept { return session_ != nullptr; }
 
+    /// Commands that are under way at a time.
+    void set_max_unanswered(int count) noexcept { max_unanswered_ = count; }
     /// Sends what may be sent and takes answers; nothing without a session.
     int do_work();
 
@@ -74,6 +76,7 @@ class ClusterUser {
     std::int64_t next_send_ns_ = 0;
     std::int64_t last_answer_ns_ = 0;
     std::int64_t term_id_ = -1;
+    int max_unanswered_ = 16;
     int unanswered_ = 0;  // as far as answers can still be expected
 };
 

@@ -38,7 +38,8 @@ BackupFiles::BackupFiles(const BackupContext& context, platform::Platform platfo
                                           .file_page_size = kMarkFilePageSize,
                                           .now_epoch_ms = now_ms,
                                           .pid = platform_.system.process_id(),
-                                          .system = &platform_.system},
+                                          .system = &platform_.system,
+                                          .clock = &platform_.clock},
                                          backup_mark_fields(context, platform_)));
     places.keep_previous_errors(storage, *mark_file_, now_ms);
     places.write_link(storage, memory::kClusterMarkLinkName);

@@ -104,11 +104,12 @@ AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_fragment(
     if (is_connecting()) return on_connect_response(message, header);
     // What has ended, or is being closed from within a listener, delivers nothing any more.
     if (state_ >= State::pending_close) return Action::break_;
-    return on_egress(message, header);
+    return is_session_message(message) ? on_session_message(message, header)
+                                       : on_egress(message, header);
 }
 
-AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_egress(ConstBytes message,
-                                                                     const client::Header& header) {
+[[gnu::noinline]] AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_egress(
+    ConstBytes message, const client::Header& header) {
     const auto id = wire::MessageHeader::read(message);
     if (!id) {
         report(Error("cluster client: egress message without a header"));
@@ -132,8 +133,9 @@ AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_egress(ConstBytes 
         }
     };
     switch (id->template_id) {
-        case msg::SessionMessageHeader::kId:
-            return on_session_message(message, header);
+        case msg::SessionMessageHeader::kId:  // and malformed, which is told
+            deliver.template operator()<msg::SessionMessageHeader>([](const auto&) {});
+            return Action::continue_;
         case msg::SessionEvent::kId:
             deliver.template operator()<msg::SessionEvent>(
                 [this](const auto& event) { on_session_event(event); });
@@ -156,16 +158,11 @@ AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_egress(ConstBytes 
 
 AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_session_message(
     ConstBytes message, const client::Header& header) {
-    const auto decoded = wire::decode<msg::SessionMessageHeader>(message);
-    if (!decoded) {
-        report(Error(fmt::format("cluster client: malformed egress message: {}",
-                                 to_string(decoded.error()))));
-        return Action::continue_;
-    }
-    if (decoded->cluster_session_id != cluster_session_id_) return Action::continue_;
-    const EgressMessage egress{.cluster_session_id = decoded->cluster_session_id,
-                               .leadership_term_id = decoded->leadership_term_id,
-                               .timestamp = decoded->timestamp,
+    const auto from = session_header_of(message);
+    if (from.cluster_session_id != cluster_session_id_) return Action::continue_;
+    const EgressMessage egress{.cluster_session_id = from.cluster_session_id,
+                               .leadership_term_id = from.leadership_term_id,
+                               .timestamp = from.timestamp,
                                .payload = message.subspan(kSessionHeaderLength),
                                .header = header};
     if (context_.listener.on_controlled_message) {

@@ -142,10 +142,13 @@ class AsyncClusterClient::Impl {
     std::array<std::byte, kSessionHeaderLength> session_header_{};
     std::vector<ConstBytes> parts_;  // scratch
     std::vector<std::byte> buffer_;  // the message that is being sent
-    client::ControlledFragmentAssembler<> assembler_{
-        [this](ConstBytes message, const client::Header& header) {
-            return on_fragment(message, header);
-        }};
+    struct Handler {
+        Impl* impl;
+        Action operator()(ConstBytes message, const client::Header& header) const {
+            return impl->on_fragment(message, header);
+        }
+    };
+    client::ControlledFragmentAssembler<Handler> assembler_{Handler{this}};
 };
 
 }  // namespace tern::cluster

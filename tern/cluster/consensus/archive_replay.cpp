@@ -10,12 +10,20 @@
 
 namespace tern::cluster {
 
+namespace {
+/// Read at once: so much is still in the cache when module and services come to it, and more than
+/// the longest frame.
+constexpr std::int32_t kReplayBlockLength = 128 * 1024;
+}  // namespace
+
 ArchiveReplay::ArchiveReplay(client::Aeron& aeron, archive::AsyncArchiveClient& archive, Spec spec)
     : aeron_(aeron),
       archive_(archive),
       spec_(std::move(spec)),
       request_id_(archive_.start_replay(spec_.recording_id, spec_.channel, spec_.stream_id,
-                                        {.position = spec_.position, .length = spec_.length})) {}
+                                        {.position = spec_.position,
+                                         .length = spec_.length,
+                                         .file_io_max_length = kReplayBlockLength})) {}
 
 ArchiveReplay::~ArchiveReplay() {
     try {

@@ -378,8 +378,7 @@ int ConsensusModule::Impl::consensus_work() {
 
 int ConsensusModule::Impl::follow() {
     if (core_.state == ModuleState::terminating) {
-        return termination_.work() +
-               follower_.report(core_.leadership_term_id, append_flags::kJoined);
+        return termination_.work() + follower_.report();
     }
     if (termination_.is_reached()) {
         core_.set_state(ModuleState::terminating);
@@ -398,6 +397,8 @@ int ConsensusModule::Impl::slow_tick() {
     if (now.monotonic_ns >= mark_file_deadline_ns_) {
         core_.files.update_activity();
         mark_file_deadline_ns_ = now.monotonic_ns + kMarkFileUpdateIntervalNs;
+        const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
+        if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
     }
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);

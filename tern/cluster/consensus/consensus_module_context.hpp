@@ -38,6 +38,13 @@ using AuthorisationService = std::function<bool(
 using archive::Authenticator;
 using archive::AuthenticatorSupplier;
 
+/// How far a member is with a part of the log that it needs before it can lead or follow.
+struct LogProgress {
+    std::string_view activity;  ///< for people, such as "replaying the log"; a literal
+    std::int64_t position;
+    std::int64_t end_position;  ///< moves on while it catches up
+};
+
 struct ConsensusModuleContext {
     // Who this is.
     std::int32_t cluster_id = 0;
@@ -136,6 +143,8 @@ struct ConsensusModuleContext {
     /// An Aeron client in invoker mode to be used and not closed; empty: the module connects its
     /// own and closes it. A given one must be driven by this module alone while it runs.
     std::shared_ptr<client::Aeron> aeron;
+    /// Once a second while it replays, fetches or catches up; on the module's thread.
+    std::function<void(const LogProgress&)> on_progress{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -125,6 +125,17 @@ int Election::do_work() {
     return 0;
 }
 
+std::optional<LogProgress> Election::progress() const {
+    if (replay_) return {{"replaying the log", replay_->position(), replay_->stop_position()}};
+    if (replication_) {
+        return {{"fetching the leader's log", std::max(append_position_, replication_->position()),
+                 replication_stop_}};
+    }
+    if (state_ != ElectionState::follower_catchup) return std::nullopt;
+    return {{"catching up with the leader", core_.commit_position,
+             std::max(catchup_join_position_, core_.notified_commit_position)}};
+}
+
 /// After a pause, so that a lasting fault does not spin.
 void Election::on_error(const std::exception& error) {
     core_.errors.report(error);

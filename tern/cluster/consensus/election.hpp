@@ -64,6 +64,8 @@ class Election {
                                 const wire::cluster::NewLeadershipTerm& message);
     void on_commit_position(const wire::cluster::CommitPosition& message);
     void on_recording_signal(const archive::RecordingSignal& signal);
+    /// Nullopt unless it waits for a part of the log.
+    [[nodiscard]] std::optional<LogProgress> progress() const;
 
   private:
     /// Within INIT of an election that has something to undo (CON-6.5).
@@ -130,6 +132,7 @@ class Election {
     int follower_ready();
     void begin_follower_log();
     bool join_follower_log();
+    [[nodiscard]] std::int64_t recorded_position() const;
     int report_append_position(std::uint8_t flags);
     void complete_as_follower();
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/election.hpp"
 
@@ -32,8 +33,14 @@ msg::CanvassPosition Election::canvass_position() const {
             .protocol_version = kConsensusProtocolVersion};
 }
 
+/// More often at a member's start: what is said before its streams are connected is lost.
 int Election::publish_canvass() {
-    if (!is_due(core_.ctx.election_status_interval_ns)) return 0;
+    auto interval_ns = core_.ctx.election_status_interval_ns;
+    if (is_canvass_extended_) {
+        interval_ns =
+            std::min(interval_ns, kNanosPerMilli + (core_.now_ns() - state_entry_ns_) / 4);
+    }
+    if (!is_due(interval_ns)) return 0;
     core_.broadcast(canvass_position());
     return 1;
 }

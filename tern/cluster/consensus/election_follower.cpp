@@ -78,6 +78,8 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
         !planted(Fault::truncation_skipped)) {
         return begin_truncation(next_base);
     }
+    // Its entries may be recorded before their term has a row: no older leader after a restart.
+    if (!planted(Fault::followed_term_not_durable)) (void)propose(message.leadership_term_id);
     leader_ = &leader;
     leader_heard_ns_ = core_.now_ns();
     if (message.leadership_term_id > leadership_term_id_ && !planted(Fault::former_word_kept)) {
@@ -373,28 +375,36 @@ int Election::follower_catchup_await() {
     return 1;
 }
 
+/// Of the log that was joined. Its recording ends with its image.
+std::int64_t Election::recorded_position() const {
+    if (const auto position = core_.append_position()) return *position;
+    throw Error(
+        fmt::format("unexpected recording stop during catchup: position={}", core_.commit_position),
+        kGenericError, Severity::warn);
+}
+
+/// A leader that hears of a position near its own stops the replay, which ends an image that has no
+/// other source: it hears of none before the live log can arrive (CON-7.5).
 int Election::follower_catchup() {
     auto& log = *core_.follower_log;
+    const auto append = recorded_position();
+    const auto target = std::max(catchup_join_position_, core_.notified_commit_position);
+    const bool is_near = append >= target - near_live_window(log.image()->term_buffer_length());
+    if (is_near) log.listen_live();
     log.poll(core_.now_ns(), core_.errors);
-    const auto append = core_.append_position();
-    const auto position = core_.commit_position;
-    if (!append) {
-        throw Error(fmt::format("unexpected recording stop during catchup: position={}", position),
-                    kGenericError, Severity::warn);
-    }
+    const bool is_live = log.is_live() || planted(Fault::catchup_ends_before_live);
     int work = parts_.follower.apply();
-    work +=
-        parts_.follower.report(leadership_term_id_, append_flags::kCatchup | append_flags::kJoined);
-    if (*append > append_position_ || core_.state == ModuleState::snapshot) {
-        append_position_ = std::max(*append, append_position_);
+    if (is_live || !is_near) {
+        work += parts_.follower.report(leadership_term_id_, append,
+                                       append_flags::kCatchup | append_flags::kJoined);
+    }
+    if (append > append_position_ || core_.state == ModuleState::snapshot) {
+        append_position_ = std::max(append, append_position_);
         state_entry_ns_ = core_.now_ns();  // it gets on
     }
     check_deadline("progress of the catchup");
-    const auto target = std::max(catchup_join_position_, core_.notified_commit_position);
-    const auto near = near_live_window(log.image()->term_buffer_length());
-    if (!log.is_live() && core_.commit_position >= target - near) log.listen_live();
-    const bool is_there = core_.commit_position >= target && !log.is_catching_up() &&
-                          log.is_live() && core_.state != ModuleState::snapshot;
+    const bool is_there = core_.commit_position >= target && !log.is_catching_up() && is_live &&
+                          core_.state != ModuleState::snapshot;
     if (!is_there) return work;
     append_position_ = log_position_ = core_.commit_position;
     set_state(ElectionState::follower_log_init);
@@ -420,7 +430,8 @@ int Election::follower_log_await() {
 }
 
 int Election::follower_ready() {
-    if (parts_.follower.report(leadership_term_id_, append_flags::kJoined) == 0) {
+    if (parts_.follower.report(leadership_term_id_, recorded_position(), append_flags::kJoined) ==
+        0) {
         check_deadline("the leader to be told");
         return 0;
     }

@@ -12,8 +12,7 @@ namespace msg = wire::cluster;
 
 void Follower::begin() {
     consumer_.begin(*core_.follower_log->image());
-    reported_position_ = recorded_position_ = kNullPosition;
-    recorded_ns_ = core_.now_ns();
+    reported_position_ = kNullPosition;
 }
 
 std::int64_t Follower::committed_position() const {
@@ -24,24 +23,29 @@ std::int64_t Follower::committed_position() const {
 int Follower::work() {
     const int applied = apply();
     look_for_end();
-    return applied + report(core_.leadership_term_id, append_flags::kJoined);
+    return applied + report();
 }
 
-int Follower::report(std::int64_t leadership_term_id, std::uint8_t flags) {
+int Follower::report() {
     const auto position = core_.append_position();
+    return position ? report(core_.leadership_term_id, *position, append_flags::kJoined) : 0;
+}
+
+int Follower::report(std::int64_t leadership_term_id, std::int64_t position, std::uint8_t flags) {
     const auto* leader = find_member(core_.members, core_.leader_member_id);
-    if (!position || leader == nullptr) return 0;
+    if (leader == nullptr) return 0;
     const auto now_ns = core_.now_ns();
     const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns;
-    if (*position <= reported_position_ && !is_due) return 0;
+    if (position <= reported_position_ && flags == reported_flags_ && !is_due) return 0;
     const bool is_sent = core_.send(
         *leader,
         msg::AppendPosition{.leadership_term_id = leadership_term_id,
-                            .log_position = *position,
+                            .log_position = position,
                             .follower_member_id = core_.ctx.member_id,
                             .flags = static_cast<std::uint8_t>(flags | append_flags::kNative)});
     if (!is_sent) return 0;
-    reported_position_ = *position;
+    reported_position_ = position;
+    reported_flags_ = flags;
     reported_ns_ = now_ns;
     return 1;
 }

@@ -26,8 +26,10 @@ class Follower final : public CommitSource {
     void check_leader();
 
     int apply() { return consumer_.poll(); }
-    /// When it has grown, and now and then. `flags` as in append_flags.
-    int report(std::int64_t leadership_term_id, std::uint8_t flags);
+    /// Tells how far the log is recorded: when there is news, and now and then.
+    int report();
+    /// The same in an election. `flags` as in append_flags.
+    int report(std::int64_t leadership_term_id, std::int64_t position, std::uint8_t flags);
 
     /// The leader's word, and no more than is recorded here.
     [[nodiscard]] std::int64_t committed_position() const override;
@@ -39,8 +41,7 @@ class Follower final : public CommitSource {
     LogConsumer consumer_;
     std::int64_t reported_position_ = kNullPosition;
     std::int64_t reported_ns_ = 0;
-    std::int64_t recorded_position_ = kNullPosition;  // when it was last looked
-    std::int64_t recorded_ns_ = 0;                    // since when it is that, or all there is
+    std::uint8_t reported_flags_ = 0;
 };
 
 }  // namespace tern::cluster

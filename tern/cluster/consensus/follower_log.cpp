@@ -35,6 +35,7 @@ void FollowerLog::listen_for_catchup() {
 }
 
 void FollowerLog::listen_live() {
+    if (live_) return;
     const auto log = wire::ChannelUri::parse(log_channel_);
     live_.emplace(is_log_mdc(log_channel_) ? log.destination(log_endpoint_).to_string()
                                            : log_channel_);

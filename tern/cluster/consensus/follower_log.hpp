@@ -27,9 +27,10 @@ class FollowerLog {
     FollowerLog& operator=(const FollowerLog&) = delete;
 
     void listen_for_catchup();
-    void listen_live();
+    void listen_live();  ///< unless it does already
     void leave_catchup();
-    [[nodiscard]] bool is_live() const noexcept { return live_.has_value(); }
+    /// What the leader sends to all followers arrives.
+    [[nodiscard]] bool is_live() const noexcept { return live_ && live_->is_there(); }
     [[nodiscard]] bool is_catching_up() const noexcept { return catchup_.has_value(); }
     /// What is sent to catchup_endpoint() arrives.
     [[nodiscard]] bool is_catchup_ready() const noexcept {

@@ -7,6 +7,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/reading_turn.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tern/platform/socket_address.hpp"
 #include "tern/wire/channel_uri.hpp"
 #include "tern/wire/error_codes.hpp"
@@ -25,13 +26,7 @@ std::int64_t image_of(const client::Header& header) {
 }  // namespace
 
 Ingress::Ingress(ModuleCore& core)
-    : core_(core),
-      network_assembler_([this](ConstBytes message, const client::Header& header) {
-          return on_message(message, header);
-      }),
-      ipc_assembler_([this](ConstBytes message, const client::Header& header) {
-          return on_message(message, header);
-      }) {}
+    : core_(core), network_assembler_(Handler{this}), ipc_assembler_(Handler{this}) {}
 
 void Ingress::connect() {
     const auto& ctx = core_.ctx;
@@ -96,8 +91,7 @@ int Ingress::poll() {
            read(ipc_.subscription.get(), ipc_assembler_);
 }
 
-int Ingress::read(client::Subscription* subscription,
-                  client::ControlledFragmentAssembler<>& assembler) {
+int Ingress::read(client::Subscription* subscription, Assembler& assembler) {
     if (subscription == nullptr) return 0;
     const int fragment_limit = core_.ctx.ingress_fragment_limit;
     return read_for_a_turn(core_.platform.clock, fragment_limit, [&] {
@@ -122,15 +116,18 @@ void Ingress::on_image_unavailable(const client::Image& image) {
 }
 
 ControlledAction Ingress::on_message(ConstBytes message, const client::Header& header) {
+    if (is_session_message(message)) return on_session_message(message, header);
+    on_request(message, header);
+    return ControlledAction::continue_;
+}
+
+[[gnu::noinline]] void Ingress::on_request(ConstBytes message, const client::Header& header) {
     const auto sbe = wire::MessageHeader::read(message);
     if (!sbe || sbe->schema_id != msg::kSchema.id) {
         // Without the number, which the sender chooses: one entry in the error log, not 65535.
         core_.errors.event(
             fmt::format("ingress of another schema: expected schemaId={}", msg::kSchema.id));
-        return ControlledAction::continue_;
-    }
-    if (sbe->template_id == msg::SessionMessageHeader::kId) {
-        return on_session_message(message, header);
+        return;
     }
     arrival_.reset();  // these may append to the log, with a later time
     switch (sbe->template_id) {
@@ -152,7 +149,6 @@ ControlledAction Ingress::on_message(ConstBytes message, const client::Header& h
         default:
             break;
     }
-    return ControlledAction::continue_;
 }
 
 ClusterSession* Ingress::open_session(std::int64_t term_id, std::int64_t session_id,
@@ -171,13 +167,12 @@ ClusterSession* Ingress::open_session(std::int64_t term_id, std::int64_t session
 }
 
 ControlledAction Ingress::on_session_message(ConstBytes message, const client::Header& header) {
-    const auto request = wire::decode<msg::SessionMessageHeader>(message);
-    if (!request || message.size() < kSessionHeaderLength) return ControlledAction::continue_;
-    auto* session = open_session(request->leadership_term_id, request->cluster_session_id, header);
+    const auto request = session_header_of(message);
+    auto* session = open_session(request.leadership_term_id, request.cluster_session_id, header);
     const bool is_taken_anyway = planted(Fault::closed_session_accepted) && is_leader();
     if (session == nullptr && !is_taken_anyway) return ControlledAction::continue_;
     const auto appended = core_.log_publisher.append_message(
-        request->cluster_session_id, core_.leadership_term_id, arrival().cluster_time,
+        request.cluster_session_id, core_.leadership_term_id, arrival().cluster_time,
         message.subspan(kSessionHeaderLength));
     if (!appended) return ControlledAction::abort;
     if (session != nullptr) session->time_of_last_activity_ns = arrival().monotonic_ns;

@@ -60,20 +60,30 @@ class Ingress {
         std::int64_t monotonic_ns;
         std::int64_t cluster_time;
     };
+    struct Handler {
+        Ingress* ingress;
+        client::ControlledAction operator()(ConstBytes message,
+                                            const client::Header& header) const {
+            return ingress->on_message(message, header);
+        }
+    };
+    using Assembler = client::ControlledFragmentAssembler<Handler>;
+
     void open(Entrance& entrance);
     void poll_connect(Entrance& entrance);
     [[nodiscard]] client::ControlledAction on_message(ConstBytes message,
                                                       const client::Header& header);
     [[nodiscard]] client::ControlledAction on_session_message(ConstBytes message,
                                                               const client::Header& header);
+    /// All but the messages of sessions.
+    void on_request(ConstBytes message, const client::Header& header);
     void on_connect(ConstBytes message, const client::Header& header);
     void on_keep_alive(ConstBytes message, const client::Header& header);
     void on_close(ConstBytes message, const client::Header& header);
     void on_challenge_response(ConstBytes message, const client::Header& header);
     void on_admin_request(ConstBytes message, const client::Header& header);
     void on_image_unavailable(const client::Image& image);
-    [[nodiscard]] int read(client::Subscription* subscription,
-                           client::ControlledFragmentAssembler<>& assembler);
+    [[nodiscard]] int read(client::Subscription* subscription, Assembler& assembler);
     /// The session of a message of this term, if it is open, this node leads, and the message is
     /// its client's.
     [[nodiscard]] ClusterSession* open_session(std::int64_t term_id, std::int64_t session_id,
@@ -86,8 +96,8 @@ class Ingress {
     std::optional<Arrival> arrival_;  // empty until it is asked for
     Entrance network_;
     Entrance ipc_;
-    client::ControlledFragmentAssembler<> network_assembler_;
-    client::ControlledFragmentAssembler<> ipc_assembler_;
+    Assembler network_assembler_;
+    Assembler ipc_assembler_;
     EgressPublisher egress_;
 };
 

@@ -28,9 +28,10 @@ void check_positions(const InvariantsView& now) {
            "a follower applies up to {}, and its leader has committed {}", now.commit_position,
            now.notified_commit_position);
     const bool leads = now.role == Role::leader && now.election_state == ElectionState::closed;
-    expect(!leads || now.candidate_term_id >= now.leadership_term_id,
-           "term {} was voted for before it is led, candidate term is {}", now.leadership_term_id,
-           now.candidate_term_id);
+    expect(now.election_state != ElectionState::closed ||
+               now.candidate_term_id >= now.leadership_term_id,
+           "term {} is durable before it is led or followed, candidate term is {}",
+           now.leadership_term_id, now.candidate_term_id);
     if (!leads || now.state == ModuleState::closed) return;
     expect(now.log_publication_position != kNullPosition, "a leader has a log publication");
     expect(now.append_position <= now.log_publication_position,

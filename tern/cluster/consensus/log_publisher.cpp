@@ -21,7 +21,7 @@ constexpr std::int64_t kFrameAlignment = 32;
 constexpr std::int64_t kDataHeaderLength = 32;
 
 /// Throws for results that no retry can help.
-void check(std::int64_t result, const client::ExclusivePublication& publication) {
+[[gnu::noinline]] void check(std::int64_t result, const client::ExclusivePublication& publication) {
     if (result == client::kPublicationClosed) throw Error("log publication is closed");
     if (result == client::kMaxPositionExceeded) {
         throw Error(fmt::format("log publication at max position: term-length={}",

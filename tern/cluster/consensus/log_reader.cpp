@@ -7,6 +7,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/reading_turn.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
 namespace tern::cluster {
@@ -29,10 +30,7 @@ Message decode_log_message(ConstBytes bytes) {
 
 }  // namespace
 
-LogReader::LogReader(ReplicaState& core)
-    : core_(core), assembler_([this](ConstBytes message, const client::Header& header) {
-          return on_message(message, header.position());
-      }) {}
+LogReader::LogReader(ReplicaState& core) : core_(core), assembler_(Handler{this}) {}
 
 int LogReader::poll(client::Image& image, std::int64_t limit_position, bool is_caught_up) {
     is_caught_up_ = is_caught_up;
@@ -44,8 +42,18 @@ int LogReader::poll(client::Image& image, std::int64_t limit_position, bool is_c
     });
 }
 
-ControlledAction LogReader::on_message(ConstBytes message, std::int64_t log_position) {
-    const bool is_caught_up = std::exchange(is_caught_up_, false);  // not with what follows
+ControlledAction LogReader::on_message(ConstBytes message, const client::Header& header) {
+    const bool is_caught_up = is_caught_up_;
+    if (is_caught_up) is_caught_up_ = false;  // not with what follows
+    if (is_session_message(message) && session_header_of(message).cluster_session_id >= 0) {
+        return ControlledAction::continue_;
+    }
+    return on_event(message, header.position(), is_caught_up);
+}
+
+[[gnu::noinline]] ControlledAction LogReader::on_event(ConstBytes message,
+                                                       std::int64_t log_position,
+                                                       bool is_caught_up) {
     const auto header = wire::MessageHeader::read(message);
     if (!header || header->schema_id != msg::kSchema.id) {
         throw Error(fmt::format("expected schemaId={}, actual={}", msg::kSchema.id,

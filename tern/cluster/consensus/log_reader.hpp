@@ -37,8 +37,19 @@ class LogReader {
     int poll(client::Image& image, std::int64_t limit_position, bool is_caught_up);
 
   private:
+    struct Handler {
+        LogReader* reader;
+        client::ControlledAction operator()(ConstBytes message,
+                                            const client::Header& header) const {
+            return reader->on_message(message, header);
+        }
+    };
+
     [[nodiscard]] client::ControlledAction on_message(ConstBytes message,
-                                                      std::int64_t log_position);
+                                                      const client::Header& header);
+    /// All but the messages of clients, which are nothing to the module.
+    client::ControlledAction on_event(ConstBytes message, std::int64_t log_position,
+                                      bool is_caught_up);
     void on_session_message(ConstBytes message);
     void on_timer(ConstBytes message);
     void on_session_open(ConstBytes message, std::int64_t log_position);
@@ -50,7 +61,7 @@ class LogReader {
     OnNewTerm on_new_term_;
     bool is_caught_up_ = false;
     bool has_acted_ = false;  // on a cluster action, in this turn
-    client::ImageControlledFragmentAssembler<> assembler_;
+    client::ImageControlledFragmentAssembler<Handler> assembler_;
 };
 
 }  // namespace tern::cluster

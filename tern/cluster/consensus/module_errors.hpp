@@ -35,7 +35,7 @@ class ModuleErrors {
         record(error);
     }
     /// Something worth knowing that is no exception: counted too.
-    void event(const std::string& message, Severity severity = Severity::warn) {
+    [[gnu::noinline]] void event(const std::string& message, Severity severity = Severity::warn) {
         report(Error(message, kGenericError, severity));
     }
     /// Logged and handed on, not counted: what ends an agent.

@@ -46,7 +46,8 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
          .file_page_size = file_page_size,
          .now_epoch_ms = now_ms,
          .pid = platform_.system.process_id(),
-         .system = &platform_.system},
+         .system = &platform_.system,
+         .clock = &platform_.clock},
         mark_fields(context, platform_, places.cluster_directory)));
     if (context.delete_directory_on_start) {  // nobody else is using it, as the mark file says
         memory::empty_directory(storage, places.cluster_directory,

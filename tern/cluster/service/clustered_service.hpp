@@ -47,6 +47,9 @@ class ClientSession {
     /// go on without it; BACK_PRESSURED and ADMIN_ACTION: Cluster::wait_for() and try again).
     /// Elsewhere kMockedOffer.
     virtual std::int64_t offer(ConstBytes message) = 0;
+    std::int64_t offer(const TextMessage auto& text) {
+        return offer(as_bytes(std::string_view(text)));
+    }
     /// As offer, gathering the message from several parts.
     virtual std::int64_t offer(std::span<const ConstBytes> parts) = 0;
     /// Asks the cluster to close the session. False: try again after Cluster::idle().
@@ -78,6 +81,9 @@ class Cluster {
     /// Appends a message to the log, for all services, with no session. Every member's service
     /// offers the same message; it is appended once. A position, or BACK_PRESSURED/ADMIN_ACTION.
     virtual std::int64_t offer(ConstBytes message) = 0;
+    std::int64_t offer(const TextMessage auto& text) {
+        return offer(as_bytes(std::string_view(text)));
+    }
 
     /// To be called in every loop that waits inside a callback: lets the rest of the node work,
     /// notices shutdown. Throws AgentTermination when the container must end.

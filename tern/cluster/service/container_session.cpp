@@ -23,13 +23,15 @@ ContainerSession::ContainerSession(SessionHost& host, std::int64_t id,
 std::int64_t ContainerSession::offer(ConstBytes message) { return offer({&message, 1}); }
 
 std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
-    host_.check_may_send();
-    if (!host_.is_leader()) return kMockedOffer;
+    return host_.is_answering() ? send(parts) : kMockedOffer;
+}
+
+[[gnu::noinline]] std::int64_t ContainerSession::send(std::span<const ConstBytes> parts) {
     if (!publication_ || has_missed_answers_) return client::kNotConnected;
-    const wire::cluster::SessionMessageHeader header{
-        .leadership_term_id = host_.leadership_term_id(),
-        .cluster_session_id = id_,
-        .timestamp = host_.cluster_time()};
+    const auto stamp = host_.stamp();
+    const wire::cluster::SessionMessageHeader header{.leadership_term_id = stamp.leadership_term_id,
+                                                     .cluster_session_id = id_,
+                                                     .timestamp = stamp.cluster_time};
     if (parts.size() == 1 && fits_frame(*publication_, parts.front().size())) {
         return offer_in_place(*publication_, header, parts.front());
     }

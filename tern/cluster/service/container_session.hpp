@@ -17,12 +17,18 @@ namespace tern::cluster {
 /// What sessions need of their container.
 class SessionHost {
   public:
+    /// Of an answer.
+    struct Stamp {
+        std::int64_t leadership_term_id;
+        std::int64_t cluster_time;
+    };
+
     virtual ~SessionHost() = default;
     /// Throws Error when the current callback may not send.
     virtual void check_may_send() const = 0;
-    [[nodiscard]] virtual bool is_leader() const = 0;
-    [[nodiscard]] virtual std::int64_t leadership_term_id() const = 0;
-    [[nodiscard]] virtual std::int64_t cluster_time() const = 0;
+    /// Whether clients hear this member. Throws as check_may_send().
+    [[nodiscard]] virtual bool is_answering() const = 0;
+    [[nodiscard]] virtual Stamp stamp() const = 0;
     /// False when the module could not be asked now.
     virtual bool request_close(std::int64_t session_id) = 0;
     /// Counts and logs.
@@ -59,6 +65,8 @@ class ContainerSession final : public ClientSession {
   private:
     /// The least window that a publication has.
     static constexpr std::int64_t kTakenPerWait = 32 * 1024;
+
+    std::int64_t send(std::span<const ConstBytes> parts);
 
     SessionHost& host_;
     std::int64_t id_;

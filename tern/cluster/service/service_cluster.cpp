@@ -23,7 +23,7 @@ void ServiceContainer::Impl::for_each_session(const std::function<void(ClientSes
     for (auto& [id, session] : sessions_) action(*session);
 }
 
-void ServiceContainer::Impl::check_may_send() const {
+[[gnu::noinline]] void ServiceContainer::Impl::check_may_send() const {
     static constexpr std::array kNames{"", "onStart", "onTerminate", "onRoleChange",
                                        "doBackgroundWork"};
     if (callback_ == Callback::none) return;

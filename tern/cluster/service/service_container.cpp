@@ -65,7 +65,8 @@ void ServiceContainer::Impl::open_files() {
          .error_log_length = context_.error_buffer_length,
          .now_epoch_ms = now_ms,
          .pid = platform_.system.process_id(),
-         .system = &platform_.system},
+         .system = &platform_.system,
+         .clock = &platform_.clock},
         {.archive_stream_id = context_.archive.control_request_stream_id,
          .service_stream_id = context_.service_stream_id,
          .consensus_module_stream_id = context_.consensus_module_stream_id,
@@ -190,15 +191,14 @@ bool ServiceContainer::Impl::tick() {
                            "WARN - commit-pos counter unexpectedly closed, terminating");
         throw AgentTermination("the consensus module has closed", true);
     }
-    update_mark_file();
+    update_mark_file(now_ns);
     return true;
 }
 
-void ServiceContainer::Impl::update_mark_file() {
-    const std::int64_t now_ms = platform_.clock.epoch_ms();
-    if (now_ms < mark_file_deadline_ms_ || state_ == State::open_streams) return;
-    mark_file_deadline_ms_ = now_ms + memory::kMarkUpdateIntervalMs;
-    mark_file_->update_activity(now_ms);
+void ServiceContainer::Impl::update_mark_file(std::int64_t now_ns) {
+    if (now_ns < mark_file_deadline_ns_ || state_ == State::open_streams) return;
+    mark_file_deadline_ns_ = now_ns + memory::kMarkUpdateIntervalMs * kNanosPerMilli;
+    mark_file_->update_activity(platform_.clock.epoch_ms());
 }
 
 void ServiceContainer::Impl::track_cycle(std::int64_t started_ns) {
@@ -482,6 +482,7 @@ void ServiceContainer::Impl::close() noexcept {
     log_subscription_.reset();
     if (aeron_) close_responses();
     opening_.reset();
+    last_speaker_ = nullptr;
     sessions_.clear();
     module_.reset();
     counters_ = {};

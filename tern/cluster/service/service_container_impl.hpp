@@ -17,6 +17,7 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
 namespace tern::cluster {
@@ -55,11 +56,11 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
 
     // SessionHost.
     void check_may_send() const override;
-    [[nodiscard]] bool is_leader() const override {
-        return role_ == Role::leader || planted(Fault::followers_answer);
+    [[nodiscard]] bool is_answering() const override {
+        if (callback_ != Callback::none) check_may_send();
+        return is_leader();
     }
-    [[nodiscard]] std::int64_t leadership_term_id() const override { return leadership_term_id_; }
-    [[nodiscard]] std::int64_t cluster_time() const override { return cluster_time_; }
+    [[nodiscard]] Stamp stamp() const override { return {leadership_term_id_, cluster_time_}; }
     bool request_close(std::int64_t session_id) override;
     void report(const std::exception& error) noexcept override;
 
@@ -92,12 +93,16 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
             slow_snapshots;
     };
 
+    [[nodiscard]] bool is_leader() const noexcept {
+        return role_ == Role::leader || planted(Fault::followers_answer);
+    }
+
     // service_container.cpp
     void open_files();
     void connect();
     void install_handlers();
     bool tick();
-    void update_mark_file();
+    void update_mark_file(std::int64_t now_ns);
     int do_state();
     int open_streams();
     [[nodiscard]] bool are_streams_open();
@@ -130,7 +135,10 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     int poll_log();
     void leave_log();
     client::ControlledAction on_log_message(ConstBytes message, const client::Header& header);
-    void on_session_message(ConstBytes message, const client::Header& header);
+    /// All but the messages of sessions, and out of their way.
+    client::ControlledAction on_log_event(ConstBytes bytes, const client::Header& header);
+    void on_session_message(const wire::cluster::SessionMessageHeader& from, ConstBytes bytes,
+                            const client::Header& header);
     client::ControlledAction on_session_open(ConstBytes message, std::int64_t position);
     void on_session_close(ConstBytes message, std::int64_t position);
     void on_timer(ConstBytes message, std::int64_t position);
@@ -170,7 +178,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     bool is_commit_position_lost_ = false;
     bool is_terminate_called_ = false;
     std::int64_t last_tick_ns_ = 0;
-    std::int64_t mark_file_deadline_ms_ = 0;
+    std::int64_t mark_file_deadline_ns_ = INT64_MIN;
 
     std::unique_ptr<ModuleLink> module_;
     ModuleRequests requests_;
@@ -190,16 +198,21 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t log_subscription_id_ = kNullValue;
     std::unique_ptr<client::Subscription> log_subscription_;
     std::shared_ptr<client::Image> log_image_;
-    client::ImageControlledFragmentAssembler<> log_assembler_{
-        [this](ConstBytes message, const client::Header& header) {
-            return on_log_message(message, header);
-        }};
+    struct LogHandler {
+        Impl* container;
+        client::ControlledAction operator()(ConstBytes message,
+                                            const client::Header& header) const {
+            return container->on_log_message(message, header);
+        }
+    };
+    client::ImageControlledFragmentAssembler<LogHandler> log_assembler_{LogHandler{this}};
     std::int64_t max_log_position_ = 0;
     std::int32_t snapshot_flag_mask_ = 0;
     std::unique_ptr<ContainerSession> opening_;  // its response publication is being added
 
     // Cluster state.
     SessionMap sessions_;
+    ContainerSession* last_speaker_ = nullptr;  // of these: messages come in runs
     ClientPatience patience_;
     std::int32_t member_id_ = -1;
     Role role_ = Role::follower;

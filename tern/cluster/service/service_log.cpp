@@ -5,6 +5,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tern/wire/channel_uri.hpp"
 #include "tern/wire/sbe.hpp"
 
@@ -142,6 +143,13 @@ void ServiceContainer::Impl::close_responses() noexcept {
 
 client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes,
                                                                 const client::Header& header) {
+    if (!is_session_message(bytes)) return on_log_event(bytes, header);
+    on_session_message(session_header_of(bytes), bytes, header);
+    return client::ControlledAction::continue_;
+}
+
+[[gnu::noinline]] client::ControlledAction ServiceContainer::Impl::on_log_event(
+    ConstBytes bytes, const client::Header& header) {
     const auto sbe_header = wire::MessageHeader::read(bytes);
     if (!sbe_header || sbe_header->schema_id != message::kSchema.id) {
         throw Error(fmt::format("expected schemaId={}, actual={}", message::kSchema.id,
@@ -149,7 +157,7 @@ client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes
     }
     switch (sbe_header->template_id) {
         case message::SessionMessageHeader::kId:
-            on_session_message(bytes, header);
+            on_session_message(decode_logged<message::SessionMessageHeader>(bytes), bytes, header);
             break;
         case message::TimerEvent::kId:
             on_timer(bytes, header.position());
@@ -170,14 +178,16 @@ client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes
     return client::ControlledAction::continue_;
 }
 
-void ServiceContainer::Impl::on_session_message(ConstBytes bytes, const client::Header& header) {
-    const auto message_header = decode_logged<message::SessionMessageHeader>(bytes);
+void ServiceContainer::Impl::on_session_message(const message::SessionMessageHeader& from,
+                                                ConstBytes bytes, const client::Header& header) {
     log_position_ = header.position();
-    cluster_time_ = message_header.timestamp;
-    const auto session = sessions_.find(message_header.cluster_session_id);
-    context_.service->on_session_message(
-        session == sessions_.end() ? nullptr : session->second.get(), cluster_time_,
-        bytes.subspan(wire::kBlockEnd<message::SessionMessageHeader>), header);
+    cluster_time_ = from.timestamp;
+    if (last_speaker_ == nullptr || last_speaker_->id() != from.cluster_session_id) {
+        const auto found = sessions_.find(from.cluster_session_id);
+        last_speaker_ = found == sessions_.end() ? nullptr : found->second.get();
+    }
+    context_.service->on_session_message(last_speaker_, from.timestamp,
+                                         bytes.subspan(kSessionHeaderLength), header);
 }
 
 client::ControlledAction ServiceContainer::Impl::on_session_open(ConstBytes bytes,
@@ -212,6 +222,7 @@ void ServiceContainer::Impl::on_session_close(ConstBytes bytes, std::int64_t pos
     const auto close = decode_logged<message::SessionCloseEvent>(bytes);
     log_position_ = position;
     cluster_time_ = close.timestamp;
+    last_speaker_ = nullptr;
     auto session = sessions_.extract(close.cluster_session_id);
     if (session.empty()) {
         throw Error(fmt::format("unknown session close: clusterSessionId={} closeReason={} "
