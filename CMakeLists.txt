@@ -14,6 +14,7 @@ set(TERN_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= take
 set(TERN_NO_SANITIZE "" CACHE STRING "Checks of these sanitizers to leave out, as -fno-sanitize= takes them")
 
 include(cmake/compiler.cmake)
+include(cmake/precompiled.cmake)
 include(cmake/rooms.cmake)
 
 set(required_here)
@@ -38,7 +39,7 @@ set(cluster_client client/.* cluster_types.cpp)
 set(cluster_service service/.* mark_file_places.cpp)
 
 tern_room(base      USES fmt::fmt)
-tern_room(platform  USES tern_base Threads::Threads WITHOUT sim/.*)
+tern_room(platform  USES tern_base Threads::Threads WITHOUT sim/.* xdp/.*)
 tern_room(memory    USES tern_platform)
 tern_room(wire      USES tern_memory)
 tern_room(logbuffer USES tern_wire)
@@ -61,19 +62,24 @@ find_package(nlohmann_json REQUIRED)
 find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
 find_package(Boost REQUIRED COMPONENTS context)  # stacks of the simulator's threads
+pkg_check_modules(XDP REQUIRED IMPORTED_TARGET libxdp libbpf)
+
+# Streams past the kernel, for the programs that run drivers.
+tern_part(platform_xdp OF platform FILES xdp/.* USES tern_platform PkgConfig::XDP)
+target_link_libraries(platform_tests PRIVATE tern_platform_xdp)
 
 # What any program with a command line needs, and what the demo does: it runs nodes, and shuts them down as
 # an operator would.
 set(tools_line command_line.cpp json.cpp misspelling.cpp program.cpp text.cpp version.cpp)
 set(tools_demo buffer_room.cpp cluster_mark_text.cpp cluster_tool.* component_files.cpp configuration.cpp
-    demo_.* directory_argument.cpp driver_files.cpp error_text.cpp health.cpp life.cpp metrics/.*
+    demo_.* directory_argument.cpp driver_files.cpp driver_network.cpp error_text.cpp health.cpp life.cpp metrics/.*
     module_snapshot_text.cpp node_command.cpp service_process.cpp stat/counter_samples.cpp
     stat/stream_counters.cpp thread_room.cpp upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
 set(tools_load bench/echo.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
     USES tern_platform nlohmann_json::nlohmann_json CLI11::CLI11)
-tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line tern_node)
+tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line tern_node tern_platform_xdp)
 tern_part(tools_load OF tools FILES ${tools_load} USES tern_tools)
 tern_room(tools USES tern_tools_demo tern_tools_load WITHOUT ${tools_line} ${tools_demo} ${tools_load})
 file(GLOB console_page CONFIGURE_DEPENDS tern/tools/console/page/*)
@@ -89,10 +95,21 @@ tern_harness(sim USES tern_node tern_platform_sim WITHOUT sim/command/sim_comman
 tern_without_lto(tern_platform_sim)
 tern_without_lto(tern_sim)
 
-add_executable(tern apps/tern.cpp sim/command/sim_command.cpp)
-target_link_libraries(tern PRIVATE tern_sim tern_tools)
-tern_knows_its_commit(tern)
+add_library(tern_main OBJECT apps/tern.cpp sim/command/sim_command.cpp)
+target_link_libraries(tern_main PUBLIC tern_sim tern_tools)
+tern_knows_its_commit(tern_main)
+add_executable(tern)
+target_link_libraries(tern PRIVATE tern_main)
 include(cmake/install.cmake)
+
+# The same to copy to another machine (x86-64). Static libraries come first and whole, so that the
+# shared ones are not needed; libstdc++, too, or GCC 12 crashes in link-time optimisation.
+# The C library stays shared: it looks up hosts and users as the machine says.
+add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp)
+set_source_files_properties(apps/static_libraries.cpp PROPERTIES COMPILE_OPTIONS -fno-lto)
+target_link_libraries(tern_static PRIVATE tern_main)
+target_link_options(tern_static PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed
+    LINKER:--push-state,-Bstatic,--whole-archive,-lxdp,-lbpf,-lelf,-lz,-lboost_context,-lstdc++,--pop-state)
 
 # The same with the simulator alone, and with the demo alone: much less to build.
 add_executable(simulator EXCLUDE_FROM_ALL apps/simulator.cpp sim/command/sim_command.cpp)
@@ -103,9 +120,13 @@ target_compile_definitions(tern_demo PRIVATE TERN_VERSION="${PROJECT_VERSION}")
 
 # The consensus rules, played in every order. It has minutes of work: optimised in every build.
 file(GLOB model CONFIGURE_DEPENDS sim/model/*.cpp)
-add_executable(consensus_model ${model})
-target_link_libraries(consensus_model PRIVATE tern_platform)
-target_compile_options(consensus_model PRIVATE -O2)
+foreach(program consensus_model consensus_model_of_five)
+    add_executable(${program} ${model})
+    target_link_libraries(${program} PRIVATE tern_platform)
+    target_compile_options(${program} PRIVATE -O2)
+    tern_units(${program})
+endforeach()
+target_compile_definitions(consensus_model_of_five PRIVATE TERN_MODEL_OF_FIVE)
 
 tern_examples(USES tern_node)
 
@@ -114,6 +135,7 @@ tern_fuzz_target(channel_uri      USES tern_wire)
 tern_fuzz_target(driver_events    USES tern_wire)
 tern_fuzz_target(client_commands  USES tern_wire)
 tern_fuzz_target(udp_frames       USES tern_wire)
+tern_fuzz_target(packets          USES tern_platform_xdp)
 tern_fuzz_target(archive_messages USES tern_wire)
 tern_fuzz_target(cluster_messages USES tern_wire)
 tern_fuzz_target(cnc_file         USES tern_memory)

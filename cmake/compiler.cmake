@@ -61,6 +61,8 @@ add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 find_program(TERN_CCACHE ccache)
 if(TERN_CCACHE)
     # Paths below the sources count as relative ones, so that another checkout finds what this one built.
+    # What it does not have is not preprocessed twice; the sloppiness is what precompiled headers take.
     set(CMAKE_CXX_COMPILER_LAUNCHER
-        env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_MAXSIZE=20G ${TERN_CCACHE})
+        env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_MAXSIZE=20G CCACHE_DEPEND=1
+        CCACHE_SLOPPINESS=pch_defines,time_macros ${TERN_CCACHE})
 endif()

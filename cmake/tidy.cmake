@@ -2,6 +2,7 @@
 # at them in a few units: most of the time is reading headers, but the time of some checks grows with the
 # square of a unit's length. Ninja knows what has changed since a unit was last found good.
 set(TERN_TIDY_UNITS  # a pattern and the unit of what it matches first
+    "^apps/static_libraries" static  # has the insides of {fmt}
     "^tern/tools/.*_test\\.cpp$" tools_tests
     "^tern/.*(_test\\.cpp$|/testing/)" rooms_tests
     "^(sim|tests)/.*_test\\.cpp$" suites
@@ -36,7 +37,8 @@ if(TERN_TIDY)
             file(CONFIGURE OUTPUT ${unit} CONTENT "#include \"@file@\"\n" @ONLY)
         endif()
         list(APPEND units ${unit})
-        set_source_files_properties(${unit} PROPERTIES UNITY_GROUP ${group})
+        # Clang's analyzer follows paths through included sources only in units of this name.
+        set_source_files_properties(${unit} PROPERTIES UNITY_GROUP UnifiedSource_${group})
     endforeach()
     list(JOIN patterns "|" patterns)
     file(SHA1 ${TERN_ROOT}/.clang-tidy checks)
@@ -45,12 +47,16 @@ if(TERN_TIDY)
     target_compile_definitions(tidy PRIVATE TERN_VERSION=""
         TERN_TIDY_CHECKS="${checks}")  # other checks: all again
     target_compile_options(tidy PRIVATE -Wreserved-identifier)  # quicker than clang-tidy's own check
+    target_compile_options(tidy PRIVATE  # into small functions only, and not for minutes
+        "SHELL:-Xclang -analyzer-config -Xclang mode=shallow,max-nodes=5000")
     target_link_libraries(tidy PRIVATE tern_sim tern_tools GTest::gmock rapidcheck)
     set_target_properties(tidy PROPERTIES
         UNITY_BUILD ON
         UNITY_BUILD_MODE GROUP
         UNITY_BUILD_UNIQUE_ID tern_unit_id
-        UNITY_BUILD_CODE_BEFORE_INCLUDE "#define main tern_unit_id"  # each example has one
+        # What each example has, and each fuzz target.
+        UNITY_BUILD_CODE_BEFORE_INCLUDE
+            "#define main tern_unit_id\n#define LLVMFuzzerTestOneInput tern_unit_id"
         # After clang-tidy has read a unit, its compiler need only tell Ninja what was included.
         CXX_COMPILER_LAUNCHER "sh;-c;exec \"$@\" -E;sh"
         CXX_CLANG_TIDY

@@ -1,12 +1,11 @@
 """Builds what later tests need while others mostly wait, in the time that these leave over."""
 
-import contextlib
 import os
 import pathlib
 import shlex
 import signal
 import subprocess
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 Build = Sequence[str]  # as ./dev build takes it: a preset, and targets of it
 
@@ -14,27 +13,40 @@ Build = Sequence[str]  # as ./dev build takes it: a preset, and targets of it
 SCRIPT = "echo 19 >/proc/self/autogroup; exec chrt --idle 0 sh -c {}"
 
 
-@contextlib.contextmanager
-def build_ahead(builds: Sequence[Build], root: pathlib.Path, log: pathlib.Path) -> Iterator[None]:
-    """Ends with the tests: whoever needs a build goes on with it, and tells what is wrong with it."""
-    commands = " && ".join(shlex.join(["./dev", "build", *build]) for build in builds) or "true"
-    ended, alive = os.pipe()  # all that it starts holds the other end
-    log.parent.mkdir(parents=True, exist_ok=True)
-    with log.open("wb") as output:
-        building = subprocess.Popen(
-            ["sh", "-c", SCRIPT.format(shlex.quote(commands))],
-            cwd=root,
-            stdout=output,
-            stderr=subprocess.STDOUT,
-            pass_fds=[alive],
-            start_new_session=True,
-        )
-    os.close(alive)
-    try:
-        yield
-    finally:
-        if building.poll() is None:
-            os.killpg(building.pid, signal.SIGTERM)
-        building.wait()
-        os.read(ended, 1)
-        os.close(ended)
+class BuildAhead:
+    """One process that goes through a list of builds, from its start until somebody needs one of them."""
+
+    def __init__(self, root: pathlib.Path, log: pathlib.Path) -> None:
+        self._root = root
+        self._log = log
+        self._building: subprocess.Popen[bytes] | None = None
+        self._ended = -1  # reads the end of a pipe when all that it has started has ended
+
+    def start(self, builds: Sequence[Build]) -> None:
+        """Goes on with what is under way, if it was started before."""
+        if self._building is not None or not builds:
+            return
+        commands = " && ".join(shlex.join(["./dev", "build", *build]) for build in builds)
+        self._ended, alive = os.pipe()
+        self._log.parent.mkdir(parents=True, exist_ok=True)
+        with self._log.open("wb") as output:
+            self._building = subprocess.Popen(
+                ["sh", "-c", SCRIPT.format(shlex.quote(commands))],
+                cwd=self._root,
+                stdout=output,
+                stderr=subprocess.STDOUT,
+                pass_fds=[alive],
+                start_new_session=True,
+            )
+        os.close(alive)
+
+    def close(self) -> None:
+        """Whoever needs a build goes on with it, and tells what is wrong with it."""
+        if self._building is None:
+            return
+        if self._building.poll() is None:
+            os.killpg(self._building.pid, signal.SIGTERM)
+        self._building.wait()
+        self._building = None
+        os.read(self._ended, 1)
+        os.close(self._ended)

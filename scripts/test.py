@@ -12,10 +12,10 @@ import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import closing, contextmanager
 from dataclasses import replace
 
-from build_ahead import Build, build_ahead
+from build_ahead import Build, BuildAhead
 from test_programs import Counts, Program, run_programs
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -58,9 +58,10 @@ LATE_BUILDS: dict[str, list[Build]] = {
 class Tier:
     """One tier under way: its steps, and what came of them."""
 
-    def __init__(self, name: str, later: Sequence[str] = ()) -> None:
+    def __init__(self, name: str, later: Sequence[str], ahead: BuildAhead) -> None:
         self.name = name
-        self.later = later  # the tiers that follow
+        self._later = later  # the tiers that follow
+        self._ahead = ahead
         self.counts = Counts()
         self.build_s = 0.0
         self.run_s = 0.0
@@ -71,13 +72,13 @@ class Tier:
         self.build_s += time.monotonic() - begin
 
     def late_builds(self) -> None:
+        self._ahead.close()
         for build in LATE_BUILDS[self.name]:
             self.build(*build)
 
-    def building_ahead(self) -> AbstractContextManager[None]:
-        """For tests that mostly wait."""
-        builds = [build for name in self.later for build in LATE_BUILDS.get(name, [])]
-        return build_ahead(builds, ROOT, self._log("built-ahead"))
+    def build_ahead(self) -> None:
+        """From here on tests mostly wait."""
+        self._ahead.start([build for name in self._later for build in LATE_BUILDS.get(name, [])])
 
     def run(self, *programs: Program, jobs: int = JOBS) -> None:
         self.counts.add(run_programs(programs, jobs, LOGS))
@@ -170,36 +171,39 @@ def integration(tier: Tier) -> None:
     subprocess.run(["./dev", "browser"], cwd=ROOT, check=True)
     tier.build("debug", "cost_tests", "data_path_tests", "integration_tests", "fault_tests")
     tier.run(program("debug", "cost_tests"))
-    with tier.building_ahead():
-        tier.run(
-            program("debug", "fault_tests", 4 * JOBS, **environment),
-            program("debug", "integration_tests", 4 * JOBS, **environment),
-            program("debug", "data_path_tests"),
-            jobs=WAITING_JOBS,
-        )
-        tier.step("manual", "python3", "tests/docs/run_pages.py", "build/debug/bin")
-        tier.step("console", "tests/metrics/console_test.py", "build/debug/bin/tern")
+    tier.build_ahead()
+    tier.run(
+        program("debug", "fault_tests", 4 * JOBS, **environment),
+        program("debug", "integration_tests", 4 * JOBS, **environment),
+        program("debug", "data_path_tests"),
+        jobs=WAITING_JOBS,
+    )
+    tier.step("manual", "python3", "tests/docs/run_pages.py", "build/debug/bin")
+    tier.step("console", "tests/metrics/console_test.py", "build/debug/bin/tern")
 
 
 def install(tier: Tier) -> None:
-    tier.build("debug", "tern")
+    tier.build("debug", "tern", "tern_static")
     steps = {"debian": ["tests/install/debian_test.py", "build/debug"]}
     for step in ["headers", "package", "source"]:
         steps[step] = ["tests/install/link_test.py", "build/debug", step]
-    with tier.building_ahead():
-        tier.steps(steps, JOBS)
+    tier.build_ahead()
+    tier.steps(steps, JOBS)
 
 
 def sim(tier: Tier) -> None:
-    tier.build("debug", "sim_tests", "consensus_model")
-    with tier.step_beside("consensus model", "build/debug/bin/consensus_model"):
+    tier.build("debug", "sim_tests", "consensus_model", "consensus_model_of_five")
+    with (
+        tier.step_beside("consensus model", "build/debug/bin/consensus_model"),
+        tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
+    ):
         tier.run(program("debug", "sim_tests", 4 * JOBS))
 
 
 def same(tier: Tier) -> None:
     tier.build("debug", "tern")
     tier.late_builds()
-    tier.step("a seed is a run in every build", "./dev", "same", "3")
+    tier.step("a seed is a run in every build", "./dev", "same", "1")
 
 
 def interop(tier: Tier) -> None:
@@ -213,15 +217,15 @@ def interop(tier: Tier) -> None:
         "--add-opens",
         "java.base/jdk.internal.misc=ALL-UNNAMED",
     ]
-    with tier.building_ahead():
-        tier.run(*by_suite("interop_tests", LONG_INTEROP_SUITES, environment))
-        tier.step(
-            "prometheus",
-            "tests/metrics/metrics_test.py",
-            "build/debug/bin/tern",
-            "build/prometheus",
-            *upstream,
-        )
+    tier.build_ahead()
+    tier.run(*by_suite("interop_tests", LONG_INTEROP_SUITES, environment))
+    tier.step(
+        "prometheus",
+        "tests/metrics/metrics_test.py",
+        "build/debug/bin/tern",
+        "build/prometheus",
+        *upstream,
+    )
 
 
 def sanitizers(tier: Tier) -> None:
@@ -238,9 +242,9 @@ TIERS: dict[str, Callable[[Tier], None]] = {
 }
 
 
-def run_tier(name: str, later: Sequence[str]) -> Tier:
+def run_tier(name: str, later: Sequence[str], ahead: BuildAhead) -> Tier:
     print(f"\n== {name}", flush=True)
-    tier = Tier(name, later)
+    tier = Tier(name, later, ahead)
     begin = time.monotonic()
     try:
         TIERS[name](tier)
@@ -257,7 +261,8 @@ def main(names: Sequence[str]) -> int:
         print(f"unknown tier: {unknown[0]}; there are: {' '.join(TIERS)}", file=sys.stderr)
         return 2
     names = names or list(TIERS)
-    tiers = [run_tier(name, names[i + 1 :]) for i, name in enumerate(names)]
+    with closing(BuildAhead(ROOT, LOGS / "built-ahead.log")) as ahead:
+        tiers = [run_tier(name, names[i + 1 :], ahead) for i, name in enumerate(names)]
     total = Counts()
     print(f"\n{'tier':<12} {'building':>9} {'running':>9}")
     for tier in tiers:

@@ -11,6 +11,7 @@
 #include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
+#include "tern/tools/driver_network.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/service_process.hpp"
@@ -91,6 +92,7 @@ void run(const ArchiveCommandOptions& options) {
     complete_channels(properties);
     auto context = node::ArchivingDriverContext::from_properties(properties, platform);
     ErrorLines errors(fallback_logger(properties));
+    DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
     refuse_unknown_settings(properties);
     warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
@@ -99,9 +101,10 @@ void run(const ArchiveCommandOptions& options) {
     context.archive.error_handler = [&errors](const std::exception& error) { errors(error); };
     context.archive.event_sink = [](std::string_view line) { say("{}", printable(line)); };
 
+    const platform::Platform drivers = network.start(platform);
     own_metrics.start({context.archive.archive_directory}, platform);
     const Launched launched = launch_once_free(
-        platform, stop, [&] { return launch(context, options.is_driver_elsewhere, platform); });
+        platform, stop, [&] { return launch(context, options.is_driver_elsewhere, drivers); });
     const archive::ArchiveContext& archive = launched.archive().context();
     say("archive started, pid {}", platform.system.process_id());
     say("  media driver  {}", launched.driver());

@@ -16,6 +16,8 @@ void add_bench_command(Command& tern) {
     command.require_command();
     bench::add_archive_bench(command);
     bench::add_cluster_bench(command);
+    bench::add_metrics_bench(command);
+    bench::add_network_bench(command);
     bench::add_node_bench(command);
     bench::add_transport_bench(command);
 }

@@ -15,6 +15,7 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/error_lines.hpp"
+#include "tern/tools/member_log.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 
@@ -95,9 +96,7 @@ void run_module(const PartOptions& options) {
     context.validate();
     context.error_handler = process.error_handler();
     context.termination_hook = process.termination_hook();
-    context.on_elected = [](cluster::Role role, std::int64_t term_id) {
-        say("{} in leadership term {}: ready", cluster::to_string(role), term_id);
-    };
+    log_elections(context);
     const auto module = launch_once_free(platform, process.stop(), [&] {
         return std::make_unique<cluster::ConsensusModule>(context, platform);
     });

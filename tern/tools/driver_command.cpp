@@ -12,6 +12,7 @@
 #include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
+#include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/service_process.hpp"
@@ -47,13 +48,15 @@ void run(const DriverOptions& options) {
     choose_driver_threads(properties, cpus);
     tell_of_short_buffers(choose_driver_buffers(properties, room_for_driver(properties, platform)));
     driver::DriverContext context = driver::driver_context_from(properties, platform);
+    DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
     refuse_unknown_settings(properties);
     context.termination_hook = [&process] { process.stop().raise(); };
 
+    const platform::Platform drivers = network.start(platform);
     own_metrics.start({context.aeron_directory}, platform);
     const auto media_driver = launch_once_free(
-        platform, process.stop(), [&] { return driver::MediaDriver::launch(context, platform); });
+        platform, process.stop(), [&] { return driver::MediaDriver::launch(context, drivers); });
     say("media driver ready in {} ({}), pid {}", media_driver->aeron_directory(),
         driver::to_string(media_driver->context().threading_mode), platform.system.process_id());
     if (!profile.empty()) say("profile: {}", profile);
@@ -74,6 +77,9 @@ std::string driver_help() {
         "               of their own, or on less than 4 CPUs share one that parks for 10 us at\n"
         "               most; term buffers are reserved when they are made\n\n"
         "Threads: aeron.threading.mode, by default DEDICATED, or SHARED on less than {} CPUs.\n\n"
+        "tern.driver.xdp.interfaces=eth0 takes the streams of that network card past the kernel, "
+        "for\n"
+        "which it has to start as root: half the time for a message (docs/performance.md).\n\n"
         "aeron.event.log=admin writes an event log as upstream's driver does, to stdout or to\n"
         "aeron.event.log.filename; with all, or FRAME_IN,FRAME_OUT, also each datagram. A list of\n"
         "names has only those events: NAK_SENT,NAK_RECEIVED,RESEND what is lost and sent again,\n"

@@ -7,7 +7,10 @@ namespace {
 
 Life by_age(std::int64_t last_sign_ms, std::int64_t pid, const platform::Platform& platform) {
     const std::int64_t limit_ms = memory::owner_timeout_ms(platform.system, pid, kLostAfterMs);
-    return last_sign_ms >= platform.clock.epoch_ms() - limit_ms ? Life::alive : Life::lost;
+    const std::int64_t now_ms = platform.clock.epoch_ms();
+    // From before the clock was set back: it tells no age, so the process has to be there.
+    if (last_sign_ms > now_ms + limit_ms && !platform.system.process_alive(pid)) return Life::lost;
+    return last_sign_ms >= now_ms - limit_ms ? Life::alive : Life::lost;
 }
 
 }  // namespace

@@ -12,7 +12,9 @@
 #include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
+#include "tern/tools/driver_network.hpp"
 #include "tern/tools/error_lines.hpp"
+#include "tern/tools/member_log.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
@@ -66,20 +68,20 @@ void run(const NodeOptions& options) {
     Properties properties = read_configuration(options.configuration, platform);
     choose_node_threads(properties, platform::posix::usable_cpus());
     tell_of_short_buffers(choose_node_buffers(properties, room_for_driver(properties, platform)));
+    DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
     node::NodeContext context = make_context(options, properties, platform);
     ErrorLines errors;
     context.error_handler = [&errors](const std::exception& error) { errors(error); };
     context.on_end = [&stop] { stop.raise(); };
     context.archive.event_sink = [](std::string_view line) { say("archive: {}", printable(line)); };
-    context.module.on_elected = [](cluster::Role role, std::int64_t term_id) {
-        say("{} in leadership term {}: ready", cluster::to_string(role), term_id);
-    };
+    log_elections(context.module);
 
+    const platform::Platform drivers = network.start(platform);
     own_metrics.start({context.module.cluster_directory, context.archive.archive_directory},
                       platform);
     const auto node = launch_once_free(
-        platform, stop, [&] { return node::ClusteredNode::launch(context, platform); });
+        platform, stop, [&] { return node::ClusteredNode::launch(context, drivers); });
     say_started(options, *node, platform);
     process.ready(
         {node->context().module.cluster_directory, node->context().archive.archive_directory});

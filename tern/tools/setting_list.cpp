@@ -17,6 +17,7 @@
 #include "tern/driver/settings.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/tools/cluster_tool.hpp"
+#include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
@@ -118,6 +119,7 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     add("driver", [&](Properties& p) {
         (void)apply_driver_profile(p, kAnyCpus);
         const metrics::OwnMetrics own_metrics(p);
+        const DriverNetwork network(p);
         (void)driver::driver_context_from(p, platform);  // has some that do nothing
     });
     add("archive", [](const Properties& p) {

@@ -157,6 +157,13 @@ constexpr SettingMeaning kStreams[] = {
 };
 
 constexpr SettingMeaning kNetwork[] = {
+    {"tern.driver.socket.busy.poll",
+     "Sockets are asked in each turn, for a system call: a shorter way for a driver that spins "
+     "(docs/performance.md)"},
+    {"tern.driver.xdp.interfaces",
+     "Network cards whose streams go past the kernel, by name, with commas between them "
+     "(docs/performance.md)",
+     "none"},
     {"aeron.socket.so_rcvbuf",
      "Receive buffer of a socket; 0: the system's. The system bounds it by net.core.rmem_max"},
     {"aeron.socket.so_sndbuf",

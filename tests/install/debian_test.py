@@ -88,6 +88,16 @@ wait
 """
 
 
+RECORDING = """
+tern archive -Daeron.archive.dir=/tmp/archive -Daeron.archive.record.checksum=CRC-32C &
+archive=$!
+tern health /tmp/archive --wait --timeout 60
+tern record aeron:udp?endpoint=localhost:20121 --until-end &
+tern publish --messages 100 --length 200 --verify
+wait $!
+kill $archive && wait $archive
+"""
+
 COMPLETION = """
 source /usr/share/bash-completion/completions/tern
 COMP_WORDS=(tern node --service k) COMP_CWORD=3
@@ -342,6 +352,23 @@ def use(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None:
         assert "<<Hello Ada>>" in said
 
 
+def use_copy(root: pathlib.Path, build: pathlib.Path, scratch: pathlib.Path) -> None:
+    """The static binary, where nothing is installed. Its CRC-32C is not ISA-L's, and has to agree."""
+    copy = root / "usr/local/bin/tern"
+    shutil.copy(build / "bin/tern_static", copy)
+    needed = re.findall(r"NEEDED +(lib\w+)", run_quietly("objdump", "-p", str(copy)))
+    assert set(needed) <= {"libc", "libm"}, needed
+    (scratch / "recorded").mkdir()
+    with Network() as network:
+        said = run_inside(root, ["bash", "-ec", first_steps()], network=network)
+        assert said.count("<<Hello World!>>") == 3
+        volumes = {scratch / "recorded": "/tmp"}
+        run_inside(root, ["bash", "-ec", RECORDING], network=network, volumes=volumes)
+    verify = ["verify", "-a", "-checksum", "CRC-32C"]
+    assert "OK" in run(build / "bin/tern", "archive-tool", scratch / "recorded/archive", *verify)
+    copy.unlink()
+
+
 def main(build: pathlib.Path) -> int:
     if subprocess.run([*OWN_PROCESSES, "true"], check=False, capture_output=True).returncode != 0:
         print("skipped: this takes the rights of root, for a Debian of its own")
@@ -353,6 +380,7 @@ def main(build: pathlib.Path) -> int:
         make_package(build, scratch / "packages")
         unpack_fresh_debian(root)
         (root / "etc" / "hosts").write_text("".join(f"{ip} {host}\n" for host, ip in HOSTS.items()))
+        use_copy(root, build, scratch)
         fresh = files_in(root)
         install(root, scratch / "packages", image)
         use(root, image, scratch)

@@ -3,7 +3,8 @@
 
 Steps:
   headers  each public header compiles by itself, where only public ones are installed
-  package  programs are built with find_package and pkg-config against the Debian packages, and run
+  package  programs are built with find_package and pkg-config against the Debian packages, and run;
+           the README's service also meets a client that reads nothing
   source   the same programs, where FetchContent brings the sources and builds what they need
 
 How they are built is read from the section "Link against it" of docs/api.md. The programs are
@@ -174,6 +175,34 @@ def run_programs(tern: pathlib.Path, programs: pathlib.Path, scratch: pathlib.Pa
         node.end()
 
 
+def serve_as_the_readme(tern: pathlib.Path, scratch: pathlib.Path) -> None:
+    scratch.mkdir()
+    sources = re.findall(r"```cpp\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
+    sources.append((ROOT / "tests/install/deaf_client.cpp").read_text())
+    options = run("pkg-config", "--cflags", "--libs", "tern-cluster-service").split()
+    for name, source in zip(["service", "client", "deaf"], sources, strict=True):
+        (scratch / f"{name}.cpp").write_text(source)
+        run("g++", "-std=c++23", f"{name}.cpp", "-o", name, *options, cwd=scratch)
+    ports = free_ports(5)
+    settings = node_settings(scratch, ports)
+    members = f"0=localhost:{ports[0]}"
+    on_its_driver = ["env", f"AERON_DIR={scratch}/aeron"]
+    with Running(tern, "node", "--service", "none", *settings) as node:
+        node.await_line("waiting for 1 service container")
+        with Running(scratch / "service", *settings) as service:
+            node.await_line("ready")
+            greeting = [*on_its_driver, f"{scratch}/client", members]
+            assert run(*greeting) == "Hello Ada, you are visitor 1\n"
+            with Running(*on_its_driver, scratch / "deaf", members) as deaf:
+                deaf.await_line("all sent")
+            # On a busy machine these commands may take longer than the 5 s that the client waits.
+            patiently = ["sh", "-c", '"$@" || "$@" || "$@"', "-"]
+            assert int(run(*patiently, *greeting).split()[-1]) > 1000
+            run(tern, "cluster-tool", scratch / "cluster", "shutdown", "--wait")
+            service.end()
+        node.end()
+
+
 def check_headers(build: pathlib.Path, scratch: pathlib.Path) -> None:
     install(build, scratch)
     include = scratch / "include"
@@ -205,6 +234,7 @@ def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:
     for line in documented("sh"):
         run("sh", "-ec", line, cwd=project)
     assert run(project / "embedded_driver", str(scratch / "embedded"), "hello") == "hello\n"
+    serve_as_the_readme(prefix / "bin" / "tern", scratch / "readme")
 
 
 def fetch_source(build: pathlib.Path, scratch: pathlib.Path) -> None:

@@ -423,6 +423,19 @@ TEST_F(ArchiveToolOnNode, WaitsForTheMarkOfOneThatWasKilled) {
     EXPECT_THAT(outcome.out, HasSubstr("(recordingId=0) OK\n"));
 }
 
+TEST_F(ArchiveToolOnNode, DoesNotWaitForAsLongAsTheClockWasSetBackSinceAKill) {
+    constexpr std::int64_t kActivityOffset = 16;
+    node_->kill();
+    EXPECT_EQ(node_->wait(support::kPatienceNs), 128 + 9);
+    const auto mark =
+        platform_.storage.open_mapped(file("archive-mark.dat"), platform::Access::read_write);
+    store(mark->bytes().data() + kActivityOffset, platform_.clock.epoch_ms() + 3'600'000);
+    EXPECT_THAT(
+        support::expect_exit(*support::start_tern({"health", member_.archive_directory()}), 1),
+        HasSubstr("NOT healthy: ARCHIVE"));
+    EXPECT_EQ(run({"verify", "-a"}).exit_code, 0);
+}
+
 // --- the command line
 
 class ArchiveToolCommand : public ArchiveTool {

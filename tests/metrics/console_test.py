@@ -157,6 +157,19 @@ def check_width(browser: Browser) -> None:
             assert wide <= width, f"{page} is {wide} pixels wide in a window of {width}"
 
 
+def check_peers(browser: Browser, console: str, peer: str) -> None:
+    """One that knows no node itself, with a peer that has all and one that is not there."""
+    browser.open(console)
+    show(browser, "cluster", r"Member \d leads in term 0")
+    assert f"{peer}: /" in browser.text()
+    show(browser, "streams", "streams")
+    show(browser, "errors", "error")
+    status = "return fetch('api/v1/peers/0/peers/0/overview').then((answer) => answer.status)"
+    assert browser.run(status) == HTTPStatus.NOT_FOUND, "a peer was asked for its peers"
+    show(browser, "overview", "1 thing is wrong")
+    assert "The console of 127.0.0.1:1 does not answer" in browser.text()
+
+
 def check_death(browser: Browser, nodes: Sequence["subprocess.Popen[bytes]"]) -> None:
     show(browser, "cluster", "leads in term 0")
     leader = int(re.findall(r"Member (\d) leads", browser.text())[0])
@@ -208,6 +221,11 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
         check_error_stays_text(browser, tern, places[0])
         check_strangers(console)
         check_width(browser)
+        peer = console.removeprefix("http://").removesuffix("/")
+        peers = ["--peer", console, "--peer", "127.0.0.1:1"]
+        start("far", tern, "console", "--listen", "0", *peers, f"{places[0]}/aeron")
+        check_peers(browser, await_line(scratch / "far.log", r"console at (http://\S+)"), peer)
+        browser.open(console)
         if pictures:
             take_pictures(browser, pathlib.Path(pictures[0]), "well")
         check_death(browser, nodes)

@@ -20,8 +20,9 @@ constexpr std::int64_t kSilenceNs = kNanosPerMilli;
 }  // namespace
 
 LossyRelay::LossyRelay(platform::Platform platform, const std::string& target, RelayFaults faults,
-                       std::uint64_t seed, Observer observer)
+                       std::uint64_t seed, Observer observer, const std::string& own_address)
     : platform_(platform),
+      own_address_(*platform::SocketAddress::parse(own_address + ":0")),
       target_(*platform::SocketAddress::parse(target)),
       faults_(faults),
       prng_(seed),
@@ -36,7 +37,7 @@ LossyRelay::~LossyRelay() { runner_.close(); }
 
 std::unique_ptr<platform::UdpSocket> LossyRelay::open() const {
     platform::UdpSocketOptions options;
-    options.bind_address = *platform::SocketAddress::parse("127.0.0.1:0");
+    options.bind_address = own_address_;
     options.receive_buffer_length = kBufferLength;
     auto socket = platform_.network.open(options);
     if (!socket) throw Error(socket.error().text);

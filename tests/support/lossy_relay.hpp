@@ -48,7 +48,7 @@ class LossyRelay final : private Agent {
 
     /// `faults` go for either direction. Throws Error when it cannot bind.
     LossyRelay(platform::Platform platform, const std::string& target, RelayFaults faults,
-               std::uint64_t seed, Observer observer);
+               std::uint64_t seed, Observer observer, const std::string& own_address = "127.0.0.1");
     ~LossyRelay() override;
     LossyRelay(const LossyRelay&) = delete;
     LossyRelay& operator=(const LossyRelay&) = delete;
@@ -90,6 +90,7 @@ class LossyRelay final : private Agent {
                      ConstBytes bytes);
 
     platform::Platform platform_;
+    platform::SocketAddress own_address_;
     platform::SocketAddress target_;
     RelayFaults faults_;
     platform::sim::Prng prng_;

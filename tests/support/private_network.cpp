@@ -70,7 +70,7 @@ std::string PrivateNetwork::own_address() { return address_of(kHubHost); }
 
 std::string PrivateNetwork::address(int host) { return address_of(host + 1); }
 
-PrivateNetwork::PrivateNetwork(int hosts) : before_(current_namespace()) {
+PrivateNetwork::PrivateNetwork(int hosts, int queues) : before_(current_namespace()) {
     hub_ = enter_new_namespace();
     // Without snooping the bridge passes multicast to all, as a switch without a querier.
     run(
@@ -80,10 +80,11 @@ PrivateNetwork::PrivateNetwork(int hosts) : before_(current_namespace()) {
     for (int host = 0; host < hosts; ++host) {
         hosts_.push_back(enter_new_namespace());
         enter(hub_);
-        run(
-            fmt::format("ip link add port{0} type veth peer name eth0 netns /proc/{1}/fd/{2};"
-                        "ip link set port{0} master hub up",
-                        host, ::getpid(), hosts_.back().get()));
+        run(fmt::format(
+            "ip link add port{0} {3} type veth peer name eth0 {3} netns /proc/{1}/fd/{2};"
+            "ip link set port{0} master hub up",
+            host, ::getpid(), hosts_.back().get(),
+            fmt::format("numrxqueues {0} numtxqueues {0}", queues)));
         on_host(host, [&] {
             run(
                 fmt::format("ip address add {}/24 dev eth0; ip link set eth0 up;"
@@ -107,9 +108,12 @@ void PrivateNetwork::on_host(int host, const std::function<void()>& action) cons
     enter(hub_);
 }
 
+void PrivateNetwork::run_on_host(int host, const std::string& script) const {
+    on_host(host, [&] { run(script); });
+}
+
 void PrivateNetwork::drop(const std::string& from_address, int to_host) const {
-    on_host(to_host,
-            [&] { run(fmt::format("nft add rule inet cuts in ip saddr {} drop", from_address)); });
+    run_on_host(to_host, fmt::format("nft add rule inet cuts in ip saddr {} drop", from_address));
 }
 
 void PrivateNetwork::cut(int host, int other) const {

@@ -21,7 +21,8 @@ class PrivateNetwork {
     /// Why this machine cannot have one; empty when it can.
     [[nodiscard]] static std::string why_not();
 
-    explicit PrivateNetwork(int hosts);
+    /// `queues`: of each network card, each way.
+    explicit PrivateNetwork(int hosts, int queues = 1);
     ~PrivateNetwork();
     PrivateNetwork(const PrivateNetwork&) = delete;
     PrivateNetwork& operator=(const PrivateNetwork&) = delete;
@@ -32,6 +33,9 @@ class PrivateNetwork {
 
     /// What `action` starts runs on that host.
     void on_host(int host, const std::function<void()>& action) const;
+
+    /// A script of sh, run on that host. Its own interface is eth0.
+    void run_on_host(int host, const std::string& script) const;
 
     /// From here on all packets from one address to a host are lost.
     void drop(const std::string& from_address, int to_host) const;

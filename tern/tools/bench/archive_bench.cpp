@@ -15,6 +15,7 @@
 #include "tern/tools/bench/archive_process.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/recording.hpp"
+#include "tern/tools/bench/warm_memory.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools::bench {
@@ -54,8 +55,9 @@ constexpr std::array<const char*, kRowCount> kRowNames{
     "record to live replay 32 B, p99, us",
     "start with recordings, ms",
 };
-constexpr std::array<const char*, 3> kColumns{"upstream", "tern", "disk alone"};
+constexpr std::array<const char*, 4> kColumns{"upstream", "tern", "disk alone", "with a log"};
 constexpr std::size_t kDisk = 2;
+constexpr std::size_t kDiskWithLog = 3;  // of throughputs only
 
 /// The values of each column, one a round.
 using ArchiveFigures = std::array<std::array<std::vector<double>, kColumns.size()>, kRowCount>;
@@ -82,9 +84,6 @@ class BenchDirectory {
     std::string path_;
 };
 
-double megabytes_per_second(std::int64_t bytes, std::int64_t duration_ns) {
-    return static_cast<double>(bytes) * 1e3 / static_cast<double>(duration_ns);
-}
 double million_per_second(std::int64_t count, std::int64_t duration_ns) {
     return static_cast<double>(count) * 1e3 / static_cast<double>(duration_ns);
 }
@@ -165,13 +164,12 @@ class ArchiveBench {
     /// The first recording is to warm up.
     void measure_throughput(ArchiveBenchClient& client, std::size_t kind) {
         (void)client.replay(client.record(kLargeMessage, options_.volume / 2));
-        const auto large = client.record(kLargeMessage, options_.volume);
-        const auto payload = large.messages * static_cast<std::int64_t>(kLargeMessage);
-        note(kRecordLarge, kind, megabytes_per_second(payload, large.duration_ns));
-        note(kReplayLarge, kind, megabytes_per_second(payload, client.replay(large)));
-        const auto small = client.record(kSmallMessage, options_.volume);
-        note(kRecordSmall, kind, million_per_second(small.messages, small.duration_ns));
-        note(kReplaySmall, kind, million_per_second(small.messages, client.replay(small)));
+        for (const std::size_t length : {kLargeMessage, kSmallMessage}) {
+            warm_memory(options_.volume);
+            const auto recorded = client.record(length, options_.volume);
+            warm_memory(0);
+            note_throughputs(kind, length, recorded.duration_ns, client.replay(recorded));
+        }
     }
 
     /// From the start of the process until a client is connected to the archive.
@@ -206,16 +204,32 @@ class ArchiveBench {
     void measure_disk() {
         DiskAlone disk(directory_.path(), platform_);
         (void)disk.write_ns(options_.volume / 2);
+        warm_memory(options_.volume);
         const std::int64_t write_ns = disk.write_ns(options_.volume);
         const std::int64_t read_ns = disk.read_ns();
-        note(kRecordLarge, kDisk, megabytes_per_second(options_.volume, write_ns));
-        note(kRecordSmall, kDisk, million_per_second(options_.volume / kSmallFrame, write_ns));
-        note(kReplayLarge, kDisk, megabytes_per_second(options_.volume, read_ns));
-        note(kReplaySmall, kDisk, million_per_second(options_.volume / kSmallFrame, read_ns));
+        for (const std::size_t length : {kLargeMessage, kSmallMessage}) {
+            note_throughputs(kDisk, length, write_ns, read_ns);
+        }
         const auto latency = disk.latency(kSmallFrame, options_.messages);
         note(kLatencyMedian, kDisk, microseconds(latency.at(0.5)));
         note(kLatencyTail, kDisk, microseconds(latency.at(0.99)));
         note(kStart, kDisk, microseconds(disk.read_ns(catalog_file())) / 1e3);
+        round_ += fmt::format(", {}", kColumns[kDiskWithLog]);
+        for (const std::size_t length : {kLargeMessage, kSmallMessage}) {
+            warm_memory(options_.volume);
+            const std::int64_t record_ns = disk.record_ns(length, options_.volume);
+            note_throughputs(kDiskWithLog, length, record_ns, disk.replay_ns(options_.volume));
+        }
+    }
+    /// Of large messages bytes of payload, of small ones their number.
+    void note_throughputs(std::size_t column, std::size_t length, std::int64_t write_ns,
+                          std::int64_t read_ns) {
+        const bool is_large = length == kLargeMessage;
+        const auto payload = static_cast<std::int64_t>(length);
+        const std::int64_t messages = options_.volume / (wire::kDataHeaderLength + payload);
+        const std::int64_t count = is_large ? messages * payload : messages;
+        note(is_large ? kRecordLarge : kRecordSmall, column, million_per_second(count, write_ns));
+        note(is_large ? kReplayLarge : kReplaySmall, column, million_per_second(count, read_ns));
     }
 
     const ArchiveBenchOptions& options_;
@@ -228,13 +242,15 @@ class ArchiveBench {
 };
 
 void print_archive_table(const ArchiveFigures& figures) {
-    fmt::print("\n{:<40}{:>12}{:>12}{:>10}{:>12}\n", "median of rounds", kColumns[0], kColumns[1],
-               "ratio", kColumns[kDisk]);
+    fmt::print("\n{:<40}{:>12}{:>12}{:>10}{:>12}{:>12}\n", "median of rounds", kColumns[0],
+               kColumns[1], "ratio", kColumns[kDisk], kColumns[kDiskWithLog]);
     for (std::size_t row = 0; row < kRowCount; ++row) {
         const double upstream = median(figures[row][0]);
         const double tern = median(figures[row][1]);
-        fmt::print("{:<40}{:>12.2f}{:>12.2f}{:>10.2f}{:>12.2f}\n", kRowNames[row], upstream, tern,
+        fmt::print("{:<40}{:>12.2f}{:>12.2f}{:>10.2f}{:>12.2f}", kRowNames[row], upstream, tern,
                    tern / upstream, median(figures[row][kDisk]));
+        const auto& with_log = figures[row][kDiskWithLog];
+        fmt::print("{}\n", with_log.empty() ? "" : fmt::format("{:>12.2f}", median(with_log)));
     }
 }
 
@@ -242,6 +258,7 @@ void print_archive_json(const ArchiveFigures& figures) {
     nlohmann::ordered_json report;
     for (std::size_t row = 0; row < kRowCount; ++row) {
         for (std::size_t column = 0; column < kColumns.size(); ++column) {
+            if (figures[row][column].empty()) continue;
             report[kRowNames[row]][kColumns[column]] = figures[row][column];
         }
     }

@@ -10,6 +10,8 @@ namespace tern::tools::bench {
 
 void add_archive_bench(Command& bench);
 void add_cluster_bench(Command& bench);
+void add_metrics_bench(Command& bench);
+void add_network_bench(Command& bench);
 void add_node_bench(Command& bench);
 void add_transport_bench(Command& bench);
 

@@ -16,6 +16,7 @@
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/cluster_processes.hpp"
 #include "tern/tools/bench/echo.hpp"
+#include "tern/tools/bench/warm_memory.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/text.hpp"
 
@@ -82,7 +83,7 @@ class ClientDriver {
         return {.aeron_directory = driver_->aeron_directory(),
                 .ingress_endpoints = cluster.ingress_endpoints(),
                 .term_length = "1m",
-                .beside = [driver = driver_.get()] { driver->invoke(); },
+                .beside = [driver = driver_.get()] { return driver->invoke(); },
                 // Leaves the CPUs to the members, as on a machine of its own.
                 .idle_strategy = "backoff"};
     }
@@ -157,6 +158,7 @@ class ClusterRound {
     double restart(std::int32_t id) {
         const auto keep_session = [this] { client_.poll(); };
         cluster_.member(id).stop(keep_session);
+        warm_memory(0);
         const auto begin_ns = clock_.nano_time();
         cluster_.start(id);
         cluster_.await_in_office(id, keep_session);

@@ -44,7 +44,7 @@ EchoClient::~EchoClient() = default;
 
 void EchoClient::idle(int work) {
     if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
-    if (beside_) beside_();
+    if (beside_) work += beside_();
     idle_->idle(work);
 }
 

@@ -30,8 +30,8 @@ class EchoClient {
         std::string ingress_endpoints;  ///< of the cluster
         /// Of the streams in both directions.
         std::string term_length = "64k";
-        /// Called all the time: for a media driver on this thread. May be empty.
-        std::function<void()> beside{};
+        /// Called all the time: for a media driver on this thread; returns work done. May be empty.
+        std::function<int()> beside{};
         /// The default looks for the answer all the time, but lets others run where cores are few.
         std::string idle_strategy = "yield";
     };
@@ -65,7 +65,7 @@ class EchoClient {
     void idle(int work);
 
     platform::Platform platform_;
-    std::function<void()> beside_;
+    std::function<int()> beside_;
     std::unique_ptr<platform::IdleStrategy> idle_;
     std::size_t length_ = 32;             // of a message
     std::int64_t sent_ = 0;               // number of the last message

@@ -2,9 +2,12 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
+#include "tern/logbuffer/term_cleaner.hpp"
+#include "tern/logbuffer/term_reader.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -16,6 +19,7 @@ constexpr const char* kChannel = "aeron:ipc";
 constexpr std::int32_t kReplayStream = 1002;
 constexpr std::int64_t kConnectTimeoutNs = 60 * kNanosPerSecond;
 constexpr std::size_t kBlockLength = 1 << 20;  // aeron.archive.file.io.max.length
+constexpr std::int64_t kLogLength = std::int64_t{3} * 64 << 20;
 
 archive::ArchiveClientContext client_context() {
     archive::ArchiveClientContext context;
@@ -34,6 +38,28 @@ std::optional<std::int32_t> find_position_counter(const memory::CountersReader& 
         if (key && key->session_id == session_id) found = id;
     });
     return found;
+}
+
+void find_messages(ConstBytes block) {
+    if (logbuffer::scan_block(block, 0, INT32_MAX) == 0) throw Error("a block without messages");
+}
+
+/// `use` gets each block of the log, with its position.
+template <typename Use>
+std::int64_t through_new_log_ns(std::int64_t volume, const platform::Platform& platform, Use use) {
+    constexpr auto kLength = static_cast<std::int32_t>(kBlockLength);
+    const auto log = platform.storage.create_mapped(
+        fmt::format("/dev/shm/tern-bench-{:016x}", platform.random.next_u64()), kLogLength, {});
+    platform.storage.remove(log->path());
+    const std::int64_t begin_ns = platform.clock.nano_time();
+    for (std::int64_t at = 0; at < volume; at += kLength) {
+        const auto offset = static_cast<std::int32_t>(at % kLogLength);
+        const Bytes block = log->bytes().subspan(static_cast<std::size_t>(offset), kBlockLength);
+        if (at < kLogLength) log->bring_in(block);
+        use(at, block);
+        logbuffer::clean_cached(log->bytes(), offset, kLength);
+    }
+    return platform.clock.nano_time() - begin_ns;
 }
 
 }  // namespace
@@ -176,6 +202,28 @@ std::int64_t DiskAlone::read_ns(const std::string& path) {
         at += static_cast<std::int64_t>(length);
     }
     return platform_.clock.nano_time() - begin_ns;
+}
+
+std::int64_t DiskAlone::record_ns(std::size_t length, std::int64_t volume) {
+    std::vector<std::byte> frame(sizeof(wire::DataHeader) + length, std::byte{1});
+    store(frame.data(), static_cast<std::int32_t>(frame.size()));
+    const auto file = platform_.storage.create(path_, {.exclusive = false});
+    file->truncate(volume);
+    return through_new_log_ns(volume, platform_, [&](std::int64_t at, Bytes block) {
+        for (Bytes rest = block; rest.size() >= frame.size(); rest = rest.subspan(frame.size())) {
+            std::ranges::copy(frame, rest.begin());
+        }
+        find_messages(block);
+        file->write_at(at, block);
+    });
+}
+
+std::int64_t DiskAlone::replay_ns(std::int64_t volume) {
+    const auto file = platform_.storage.open(path_, platform::Access::read_only);
+    return through_new_log_ns(volume, platform_, [&](std::int64_t at, Bytes block) {
+        file->read_at(at, block);
+        find_messages(block);
+    });
 }
 
 LatencyHistogram DiskAlone::latency(std::size_t length, std::int64_t count) {

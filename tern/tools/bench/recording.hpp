@@ -60,6 +60,11 @@ class DiskAlone {
     [[nodiscard]] LatencyHistogram latency(std::size_t length, std::int64_t count);
     /// Of another file. Returns ns.
     [[nodiscard]] std::int64_t read_ns(const std::string& path);
+    /// As write_ns() and read_ns(), but each block goes through a new log of the default length in
+    /// /dev/shm as messages of `length`, each written and found once, and is zeroed there: the
+    /// least that a recording or a replay over IPC takes of CPUs.
+    [[nodiscard]] std::int64_t record_ns(std::size_t length, std::int64_t volume);
+    [[nodiscard]] std::int64_t replay_ns(std::int64_t volume);
 
   private:
     std::string path_;

@@ -11,6 +11,7 @@
 #include "tern/tools/console/console_pages.hpp"
 #include "tern/tools/console/findings.hpp"
 #include "tern/tools/console/node_documents.hpp"
+#include "tern/tools/console/peers.hpp"
 
 namespace tern::tools::console {
 namespace {
@@ -78,6 +79,16 @@ TEST(ConsolePages, AreInTheProgram) {
               "text/javascript; charset=utf-8");
     EXPECT_EQ(answer({.path = "/api/v1/nothing", .accept = ""}).status, 404);
     EXPECT_EQ(answer({.path = "/console.html", .accept = ""}).status, 404);
+}
+
+TEST(ConsolePeers, AreNamedAsTheirConsolePrintsIt) {
+    EXPECT_EQ(peer_of("http://beta:10042/"), "beta:10042");
+    EXPECT_EQ(peer_of("beta"), "beta:10041");
+    EXPECT_EQ(peer_of("[::1]:80"), "[::1]:80");
+    for (const char* wrong :
+         {"", "https://beta", "http://beta/page", "beta:0", "beta:http", ":80"}) {
+        EXPECT_THROW((void)peer_of(wrong), ConfigurationError) << wrong;
+    }
 }
 
 }  // namespace

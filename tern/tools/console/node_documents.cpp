@@ -177,6 +177,7 @@ std::optional<ordered_json> NodeDocuments::make(std::string_view name) const {
     if (name == "errors") return errors();
     if (name == "archives") return archives();
     if (name == "members") return members();
+    if (name == "peers") return ordered_json::array();  // peers.hpp knows them
     return std::nullopt;
 }
 

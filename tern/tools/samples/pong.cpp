@@ -30,7 +30,10 @@ std::int64_t answer_pings(const PongOptions& options, SampleSession& session) {
     client::FragmentAssembler on_ping([&](ConstBytes message, const client::Header&) {
         if (send_back(*publication, message, session)) ++sent_back;
     });
-    while (session.is_running()) session.idle(subscription->poll(on_ping, kFragmentLimit));
+    while (session.is_running()) {  // a ping may come before whoever sent it can be answered
+        const bool is_heard = publication->is_connected();
+        session.idle(is_heard ? subscription->poll(on_ping, kFragmentLimit) : 0);
+    }
     session.note("Shutting down...");
     session.check_driver();
     return sent_back;

@@ -41,6 +41,10 @@ SampleSession::SampleSession(const SampleOptions& options)
     context.error_handler = [](const std::exception& error) {
         complain("{}", printable(error.what()));
     };
+    if (is_invoked_) {
+        context.use_conductor_invoker = true;
+        context.await_idle = [this] { driver_->invoke(); };
+    }
     aeron_ = client::Aeron::connect(std::move(context), platform_);
 }
 
@@ -51,8 +55,10 @@ void SampleSession::start_driver(const std::string& directory) {
     properties.set_from_environment(platform_.system.environment());
     properties.set("aeron.dir", directory);
     if (!properties.find("aeron.threading.mode")) properties.set("aeron.threading.mode", "SHARED");
-    driver_ =
-        driver::MediaDriver::launch(driver::driver_context_from(properties, platform_), platform_);
+    network_ = std::make_unique<DriverNetwork>(properties);
+    const driver::DriverContext context = driver::driver_context_from(properties, platform_);
+    is_invoked_ = context.threading_mode == driver::ThreadingMode::invoker;
+    driver_ = driver::MediaDriver::launch(context, network_->start(platform_));
     note("media driver in {}, pid {}", directory, platform_.system.process_id());
 }
 

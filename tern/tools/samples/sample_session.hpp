@@ -14,6 +14,7 @@
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
+#include "tern/tools/driver_network.hpp"
 #include "tern/tools/samples/sample_options.hpp"
 #include "tern/tools/text.hpp"
 
@@ -41,11 +42,15 @@ class SampleSession {
     }
     /// Throws Error when the client was closed because the driver went.
     void check_driver() const;
-    void idle(int work) { idle_->idle(work); }
+    /// Also runs a driver that was embedded without a thread of its own.
+    void idle(int work) { idle_->idle(work + invoke()); }
     /// Waits so long. A signal ends it, but not the one that came before.
     void linger(double seconds) {
+        const auto duration_ns = static_cast<std::int64_t>(seconds * 1e9);
+        const std::int64_t end_ns = now_ns() + duration_ns;
         stop_.lower();
-        stop_.wait(static_cast<std::int64_t>(seconds * 1e9));
+        while (is_invoked_ && !stop_.is_raised() && now_ns() < end_ns) idle(0);
+        if (!is_invoked_) stop_.wait(duration_ns);
     }
     [[nodiscard]] std::int64_t now_ns() const noexcept { return platform_.clock.nano_time(); }
     [[nodiscard]] bool has_driver() const noexcept { return driver_ != nullptr; }
@@ -65,13 +70,16 @@ class SampleSession {
 
   private:
     void start_driver(const std::string& directory);
+    int invoke() { return is_invoked_ ? driver_->invoke() + aeron_->do_work() : 0; }
     void await_driver(const std::string& directory);
 
     platform::Platform platform_;
     platform::posix::ShutdownSignal& stop_;
     bool json_;
     std::unique_ptr<platform::IdleStrategy> idle_;
+    std::unique_ptr<DriverNetwork> network_;  // of the embedded driver
     std::unique_ptr<driver::MediaDriver> driver_;
+    bool is_invoked_ = false;
     std::unique_ptr<client::Aeron> aeron_;  // closed before the driver
 };
 

@@ -341,6 +341,38 @@ const kPages = {
   errors: { needs: ['errors'], make: errors, hasFilter: true },
 };
 
+// --- Nodes of other machines, which the server asks for
+
+let peers = null; // HOST:PORT of each
+
+/** As one document, whose directories tell the machine. Of a peer: {host, document}, null until it was asked, or {host, error}. */
+function merge(name, own, others) {
+  const told = others.filter((peer) => peer.document);
+  const at = (peer) => (each) => ({ ...each, directory: `${peer.host}: ${each.directory}` });
+  if (name === 'errors') {
+    const log = (peer) => (each) => ({ ...each, log: `${peer.host}: ${each.log}`, component: `${component(each.component)} of ${peer.host}` });
+    return { logs: [...own.logs, ...told.flatMap((peer) => peer.document.logs.map(log(peer)))] };
+  }
+  if (name !== 'overview') return [...own, ...told.flatMap((peer) => peer.document.map(at(peer)))];
+  const findings = [...own.findings,
+    ...others.filter((peer) => peer.error).map((peer) => ({ bad: true, text: `The console of ${peer.host} does not answer: ${peer.error}`, command: '' })),
+    ...told.flatMap((peer) => peer.document.findings.map((each) => ({ ...each, text: `${peer.host}: ${each.text}` })))];
+  return {
+    ...own,
+    host: [own.host, ...others.map((peer) => peer.document?.host ?? peer.host)].join(', '),
+    healthy: findings.every((finding) => !finding.bad),
+    findings: findings.sort((a, b) => b.bad - a.bad),
+    components: [...own.components, ...told.flatMap((peer) => peer.document.components.map(at(peer)))],
+  };
+}
+
+async function loadAll(name) {
+  const ask = (host, i) => load(`peers/${i}/${name}`)
+    .then((document) => ({ host, document }), (error) => ({ host, error: error.message }));
+  const [own, ...others] = await Promise.all([load(name), ...peers.map(ask)]);
+  return merge(name, own, others);
+}
+
 // --- The loop: once a second, unless nobody looks
 
 const pageName = () => (Object.hasOwn(kPages, location.hash.slice(1)) ? location.hash.slice(1) : 'overview');
@@ -370,7 +402,8 @@ async function update() {
   const page = kPages[name];
   try {
     const names = ['overview', ...page.needs];
-    const documents = await Promise.all(names.map(load));
+    peers ??= await load('peers');
+    const documents = await Promise.all(names.map(loadAll));
     if (mine !== turn) return;
     const words = byId('filter').value.toLowerCase().split(/\s+/);
     const matches = (text) => words.every((word) => text.toLowerCase().includes(word));

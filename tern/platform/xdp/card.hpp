@@ -1,0 +1,45 @@
+#pragma once
+// A network card whose streams go past the kernel. Each of its queues is received from; packets
+// leave by the first.
+//
+// Thread safety: as of its parts.
+
+#include <cstdint>
+#include <expected>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "tern/platform/xdp/packet.hpp"
+#include "tern/platform/xdp/packet_queue.hpp"
+#include "tern/platform/xdp/port_filter.hpp"
+
+namespace tern::platform::xdp {
+
+class Card {
+  public:
+    /// Or why not.
+    [[nodiscard]] static std::expected<std::unique_ptr<Card>, std::string> open(
+        const std::string& interface);
+
+    [[nodiscard]] std::uint32_t interface_index() const noexcept { return interface_index_; }
+    [[nodiscard]] const MacAddress& address() const noexcept { return address_; }
+    /// Of an IP packet.
+    [[nodiscard]] std::uint32_t mtu() const noexcept { return mtu_; }
+    [[nodiscard]] PortFilter& filter() noexcept { return *filter_; }
+    [[nodiscard]] std::span<const std::unique_ptr<PacketQueue>> queues() noexcept {
+        return queues_;
+    }
+
+  private:
+    Card() = default;
+
+    std::uint32_t interface_index_ = 0;
+    MacAddress address_{};
+    std::uint32_t mtu_ = 0;
+    std::vector<std::unique_ptr<PacketQueue>> queues_;
+    std::unique_ptr<PortFilter> filter_;  // ends first: the kernel takes over
+};
+
+}  // namespace tern::platform::xdp
