@@ -9,6 +9,7 @@
 #include <sys/eventfd.h>
 #include <sys/socket.h>
 
+#include <atomic>
 #include <cerrno>
 #include <numeric>
 #include <thread>
@@ -346,6 +347,34 @@ TEST_P(SocketPollers, TellAfterManySocketsCameAndWent) {
         const std::size_t sent = send_to_each(*sender, sockets);
         EXPECT_EQ(read_all_told(poller, sockets), sent) << i;
     }
+}
+
+/// What arrives while the kernel is asked can leave it saying that there is more, when there is
+/// nothing. The last datagram of a stream must not hold the duty cycle until another comes.
+TEST_P(SocketPollers, ReturnThoughNothingMoreArrives) {
+    PosixNetwork network;
+    auto sender = open_socket(network);
+    std::vector<std::unique_ptr<UdpSocket>> sockets;
+    for (int i = 0; i < 4; ++i) sockets.push_back(open_socket(network));
+    std::atomic<std::size_t> received{0};
+    std::jthread duty_cycle([&](const std::stop_token& stop) {
+        PosixSocketPoller poller(GetParam());
+        for (std::size_t i = 0; i < sockets.size(); ++i) poller.add(*sockets[i], i);
+        while (!stop.stop_requested()) {
+            received += read_all_told(poller, sockets);
+            std::this_thread::yield();
+        }
+    });
+    PosixClock clock;
+    const std::int64_t end_ns = clock.nano_time() + kNanosPerSecond;  // it takes two idle CPUs
+    for (std::size_t sent = 0; clock.nano_time() < end_ns;) {
+        sent += send_to_each(*sender, sockets);
+        const std::int64_t deadline_ns = clock.nano_time() + kDeadlineNs;
+        while (received < sent && clock.nano_time() < deadline_ns) std::this_thread::yield();
+        EXPECT_EQ(received, sent);
+    }
+    duty_cycle.request_stop();
+    send_to_each(*sender, sockets);  // for one that is held
 }
 
 /// An application that drives an embedded driver has system calls of its own. What the kernel does

@@ -46,7 +46,9 @@ class ReadinessRing {
     /// The next event, which may be of a socket that was forgotten; nullopt when there is none in
     /// memory.
     [[nodiscard]] std::optional<Event> next() noexcept;
-    /// Some socket has become readable: which, next() tells after ask(), a system call.
+    /// Some socket may have become readable: which, next() tells after ask(), a system call. The
+    /// kernel says so after it has queued an event, which an ask() under way may have taken
+    /// already: then this stays true until the next one.
     [[nodiscard]] bool has_more() const noexcept;
     void ask() noexcept;
 

@@ -108,10 +108,11 @@ void PosixSocketPoller::give_ring_up() noexcept {
 void PosixSocketPoller::take_events() noexcept {
     take_known_events();
     if (!ring_ || !ring_->has_more() || guess()) return;
-    do {  // there may be more events than have room at a time
+    // The kernel tells of a few at a time: of sockets that are gone, too, but those come to an end.
+    // has_more() alone would be no reason to go on, since it may stay true.
+    do {
         ring_->ask();
-        take_known_events();
-    } while (ring_ && ring_->has_more());
+    } while (take_known_events() > 0 && ring_ && ring_->has_more());
 }
 
 /// That something has come the kernel tells in memory; whom for takes a system call. Where it was
@@ -128,10 +129,15 @@ bool PosixSocketPoller::guess() noexcept {
     return true;
 }
 
-void PosixSocketPoller::take_known_events() noexcept {
+/// Returns how many of them were of sockets that are gone.
+std::size_t PosixSocketPoller::take_known_events() noexcept {
+    std::size_t gone = 0;
     for (auto event = ring_->next(); event; event = ring_ ? ring_->next() : std::nullopt) {
         const auto entry = std::ranges::find(entries_, event->id, &Entry::id);
-        if (entry == entries_.end()) continue;
+        if (entry == entries_.end()) {
+            ++gone;
+            continue;
+        }
         entry->socket->is_drained_ = false;
         is_same_again_ = std::exchange(last_told_, entry->socket) == entry->socket;
         if (event->is_refusal) {
@@ -140,6 +146,7 @@ void PosixSocketPoller::take_known_events() noexcept {
             watch_in_ring(*entry);
         }
     }
+    return gone;
 }
 
 void PosixSocketPoller::wake_this_thread() noexcept {

@@ -53,7 +53,7 @@ class PosixSocketPoller final : public SocketPoller {
     void watch_in_ring(const Entry& entry) noexcept;
     void give_ring_up() noexcept;
     void take_events() noexcept;
-    void take_known_events() noexcept;
+    std::size_t take_known_events() noexcept;
     [[nodiscard]] bool guess() noexcept;
     std::size_t tell_known(std::span<std::uint64_t> tokens) noexcept;
     std::size_t tell_keepers(std::span<std::uint64_t> tokens) noexcept;
