@@ -1,10 +1,9 @@
 #pragma once
 // Consoles on other machines, whose nodes the pages of this one show as well.
 //
-//     /api/v1/peers              ["HOST:PORT", ...]
-//     /api/v1/peers/0/NAME       of the first one: its own document of that name, as it was a
-//     second ago; null
-//                                until it has been asked
+//     /api/v1/peers          ["HOST:PORT", ...]
+//     /api/v1/peers/0/NAME   of the first one: its own document of that name, as it was a second
+//                            ago; null until it has been asked
 //
 // Each is asked on a thread of its own, for what a page has wanted lately: who does not answer
 // holds up nobody. They are asked for their own documents only: two that name each other would ask
