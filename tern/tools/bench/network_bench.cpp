@@ -1,7 +1,7 @@
 // tern bench network: round trips between two hosts, by upstream's driver, by ours, and by ours
-// past the kernel. The hosts are network namespaces with a virtual cable between them. On each is
-// one thread that does all: driver and client, and it spins, so that two processors are what it
-// takes.
+// past the kernel; and how much ours carries each way. The hosts are network namespaces with a
+// virtual cable between them. On each is one thread that does all, driver and client, and spins: it
+// takes two processors.
 
 #include <fmt/format.h>
 
@@ -95,95 +95,145 @@ constexpr std::array kWays{Way{"upstream", true, ""}, Way{"tern", false, ""},
                            Way{"tern, busy poll", false, "", true},
                            Way{"tern, AF_XDP", false, "eth0"}};
 
-struct RoundTrips {
-    double p50_us;
-    double p99_us;
-};
+constexpr std::array kNetworkColumns{"p50_us", "p99_us", "32_B_million_per_s", "1_KiB_MB_per_s"};
+/// Of one way, a value for each round; upstream's has round trips only.
+using NetworkFigures = std::array<std::vector<double>, kNetworkColumns.size()>;
 
-/// `side` is ping or pong.
-Words command(const Way& way, const std::string& side, const Cable& cable, std::size_t host,
-              const std::string& directory, const UpstreamFiles& upstream,
-              const NetworkBenchOptions& options, std::int64_t pid) {
-    Words words{"ip",
-                "netns",
-                "exec",
-                cable.host(host),
-                "env",
-                "AERON_THREADING_MODE=INVOKER",
-                fmt::format("TERN_DRIVER_XDP_INTERFACES={}", way.interfaces),
-                fmt::format("TERN_DRIVER_SOCKET_BUSY_POLL={}", way.is_busy_polling)};
-    const std::string ping = fmt::format("aeron:udp?endpoint={}:20123", Cable::address(1));
-    const std::string pong = fmt::format("aeron:udp?endpoint={}:20124", Cable::address(0));
-    const Words counts{fmt::to_string(options.messages), fmt::to_string(options.warm_up),
-                       fmt::to_string(options.length)};
-    const auto add = [&words](const Words& more) {
-        words.insert(words.end(), more.begin(), more.end());
-    };
-    if (way.is_upstream) {
-        add(upstream.java());
-        add({"RoundTrips", side, directory + "/aeron", ping, pong});
-        add(counts);
-        return words;
-    }
-    add({fmt::format("/proc/{}/exe", pid), side, "--driver", "--json", "--idle", "spin", "--dir",
-         directory + "/aeron", "-c", ping, "-C", pong});
-    if (side == "ping") add({"-m", counts[0], "-w", counts[1], "-L", counts[2]});
+Words joined(Words words, const Words& more) {
+    words.insert(words.end(), more.begin(), more.end());
     return words;
 }
 
-RoundTrips measure(const Way& way, const Cable& cable, const UpstreamFiles& upstream,
-                   const NetworkBenchOptions& options, platform::Platform platform) {
-    ScratchProcess pong(fmt::format("{}: pong", way.name), platform);
-    ScratchProcess ping(fmt::format("{}: ping", way.name), platform);
-    const std::int64_t pid = platform.system.process_id();
-    pong.start(command(way, "pong", cable, 1, pong.directory(), upstream, options, pid));
-    ping.start(command(way, "ping", cable, 0, ping.directory(), upstream, options, pid));
-    ping.await_end();
-    pong.stop();
-    const std::string said = ping.log_tail();
-    const auto summary = nlohmann::json::parse(said.substr(said.rfind("{\"")));
-    return {summary.at("p50_us"), summary.at("p99_us")};
+/// One way over the cable: a program on the near host talks to one on the far host.
+class NetworkRound {
+  public:
+    NetworkRound(const Way& way, const Cable& cable, const NetworkBenchOptions& options,
+                 const platform::Platform& platform)
+        : way_(way), cable_(cable), options_(options), platform_(platform) {}
+
+    void measure(NetworkFigures& figures) const {
+        const nlohmann::json times = round_trips();
+        figures[0].push_back(times.at("p50_us"));
+        figures[1].push_back(times.at("p99_us"));
+        if (way_.is_upstream) return;
+        figures[2].push_back(stream(32, 10'000'000).at("messages_per_s").get<double>() / 1e6);
+        figures[3].push_back(stream(1024, 500'000).at("bytes_per_s").get<double>() / 1e6);
+    }
+
+  private:
+    static constexpr std::size_t kNear = 0;
+    static constexpr std::size_t kFar = 1;
+
+    [[nodiscard]] nlohmann::json round_trips() const {
+        ScratchProcess pong(fmt::format("{}: pong", way_.name), platform_);
+        ScratchProcess ping(fmt::format("{}: ping", way_.name), platform_);
+        const std::string messages = fmt::to_string(options_.messages);
+        const std::string warm_up = fmt::to_string(options_.warm_up);
+        const std::string length = fmt::to_string(options_.length);
+        if (way_.is_upstream) {
+            const Words both{channel_to(kFar), channel_to(kNear), messages, warm_up, length};
+            start(pong, kFar, joined(upstreams("pong", pong), both));
+            start(ping, kNear, joined(upstreams("ping", ping), both));
+        } else {
+            const Words back{"-C", channel_to(kNear)};
+            start(pong, kFar, joined(ours("pong", pong), back));
+            start(ping, kNear,
+                  joined(joined(ours("ping", ping), back),
+                         {"-m", messages, "-w", warm_up, "-L", length}));
+        }
+        ping.await_end();
+        pong.stop();
+        return summary_of(ping);
+    }
+
+    /// As its subscriber tells it.
+    [[nodiscard]] nlohmann::json stream(std::size_t length, std::int64_t count) const {
+        ScratchProcess subscriber(fmt::format("{}: subscriber", way_.name), platform_);
+        ScratchProcess publisher(fmt::format("{}: publisher", way_.name), platform_);
+        const std::string messages = fmt::to_string(count);
+        start(subscriber, kFar, joined(ours("subscribe", subscriber), {"-m", messages}));
+        start(publisher, kNear,
+              joined(ours("publish", publisher), {"-m", messages, "-L", fmt::to_string(length)}));
+        subscriber.await_end();
+        publisher.stop();
+        return summary_of(subscriber);
+    }
+
+    [[nodiscard]] Words ours(const char* program, const ScratchProcess& process) const {
+        return joined({fmt::format("/proc/{}/exe", platform_.system.process_id()), program},
+                      {"--driver", "--dir", process.directory() + "/aeron", "--json", "--idle",
+                       "spin", "-c", channel_to(kFar)});
+    }
+    [[nodiscard]] Words upstreams(const char* side, const ScratchProcess& process) const {
+        return joined(UpstreamFiles::from_environment(platform_).java(),
+                      {"RoundTrips", side, process.directory() + "/aeron"});
+    }
+    void start(ScratchProcess& process, std::size_t host, const Words& program) const {
+        process.start(
+            joined({"ip", "netns", "exec", cable_.host(host), "env", "AERON_THREADING_MODE=INVOKER",
+                    fmt::format("TERN_DRIVER_XDP_INTERFACES={}", way_.interfaces),
+                    fmt::format("TERN_DRIVER_SOCKET_BUSY_POLL={}", way_.is_busy_polling)},
+                   program));
+    }
+    static std::string channel_to(std::size_t host) {
+        return fmt::format("aeron:udp?endpoint={}:20123", Cable::address(host));
+    }
+    static nlohmann::json summary_of(ScratchProcess& process) {
+        const std::string said = process.log_tail();
+        return nlohmann::json::parse(said.substr(said.rfind("{\"")));
+    }
+
+    const Way& way_;
+    const Cable& cable_;
+    const NetworkBenchOptions& options_;
+    platform::Platform platform_;
+};
+
+using NetworkReport = std::array<NetworkFigures, kWays.size()>;
+
+void print_network_table(const NetworkReport& report) {
+    fmt::print("\n{:<16}{:>10}{:>8}{:>10}{:>8}{:>12}{:>14}\n", "median of rounds", "p50, us",
+               "ratio", "p99, us", "ratio", "32 B, M/s", "1 KiB, MB/s");
+    for (std::size_t i = 0; i < kWays.size(); ++i) {
+        const auto& [p50_us, p99_us, small, large] = report[i];
+        fmt::print("{:<16}{:>10.1f}{:>8.2f}{:>10.1f}{:>8.2f}", kWays[i].name, median(p50_us),
+                   median(p50_us) / median(report[0][0]), median(p99_us),
+                   median(p99_us) / median(report[0][1]));
+        if (!small.empty()) fmt::print("{:>12.1f}{:>14.0f}", median(small), median(large));
+        fmt::print("\n");
+    }
+}
+
+void print_network_json(const NetworkReport& report) {
+    nlohmann::ordered_json json;
+    for (std::size_t i = 0; i < kWays.size(); ++i) {
+        for (std::size_t column = 0; column < kNetworkColumns.size(); ++column) {
+            json[kWays[i].name][kNetworkColumns[column]] = report[i][column];
+        }
+    }
+    fmt::print("{}\n", json.dump());
 }
 
 void run(const NetworkBenchOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
-    const auto upstream = UpstreamFiles::from_environment(platform);
     const Cable cable(platform.system.process_id());
-    std::array<std::vector<double>, kWays.size()> p50_us;
-    std::array<std::vector<double>, kWays.size()> p99_us;
+    NetworkReport report;
     for (int round = 0; round < options.rounds; ++round) {
         for (std::size_t i = 0; i < kWays.size(); ++i) {
-            const RoundTrips measured = measure(kWays[i], cable, upstream, options, platform);
+            NetworkRound(kWays[i], cable, options, platform).measure(report[i]);
             fmt::print(stderr, "round {} of {}: {}: p50 {:.1f} us, p99 {:.1f} us\n", round + 1,
-                       options.rounds, kWays[i].name, measured.p50_us, measured.p99_us);
-            p50_us[i].push_back(measured.p50_us);
-            p99_us[i].push_back(measured.p99_us);
+                       options.rounds, kWays[i].name, report[i][0].back(), report[i][1].back());
         }
     }
-    if (options.json) {
-        nlohmann::ordered_json report;
-        for (std::size_t i = 0; i < kWays.size(); ++i) {
-            report[kWays[i].name] = {{"p50_us", p50_us[i]}, {"p99_us", p99_us[i]}};
-        }
-        fmt::print("{}\n", report.dump());
-        return;
-    }
-    fmt::print("\n{:<16}{:>10}{:>10}{:>10}{:>10}\n", "median of rounds", "p50, us", "ratio",
-               "p99, us", "ratio");
-    for (std::size_t i = 0; i < kWays.size(); ++i) {
-        const double p50 = median(p50_us[i]);
-        const double p99 = median(p99_us[i]);
-        fmt::print("{:<16}{:>10.1f}{:>10.2f}{:>10.1f}{:>10.2f}\n", kWays[i].name, p50,
-                   p50 / median(p50_us[0]), p99, p99 / median(p99_us[0]));
-    }
+    (options.json ? print_network_json : print_network_table)(report);
 }
 
 }  // namespace
 
 void add_network_bench(Command& bench) {
     auto options = std::make_shared<NetworkBenchOptions>();
-    Command command = bench.add_command(
-        "network", "Round trips between two hosts, by sockets and past the kernel (root)");
+    Command command =
+        bench.add_command("network", "Between two hosts, by sockets and past the kernel (root)");
     command.add_option("--rounds", options->rounds, "Rounds; each starts every driver afresh")
         .positive()
         .show_default();
@@ -193,7 +243,7 @@ void add_network_bench(Command& bench) {
     command.add_option("--warm-up", options->warm_up, "Round trips before those that count")
         .not_negative()
         .show_default();
-    command.add_option("--length", options->length, "Bytes in a message")
+    command.add_option("--length", options->length, "Bytes in a round trip's message")
         .in_range(8, 1024)
         .show_default();
     command.add_flag("--json", options->json, "All rounds, as one JSON object");

@@ -2,13 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "tern/tools/samples/verified_message.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {
 
-constexpr std::int64_t kMessagesBetweenLooks = 256;  // at the clock, when there is no rate
+constexpr int kLongestBurst = 256;  // messages between two looks at the clock
 constexpr std::size_t kNumberLength = 8;
 
 std::vector<std::byte> first_message(const PublishOptions& options) {
@@ -60,13 +62,15 @@ void Publisher::send_all() {
     };
     print_line(session_.now_ns());
     const auto all = options_.messages == 0 ? INT64_MAX : options_.messages;
+    int burst = 0;  // a driver on this thread sends all of it at once
     while (report_.messages() < all && session_.is_running()) {
         const bool is_sent = pace.is_due(pace.has_schedule() ? session_.now_ns() : 0) && try_send();
-        if (is_sent) pace.sent();
-        if (!is_sent || report_.messages() % kMessagesBetweenLooks == 0) {
-            print_line(session_.now_ns());
+        if (is_sent) {
+            pace.sent();
+            if (++burst < kLongestBurst) continue;
         }
-        session_.idle(is_sent ? 1 : 0);
+        print_line(session_.now_ns());
+        session_.idle(std::exchange(burst, 0));
     }
     print_line(session_.now_ns());
 }
