@@ -190,6 +190,26 @@ void leader_dies_before_its_word(Run& run) {
     story.end();
 }
 
+/// A follower asks for a term that it has missed, of a leader that is gone. Without its vote there
+/// is no other.
+void leader_dies_before_its_log_is_fetched(Run& run) {
+    ElectionStory story(run);
+    auto& behind = story.voter();
+    behind.node->kill();
+    story.speak();
+    story.until_it_commits(story.leader());
+    story.leader().node->kill();
+    story.leader().node->start();
+    auto& next = story.stage().await_leader();
+    behind.node->start();
+    story.until_in(behind, ElectionState::follower_log_replication);
+    story.stage().lose(next, true);
+    run.await("the follower to give its leader up", 2 * kElectionsHeartbeatNs,
+              [&] { return !story.is_in(behind, ElectionState::follower_log_replication); });
+    story.stage().serve_again("without the leader that died");
+    story.end();
+}
+
 /// The tail of a leader that nobody has joined is cut later: its services must not have it.
 void tail_of_a_leader_is_cut(Run& run) {
     ElectionStory story(run, {.may_cut_applied = false});
@@ -456,6 +476,7 @@ constexpr std::array kElectionStories{
     NamedStory{"candidate stands still", candidate_stands_still},
     NamedStory{"clock is set back", clock_is_set_back},
     NamedStory{"live log comes late", live_log_comes_late},
+    NamedStory{"leader dies before its log is fetched", leader_dies_before_its_log_is_fetched},
 };
 
 constexpr auto kStoryNames = [] {

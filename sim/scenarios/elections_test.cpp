@@ -17,6 +17,12 @@ namespace {
 
 constexpr TestRuns kElectionsRuns{"elections", 60'000'000'000};
 
+std::string test_name(std::string_view story) {
+    std::string name(story);
+    std::ranges::replace(name, ' ', '_');
+    return name;
+}
+
 class ElectionStories : public ::testing::TestWithParam<std::uint64_t> {};
 
 TEST_P(ElectionStories, EndWell) { kElectionsRuns.expect_good(GetParam()); }
@@ -24,9 +30,7 @@ TEST_P(ElectionStories, EndWell) { kElectionsRuns.expect_good(GetParam()); }
 INSTANTIATE_TEST_SUITE_P(Each, ElectionStories,
                          ::testing::Range<std::uint64_t>(0, election_stories().size()),
                          [](const auto& test) {
-                             std::string name(election_stories()[test.param]);
-                             std::ranges::replace(name, ' ', '_');
-                             return name;
+                             return test_name(election_stories()[test.param]);
                          });
 
 #ifdef TERN_PLANTED_FAULTS
@@ -61,6 +65,7 @@ INSTANTIATE_TEST_SUITE_P(Each, ElectionsPlantedFaults,
                              {Fault::cut_service_message_lost, "leads again without its tail"},
                              {Fault::cut_session_kept, "leads again without its tail"},
                              {Fault::cut_timer_lost, "leads again without its tail"},
+                             {Fault::dead_leader_awaited, "leader dies before its log is fetched"},
                              {Fault::dead_leader_awaited, "leader dies before its word"},
                              {Fault::followed_term_not_durable, "tail is heard"},
                              {Fault::former_word_kept, "word of a dead leader"},
@@ -81,7 +86,10 @@ INSTANTIATE_TEST_SUITE_P(Each, ElectionsPlantedFaults,
                              {Fault::vote_request_ignored, "voter stands against leader"},
                              {Fault::vote_twice_in_a_term, "word of a dead leader"},
                          })),
-                         [](const auto& test) { return std::string(to_string(test.param.fault)); });
+                         [](const auto& test) {
+                             return std::string(to_string(test.param.fault)) + "_in_" +
+                                    test_name(test.param.story);
+                         });
 #endif
 
 }  // namespace

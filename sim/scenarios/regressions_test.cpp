@@ -45,6 +45,7 @@ constexpr Regression kRegressions[] = {
     {"members", 930902},
     {"members", 940824},
     {"members", 942074},
+    {"members", 960078},
     {"persistent", 21},
     {"persistent", 27},
     {"persistent", 5038},

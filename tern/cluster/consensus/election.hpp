@@ -117,6 +117,7 @@ class Election {
 
     // Follower.
     void begin_following(ClusterMember& leader, const wire::cluster::NewLeadershipTerm& message);
+    [[nodiscard]] bool is_leader_silent() const;
     void check_truncation(std::int64_t position) const;
     void begin_truncation(std::int64_t position);
     int truncate();

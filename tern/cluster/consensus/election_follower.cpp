@@ -61,6 +61,11 @@ void Election::on_commit_position(const msg::CommitPosition& message) {
     }
 }
 
+bool Election::is_leader_silent() const {
+    return core_.now_ns() - leader_heard_ns_ >= core_.ctx.leader_heartbeat_timeout_ns &&
+           !planted(Fault::dead_leader_awaited);
+}
+
 void Election::on_recording_signal(const archive::RecordingSignal& signal) {
     if (replication_ != nullptr) replication_->on_signal(signal);
 }
@@ -202,15 +207,15 @@ int Election::follower_log_replication() {
         reported_ns_ = INT64_MIN;
     }
     const int reported = report_append_position(0);
-    if (!has_ended) return reported;
-    if (core_.notified_commit_position >= append_position_) {
+    if (has_ended && core_.notified_commit_position >= append_position_) {
         end_replication();
         return 1;
     }
-    if (core_.now_ns() - leader_heard_ns_ >= core_.ctx.leader_heartbeat_timeout_ns) {
-        throw TimeoutError("timeout awaiting commit position");
-    }
-    return reported;
+    if (!is_leader_silent()) return reported;
+    if (has_ended) throw TimeoutError("timeout awaiting commit position");
+    // Archives wait for each other far longer, and the next leader may need this member's vote.
+    restart("leader heartbeat timeout");
+    return 1;
 }
 
 /// One that ended early leaves its term open: the leader says again what is missing.
@@ -266,8 +271,7 @@ int Election::follower_replay() {
                                ? append_position_
                                : std::min(append_position_, core_.notified_commit_position);
         if (limit <= log_position_) {  // what is beyond may still be cut
-            if (core_.now_ns() - leader_heard_ns_ >= core_.ctx.leader_heartbeat_timeout_ns &&
-                !planted(Fault::dead_leader_awaited)) {
+            if (is_leader_silent()) {
                 begin_canvass();
                 return 1;
             }
