@@ -12,6 +12,7 @@
 #include <regex>
 
 #include "tern/archive/catalog.hpp"
+#include "tern/base/duration.hpp"
 #include "tern/memory/owner.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/test_paths.hpp"
@@ -423,6 +424,18 @@ TEST_F(ArchiveToolOnNode, WaitsForTheMarkOfOneThatWasKilled) {
     EXPECT_THAT(outcome.out, HasSubstr("(recordingId=0) OK\n"));
 }
 
+/// Each look at it takes 10 ms.
+class HastyClock final : public platform::Clock {
+  public:
+    explicit HastyClock(const platform::Clock& real) : real_(real) {}
+    std::int64_t nano_time() const noexcept override { return now_ns_ += 10 * kNanosPerMilli; }
+    std::int64_t epoch_ns() const noexcept override { return real_.epoch_ns(); }
+
+  private:
+    const platform::Clock& real_;
+    mutable std::int64_t now_ns_ = 0;
+};
+
 TEST_F(ArchiveToolOnNode, DoesNotWaitForAsLongAsTheClockWasSetBackSinceAKill) {
     constexpr std::int64_t kActivityOffset = 16;
     node_->kill();
@@ -434,6 +447,14 @@ TEST_F(ArchiveToolOnNode, DoesNotWaitForAsLongAsTheClockWasSetBackSinceAKill) {
         support::expect_exit(*support::start_tern({"health", member_.archive_directory()}), 1),
         HasSubstr("NOT healthy: ARCHIVE"));
     EXPECT_EQ(run({"verify", "-a"}).exit_code, 0);
+
+    // A tool looks again before each of its changes, which may be thousands.
+    HastyClock clock(platform_.clock);
+    const archive::ArchiveDirectory directory(
+        {clock, platform_.network, platform_.storage, platform_.random, platform_.system},
+        member_.archive_directory());
+    for (int i = 0; i < 100; ++i) directory.refuse_while_running();
+    EXPECT_LT(clock.nano_time(), 10 * kNanosPerSecond);
 }
 
 // --- the command line

@@ -78,13 +78,15 @@ void ArchiveDirectory::refuse_while_running() const {
     const auto idle = platform::make_idle_strategy("backoff");
     const std::int64_t deadline_ns =
         platform_.clock.nano_time() + 2 * memory::kUnseenOwnerTimeoutMs * kNanosPerMs;
-    const std::int64_t first_sign_ms = mark.activity_timestamp_ms();
-    while (is_running(mark)) {
+    const auto sign = [&] { return Sign{mark.start_timestamp_ms(), mark.activity_timestamp_ms()}; };
+    const Sign first_sign = sign();
+    while (is_running(mark) && sign() != last_sign_of_the_dead_) {
         const bool may_be_dead = !memory::is_owner_seen(platform_.system, mark.pid());
         const bool is_over = platform_.clock.nano_time() - deadline_ns >= 0;
         // Silent for all that time: it only looks recent because the clock was set back.
-        if (may_be_dead && is_over && mark.activity_timestamp_ms() == first_sign_ms) return;
-        if (!may_be_dead || is_over) {
+        if (may_be_dead && is_over && sign() == first_sign) {
+            last_sign_of_the_dead_ = first_sign;
+        } else if (!may_be_dead || is_over) {
             throw memory::OwnerActiveError(
                 fmt::format("the archive of {} is running: process {} shows life in {}; stop it "
                             "first (kill {}), then run this again; if that process is another one "

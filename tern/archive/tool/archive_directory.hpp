@@ -8,8 +8,10 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "tern/memory/archive_mark_file.hpp"
@@ -39,7 +41,7 @@ class ArchiveDirectory {
 
     /// Throws OwnerActiveError, which names the process and what to do, when an archive runs here
     /// or is starting: what is about to be written would be pulled from under it. One that was
-    /// killed, and whose process is gone, is waited for.
+    /// killed, and whose process is gone, is waited for, once.
     void refuse_while_running() const;
 
     /// All segment files by recording; other files are left out. Throws Error when an archive has
@@ -48,10 +50,13 @@ class ArchiveDirectory {
     [[nodiscard]] std::map<std::int64_t, RecordingFiles> segment_files() const;
 
   private:
+    using Sign = std::pair<std::int64_t, std::int64_t>;  ///< of life: start and activity, ms
+
     [[nodiscard]] bool is_running(const memory::ArchiveMarkFile& mark) const;
 
     platform::Platform platform_;
     std::string path_;
+    mutable std::optional<Sign> last_sign_of_the_dead_;
 };
 
 }  // namespace tern::archive
