@@ -177,6 +177,7 @@ def check_death(browser: Browser, nodes: Sequence["subprocess.Popen[bytes]"]) ->
     begin = time.monotonic()
     show(browser, "cluster", r"Member \d leads in term [1-9]")
     say(f"  the page told of the new leader {time.monotonic() - begin:.1f} s after the kill")
+    show(browser, "cluster", f"Member {leader} is down")
     show(browser, "overview", "wrong")
     assert "needs attention" in browser.text()
 

@@ -151,7 +151,9 @@ function clusterAnswer(members) {
     return members.some((member) => member.role === 'FOLLOWER' && member.election === 'CLOSED')
       ? 'Members here follow a leader on another machine.' : 'Nobody leads: an election is under way.';
   }
-  return `Member ${leader.member_id} leads in term ${leader.leadership_term_id ?? '–'}.`;
+  const down = members.filter((member) => !member.alive).map((member) => member.member_id);
+  const lack = down.length === 1 ? ` Member ${down[0]} is down.` : ` Members ${down.join(', ')} are down.`;
+  return `Member ${leader.member_id} leads in term ${leader.leadership_term_id ?? '–'}.${down.length === 0 ? '' : lack}`;
 }
 
 function cluster({ members }) {
@@ -228,12 +230,30 @@ function way(stream) {
 
 function longestWait(stream) {
   const [name, length] = Object.entries(stream.gaps).sort((a, b) => b[1] - a[1])[0];
-  return length === 0 ? 'even' : `${bytes(length)} ${kWaits[name]}`;
+  return length === 0 ? 'nobody' : `${bytes(length)} ${kWaits[name]}`;
 }
 
+/** What tells a stream's channels apart: where they go, and their names. All of them is for who points at it. */
+function channelsOf(stream) {
+  const brief = (channel) => {
+    const [, media, parameters] = channel.match(/^([^?]*)\??(.*)$/s);
+    const kept = parameters.split('|').filter((parameter) => /^(endpoint|control|alias)=/.test(parameter));
+    return kept.length === 0 ? media : `${media}?${kept.join('|')}`;
+  };
+  const briefs = [...new Set([...stream.channels].map(brief))];
+  const telling = briefs.filter((channel) => channel.includes('?'));
+  return element('span', { title: [...stream.channels].join('\n') }, (telling.length > 0 ? telling : briefs).join('\n'));
+}
+
+let moving = new Set(); // streams that have moved since the page was opened
+
 function streams({ backlog, streams: drivers }, matches) {
-  const much = (stream) => Math.floor(stream.waiting / kMuch); // rows do not change places for less
-  const all = joinStreams(backlog).sort((a, b) => much(b) - much(a) || a.id - b.id || a.session - b.session);
+  const all = joinStreams(backlog);
+  const key = (stream) => `${stream.id} ${stream.session}`;
+  moving = new Set(all.filter((stream) => stream.rate > 0 || moving.has(key(stream))).map(key));
+  // Rows do not change places for less.
+  const much = (stream) => 2 * Math.floor(stream.waiting / kMuch) + moving.has(key(stream));
+  all.sort((a, b) => much(b) - much(a) || a.id - b.id || a.session - b.session);
   const worst = all[0];
   const total = all.reduce((sum, stream) => sum + (stream.rate ?? 0), 0);
   let answer = all.length === 0 ? 'There are no streams.' : `Nobody waits: ${plural(all.length, 'stream')}, ${bytes(total)}/s in all.`;
@@ -243,7 +263,7 @@ function streams({ backlog, streams: drivers }, matches) {
     content: [table([
       { name: 'stream', number: true, of: (s) => String(s.id) },
       { name: 'session', number: true, of: (s) => String(s.session) },
-      { name: 'channel', of: (s) => [...s.channels].join('\n'), look: 'text' },
+      { name: 'channel', of: channelsOf, look: 'text' },
       { name: 'rate', number: true, of: (s) => perSecond(s.rate) },
       { name: 'position', number: true, of: (s) => count(s.head) },
       { name: 'who waits', of: longestWait },
