@@ -139,7 +139,7 @@ void write_row(Member& member, int term, int base, int end) {
     }
     int from = 0;  // of the terms that are missing, which this log has nothing of
     if (last != 0) {
-        if (nth(member.end, last) == kNone)
+        if (nth(member.end, last) == kNone || base != kNone)
             nth(member.end, last) = base == kNone ? int{member.length} : base;
         from = nth(member.end, last);
     }
@@ -299,7 +299,8 @@ void Turn::on_new_term(int self, int from, const Message& message) {
         return;
     }
     if (message.log_term != member.last_row) return begin_canvass(member, false);
-    if (message.next_base == kNone || message.next_base >= member.length) {
+    const bool is_over = message.log_term != message.term || options_.leaders_term_cut;
+    if (!is_over || message.next_base == kNone || message.next_base >= member.length) {
         return begin_following(member, from, message);
     }
     if (message.next_base < member.applied) {

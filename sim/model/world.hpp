@@ -167,6 +167,7 @@ struct Options {
     bool first_entry_unproved = false;
     bool own_term_forgotten = false;
     bool followed_term_not_durable = false;
+    bool leaders_term_cut = false;
 
     // Bounds.
     int start = 2;  ///< see initial_world()

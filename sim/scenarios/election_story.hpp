@@ -93,6 +93,12 @@ class ElectionStory {
         run_.tell(fmt::format("story: {} does not hear {}", to.host->name(), from.host->name()));
         run_.world().network().block(from.host->index(), to.host->index());
     }
+    /// What one says to the other is late, until heal(); the log goes through.
+    void hold_back(const Member& from, const Member& to) {
+        run_.tell(fmt::format("story: {} hears {} late", to.host->name(), from.host->name()));
+        run_.world().network().block_port(from.host->index(), to.host->index(),
+                                          MembersStage::kConsensusPort);
+    }
     void heal(const Member& from, const Member& to) {
         run_.tell(fmt::format("story: {} hears {}", to.host->name(), from.host->name()));
         run_.world().network().unblock(from.host->index(), to.host->index());

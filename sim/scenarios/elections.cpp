@@ -377,6 +377,44 @@ void word_of_a_dead_leader(Run& run) {
     story.end();
 }
 
+/// A leader in its election answers a follower that has joined its term already. The answer comes
+/// when the follower has entries of that term, for which clients were answered.
+void answer_comes_late(Run& run) {
+    constexpr std::int64_t kSaidAgainNs = kElectionsHeartbeatNs / 4;
+    ElectionStory story(run, {.members = 5});
+    auto& next = story.candidate();
+    auto& follower = story.voter();
+    auto& third = *story.extras().front();
+    story.stage().lose(story.leader(), true);
+    story.until("a leader", [&] { return story.is_elected(next); });
+    story.hold_back(third, next);
+    story.part(next, *story.extras().back());
+    story.until_in(follower, ElectionState::closed);
+    story.hold_back(next, follower);
+    story.until_in(follower, ElectionState::canvass);
+    story.stage().pass(kSaidAgainNs);  // it asks, and is answered
+    story.hold_back(follower, next);
+    story.stage().pass(kSaidAgainNs);  // and asks again
+    story.heal(next, follower);
+    story.until_in(follower, ElectionState::closed);
+    story.hold_back(next, follower);
+    story.heal(follower, next);
+    story.stage().pass(kSaidAgainNs);  // that answer is the late one
+    story.heal(third, next);
+    story.speak();
+    story.until_in(follower, ElectionState::canvass);
+    story.hush();
+    story.hold_back(follower, next);
+    story.heal(next, follower);
+    story.stage().pass(kSaidAgainNs);
+    story.stage().bring_back();
+    story.part_from_all(next);
+    story.part_from_all(third);
+    story.speak();
+    story.until_it_commits(follower);
+    story.end();
+}
+
 /// Its module gets the vote it needs when its voter has given it up.
 void candidate_stands_still(Run& run) {
     ElectionStory story(run);
@@ -477,6 +515,7 @@ constexpr std::array kElectionStories{
     NamedStory{"clock is set back", clock_is_set_back},
     NamedStory{"live log comes late", live_log_comes_late},
     NamedStory{"leader dies before its log is fetched", leader_dies_before_its_log_is_fetched},
+    NamedStory{"answer comes late", answer_comes_late},
 };
 
 constexpr auto kStoryNames = [] {

@@ -41,8 +41,8 @@ void MembersStage::add_members(const MembersSpec& spec) {
         auto& host = world_.add_host(fmt::format("node-{}", id));
         members_.push_back({.id = id, .host = &host, .node = nullptr});
         const auto ip = address_of(host);
-        all += fmt::format("{}{},{ip}:9002,{ip}:9003,{ip}:{},{ip}:0,{ip}:8010", id == 0 ? "" : "|",
-                           id, kLogPort, fmt::arg("ip", ip));
+        all += fmt::format("{}{},{ip}:9002,{ip}:{},{ip}:{},{ip}:0,{ip}:8010", id == 0 ? "" : "|",
+                           id, kConsensusPort, kLogPort, fmt::arg("ip", ip));
         ingress_endpoints_ += fmt::format("{}{}={}:9002", id == 0 ? "" : ",", id, ip);
     }
     for (std::int32_t id = 0; id < spec.members; ++id) add_member(id, spec, all);

@@ -38,6 +38,7 @@ struct MembersSpec {
 
 class MembersStage {
   public:
+    static constexpr std::uint16_t kConsensusPort = 9003;
     static constexpr std::uint16_t kLogPort = 9004;
 
     struct Member {

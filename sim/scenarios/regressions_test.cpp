@@ -46,6 +46,7 @@ constexpr Regression kRegressions[] = {
     {"members", 940824},
     {"members", 942074},
     {"members", 960078},
+    {"members", 961088},
     {"persistent", 21},
     {"persistent", 27},
     {"persistent", 5038},

@@ -153,6 +153,7 @@
     X(catchup_without_row, "cluster", "a member that caught up forgets the term it did it in")     \
     X(older_leader_followed, "cluster", "a member follows a leader below the term it voted in")    \
     X(truncation_skipped, "cluster", "a follower keeps entries that its leader does not have")     \
+    X(leaders_term_cut, "cluster", "a late word of its leader cuts a follower's log in that term") \
     X(own_term_forgotten, "cluster", "a member follows a leader below the term that it has led")   \
     X(followed_term_not_durable, "cluster", "a restart forgets a term that was followed")          \
     X(first_entry_unproved, "cluster",                                                             \

@@ -455,7 +455,9 @@ void RecordingLog::ensure_coherent(std::int64_t recording_id,
         append_term(recording_id, leadership_term_id, base, timestamp);
     } else if (last->leadership_term_id < leadership_term_id) {
         const auto last_term_id = last->leadership_term_id;
-        if (last->log_position == kNullPosition) {
+        // An end that a cut or a shutdown has given it is not the last word: the log may have
+        // grown.
+        if (last->log_position == kNullPosition || term_base_log_position != kNullPosition) {
             if (base == kNullPosition) {
                 throw Error("Prior term was not committed: " + to_string(*last));
             }

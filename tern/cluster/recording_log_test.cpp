@@ -140,6 +140,15 @@ TEST_F(RecordingLogTest, CoherenceFillsGapsWithEmptyTerms) {
     EXPECT_EQ(log.entries().size(), 5U);
 }
 
+TEST_F(RecordingLogTest, ATermThatHasGrownSinceItWasCutEndsWhereTheNextBegins) {
+    auto log = open();
+    log.ensure_coherent(7, -1, 0, 0, 0, -1, 1);
+    log.cut(96);
+    log.ensure_coherent(7, -1, 0, 1, 960, -1, 2);
+    EXPECT_EQ(log.find_term(0)->log_position, 960);
+    EXPECT_EQ(log.find_term(1)->term_base_log_position, 960);
+}
+
 TEST_F(RecordingLogTest, DropsATornTailAndCutsItOffBeforeAppending) {
     for (const std::size_t torn : {1U, 48U, 49U, 63U}) {
         directory_.write("recording.log", {});

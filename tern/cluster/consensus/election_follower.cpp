@@ -79,7 +79,11 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
         return;
     }
     const auto next_base = message.next_term_base_log_position;
-    if (next_base != kNullPosition && next_base < append_position_ &&
+    // Nothing follows the leader's own term, whatever an upstream one has said in its election: by
+    // now it may have committed what this member has of it.
+    const bool is_over =
+        log_leadership_term_id_ != message.leadership_term_id || planted(Fault::leaders_term_cut);
+    if (is_over && next_base != kNullPosition && next_base < append_position_ &&
         !planted(Fault::truncation_skipped)) {
         return begin_truncation(next_base);
     }

@@ -98,6 +98,10 @@ msg::NewLeadershipTerm Election::announcement(std::int64_t log_term_id) const {
         term.next_leadership_term_id = next->leadership_term_id;
         term.next_term_base_log_position = next->term_base_log_position;
         term.next_log_position = is_open ? append_position_ : next->log_position;
+    } else if (log_term_id == leadership_term_id_ && !planted(Fault::leaders_term_cut)) {
+        // As in office: an upstream follower that reads it late would cut its log there.
+        term.next_leadership_term_id = -1;
+        term.next_term_base_log_position = kNullPosition;
     }
     return term;
 }

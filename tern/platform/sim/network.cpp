@@ -92,7 +92,14 @@ void VirtualNetwork::stall(HostIndex from, HostIndex to, std::int64_t duration_n
 
 void VirtualNetwork::block(HostIndex from, HostIndex to) { link(from, to).is_blocked = true; }
 
-void VirtualNetwork::unblock(HostIndex from, HostIndex to) { link(from, to).is_blocked = false; }
+void VirtualNetwork::block_port(HostIndex from, HostIndex to, std::uint16_t port) {
+    link(from, to).blocked_port = port;
+}
+
+void VirtualNetwork::unblock(HostIndex from, HostIndex to) {
+    link(from, to).is_blocked = false;
+    link(from, to).blocked_port.reset();
+}
 
 void VirtualNetwork::isolate(HostIndex host) {
     for (HostIndex other = 0; other < hosts_.size(); ++other) {
@@ -121,7 +128,10 @@ void VirtualNetwork::partition(const std::vector<std::vector<HostIndex>>& groups
 
 void VirtualNetwork::heal() {
     for (HostState& host : hosts_) {
-        for (Link& link : host.links) link.is_blocked = false;
+        for (Link& link : host.links) {
+            link.is_blocked = false;
+            link.blocked_port.reset();
+        }
     }
 }
 
@@ -205,7 +215,9 @@ void VirtualNetwork::transmit(HostIndex from, HostIndex to, const Route& route, 
     ++counts_.sent;
     timeline_.note(Event::datagram_sent, number_of(route.source), number_of(route.destination),
                    hash);
-    if (link.is_blocked) return drop(&NetworkCounts::blocked, hash);
+    if (link.is_blocked || route.destination.port() == link.blocked_port) {
+        return drop(&NetworkCounts::blocked, hash);
+    }
     if (is_lost(link, options) || arrivals_.size() >= kMaxInFlight) {
         if (on_loss_) on_loss_(to, bytes);
         return drop(&NetworkCounts::lost, hash);

@@ -86,8 +86,10 @@ class VirtualNetwork {
     void stall(HostIndex from, HostIndex to, std::int64_t duration_ns);
     /// Nothing sent from one to the other from now on arrives; what is in flight does.
     void block(HostIndex from, HostIndex to);
-    void unblock(HostIndex from, HostIndex to);
-    void isolate(HostIndex host);  ///< both directions, to and from all other hosts
+    /// The same of what goes to one port; a link has one such at a time.
+    void block_port(HostIndex from, HostIndex to, std::uint16_t port);
+    void unblock(HostIndex from, HostIndex to);  ///< ends both
+    void isolate(HostIndex host);                ///< both directions, to and from all other hosts
     /// From now on two hosts reach each other if a group has both of them, or if one of them is in
     /// no group. Groups may overlap: {{0, 1}, {1, 2}} parts 0 and 2 only.
     void partition(const std::vector<std::vector<HostIndex>>& groups);
@@ -134,6 +136,7 @@ class VirtualNetwork {
     struct Link {
         std::optional<LinkOptions> options;
         bool is_blocked = false;
+        std::optional<std::uint16_t> blocked_port{};
         bool is_in_burst = false;  // of losses
         std::int64_t last_arrival_ns = 0;
         std::int64_t stalled_until_ns = 0;
