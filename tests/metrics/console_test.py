@@ -65,6 +65,10 @@ class Browser:
         session = self._ask("/session", {"capabilities": {"alwaysMatch": wanted}})
         self.url += f"/session/{session['sessionId']}"
 
+    def close(self) -> None:
+        """It would outlive its driver, and write its profile anew."""
+        urllib.request.urlopen(urllib.request.Request(self.url, method="DELETE")).close()
+
     def _ask(self, path: str, body: dict[str, Any] | None = None) -> Any:
         data = None if body is None else json.dumps(body).encode()
         request = urllib.request.Request(self.url + path, data)
@@ -212,6 +216,7 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
         start("driver", "chromedriver", "--port=0")
         port = await_line(scratch / "driver.log", r"started successfully on port (\d+)")
         browser = Browser(f"http://127.0.0.1:{port}", scratch / "profile")
+        processes.callback(browser.close)
         browser.open(console)
         check_pages(browser)
         channel = f"aeron:ipc?alias={HOSTILE}"
