@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "sim/scenarios/election_story.hpp"
+#include "tern/cluster/recording_log.hpp"
 #include "tern/memory/mark_file.hpp"
 
 namespace tern::sim {
@@ -343,6 +344,21 @@ void fetch_tail(ElectionStory& story) {
     story.stage().lose(tailed, true);
 }
 
+/// Of a member that has applied all of its log. It would tell followers of its terms, were it to
+/// lead.
+void expect_no_term_beyond_log(Run& run, const ElectionStory::Member& member) {
+    const auto end = ElectionStory::status(member).commit_position;
+    auto& reader = member.host->start("reader");
+    const cluster::RecordingLog log(reader.platform().storage,
+                                    member.node->layout().cluster_directory(),
+                                    cluster::RecordingLog::Open::read_only, 0);
+    for (const auto& row : log.entries()) {
+        if (!row.is_valid_term() || row.log_position <= end) continue;
+        run.violation(fmt::format("the log ends at {}, before {}", end, to_string(row)));
+    }
+    reader.kill();
+}
+
 /// What it has fetched is cut. Later it leads, and has to know where the cut term ended.
 void fetched_tail_is_cut(Run& run) {
     ElectionStory story(run);
@@ -353,6 +369,9 @@ void fetched_tail_is_cut(Run& run) {
     fetching.node->kill();
     fetching.node->start();
     story.join(joining, fetching);
+    if (story.until_in(fetching, ElectionState::follower_log_await)) {
+        expect_no_term_beyond_log(run, fetching);
+    }
     story.speak();
     story.stage().serve_again("by the one that joined");
     story.until("its follower to be in office", [&] { return fetching.node->is_in_office(); });
