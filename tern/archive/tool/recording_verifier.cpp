@@ -80,9 +80,9 @@ RecordingVerifier::RecordingVerifier(platform::Platform platform, const ArchiveD
       buffer_(kBufferLength) {}
 
 const RecordingFiles& RecordingVerifier::files_of(const CatalogEntry& entry) const {
-    static const RecordingFiles kNone;
+    static const RecordingFiles kNoFiles;
     const auto found = files_.find(entry.id());
-    return found == files_.end() ? kNone : found->second;
+    return found == files_.end() ? kNoFiles : found->second;
 }
 
 std::string RecordingVerifier::path_of(const CatalogEntry& entry, std::int64_t base) const {
