@@ -113,9 +113,9 @@ bool goes_on(std::string_view line) {
 
 /// Four hexadecimal digits at the beginning.
 std::optional<char32_t> parse_unit(std::string_view digits) {
+    if (digits.size() < 4) return std::nullopt;
     std::uint32_t unit = 0;
     const char* const end = digits.data() + 4;
-    if (digits.size() < 4) return std::nullopt;
     const auto [rest, error] = std::from_chars(digits.data(), end, unit, 16);
     if (error != std::errc{} || rest != end) return std::nullopt;
     return unit;

@@ -42,6 +42,7 @@ void ServiceManager::tell(std::string_view state) const noexcept {
     std::memcpy(address.sun_path, socket_.data(), socket_.size());
     if (socket_.front() == '@') address.sun_path[0] = '\0';
     const FileDescriptor socket(::socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
+    if (!socket.valid()) return;
     ::setsockopt(socket.get(), SOL_SOCKET, SO_SNDTIMEO, &kPatience, sizeof(kPatience));
     const std::size_t length = offsetof(sockaddr_un, sun_path) + socket_.size();
     [[maybe_unused]] const ssize_t sent =

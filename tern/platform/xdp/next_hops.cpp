@@ -183,7 +183,7 @@ std::expected<std::unique_ptr<NextHops>, std::string> NextHops::open() {
     sockaddr_nl groups{};
     groups.nl_family = AF_NETLINK;
     groups.nl_groups = kChanges;
-    if (!hops->questions_.valid() || !hops->wake_.valid() ||
+    if (!hops->questions_.valid() || !hops->changes_.valid() || !hops->wake_.valid() ||
         ::bind(hops->changes_.get(), reinterpret_cast<const sockaddr*>(&groups), sizeof(groups)) !=
             0) {
         return std::unexpected("ask the kernel for its routes: " +

@@ -69,7 +69,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
         deadline_.expires_after(patience);
         deadline_.async_wait([weak = weak_from_this()](beast::error_code error) {
             const auto self = weak.lock();
-            if (!error && self) self->socket_.close(error);
+            if (!error && self) std::ignore = self->socket_.close(error);
         });
     }
 
@@ -162,7 +162,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     /// What is still on its way here would cut off the answer, if this end were closed at once.
     void say_goodbye() {
         beast::error_code ignored;
-        socket_.shutdown(tcp::socket::shutdown_send, ignored);
+        std::ignore = socket_.shutdown(tcp::socket::shutdown_send, ignored);
         hang_up_after(kGoodbye);
         drain();
     }
