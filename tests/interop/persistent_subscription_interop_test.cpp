@@ -76,7 +76,8 @@ class LiveAndRecorded : public ArchiveFixture, public ::testing::WithParamInterf
 };
 
 TEST_P(LiveAndRecorded, PersistentSubscriptionReplaysAndGoesLive) {
-    auto live = publish_recorded(published_);
+    // Half a term holds all messages: else the live image may be left behind at once (DSR-3.6).
+    auto live = publish_recorded(live_channel_ + "|ssc=true|term-length=4m|linger=0");
     offer(*live.publication, 0, 100);
     PersistentReader reader(context_of(live.id), *aeron_, platform_);
     offer_to(reader, *live.publication, 100, 500);
