@@ -106,7 +106,8 @@ include(cmake/install.cmake)
 # shared ones are not needed; libstdc++, too, or GCC 12 crashes in link-time optimisation.
 # The C library stays shared: it looks up hosts and users as the machine says.
 add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp)
-set_source_files_properties(apps/static_libraries.cpp PROPERTIES COMPILE_OPTIONS -fno-lto)
+set_source_files_properties(apps/static_libraries.cpp PROPERTIES
+    COMPILE_OPTIONS -fno-lto SKIP_PRECOMPILE_HEADERS ON)
 target_link_libraries(tern_static PRIVATE tern_main)
 target_link_options(tern_static PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed
     LINKER:--push-state,-Bstatic,--whole-archive,-lxdp,-lbpf,-lelf,-lz,-lboost_context,-lstdc++,--pop-state)
@@ -126,6 +127,7 @@ foreach(program consensus_model consensus_model_of_five)
     target_compile_options(${program} PRIVATE -O2)
     tern_for_tests(${program})
     tern_units(${program})
+    set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # they are of -O1
 endforeach()
 target_compile_definitions(consensus_model_of_five PRIVATE TERN_MODEL_OF_FIVE)
 

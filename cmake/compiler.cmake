@@ -1,6 +1,6 @@
 # Warnings at the strictest setting, as errors; sanitizers, LTO and the linker as options. In another
 # project its own settings hold, but for its warnings: there is nobody to mend what they find here.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 19)
     # libstdc++ hides <expected> from a compiler that claims less of concepts than GCC does; what it
     # needs of them, Clang 16 has.
     add_compile_options(-U__cpp_concepts -D__cpp_concepts=202002L -Wno-builtin-macro-redefined)
@@ -20,6 +20,8 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
                         -Wno-stringop-overread -Wno-restrict -Wno-maybe-uninitialized
                         -Wduplicated-cond -Wlogical-op
                         -Wno-subobject-linkage)  # takes every file of a unit for a header
+else()
+    add_compile_options(-Wno-deprecated-declarations)  # of GCC 12's own std::stable_sort
 endif()
 add_compile_options(-fno-omit-frame-pointer)
 

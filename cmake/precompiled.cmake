@@ -4,10 +4,11 @@
 set(TERN_HEADERS_OF_rooms <algorithm> <array> <atomic> <deque> <expected> <functional> <map> <memory> <mutex>
     <optional> <set> <span> <string> <unordered_map> <vector> <fmt/format.h>)
 set(TERN_HEADERS_OF_tools ${TERN_HEADERS_OF_rooms} <nlohmann/json.hpp>)
-set(TERN_HEADERS_OF_tests ${TERN_HEADERS_OF_rooms} <filesystem> <fstream> <thread> <gmock/gmock.h>)
+set(TERN_HEADERS_OF_tests ${TERN_HEADERS_OF_tools} <filesystem> <fstream> <thread> <gmock/gmock.h>)
 
 function(tern_precompiled target kind)
-    if(NOT (TERN_UNITS AND PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL "Debug"
+    get_target_property(is_in_units ${target} UNITY_BUILD)
+    if(NOT ((TERN_UNITS OR is_in_units) AND PROJECT_IS_TOP_LEVEL AND CMAKE_BUILD_TYPE STREQUAL "Debug"
             AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang"))
         return()
     endif()

@@ -58,7 +58,8 @@ if(TERN_TIDY)
         UNITY_BUILD_CODE_BEFORE_INCLUDE
             "#define main tern_unit_id\n#define LLVMFuzzerTestOneInput tern_unit_id"
         # After clang-tidy has read a unit, its compiler need only tell Ninja what was included.
-        CXX_COMPILER_LAUNCHER "sh;-c;exec \"$@\" -E;sh"
+        CXX_COMPILER_LAUNCHER "sh;-c;exec \"$@\" -E -Qunused-arguments;sh"
         CXX_CLANG_TIDY
-            "clang-tidy-16;--quiet;--warnings-as-errors=*;--header-filter=/(${patterns})$")
+            "clang-tidy-22;--quiet;--warnings-as-errors=*;--header-filter=/(${patterns})$")
+    tern_precompiled(tidy tests)
 endif()

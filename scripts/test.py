@@ -31,9 +31,9 @@ SKIPPED = 77
 # With the address sanitizer the simulator's many stacks take twice the time when those that were
 # left are watched, too.
 QUICK_ASAN = {"ASAN_OPTIONS": "detect_stack_use_after_return=0"}
-# What `sim` has shown already: that planted faults, mistakes made on purpose, are found, that seeds which
-# failed once are good, and that a seed is a run. The same scenarios run here with other seeds.
-SHOWN_BY_SIM = {"GTEST_FILTER": "-*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"}
+# The simulator's tests that are not worth a sanitizer's time: that planted faults, mistakes made on
+# purpose, are found, that seeds which failed once are good, and that a seed is a run.
+WITHOUT_SANITIZER = "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
 
 
 # The tests of a suite share upstream's processes, so that suites run whole. These take longest, and
@@ -60,7 +60,7 @@ class Tier:
 
     def __init__(self, name: str, later: Sequence[str], ahead: BuildAhead) -> None:
         self.name = name
-        self._later = later  # the tiers that follow
+        self.later = later  # the tiers that follow
         self._ahead = ahead
         self.counts = Counts()
         self.build_s = 0.0
@@ -78,7 +78,7 @@ class Tier:
 
     def build_ahead(self) -> None:
         """From here on tests mostly wait."""
-        self._ahead.start([build for name in self._later for build in LATE_BUILDS.get(name, [])])
+        self._ahead.start([build for name in self.later for build in LATE_BUILDS.get(name, [])])
 
     def run(self, *programs: Program, jobs: int = JOBS) -> None:
         self.counts.add(run_programs(programs, jobs, LOGS))
@@ -193,17 +193,19 @@ def install(tier: Tier) -> None:
 
 def sim(tier: Tier) -> None:
     tier.build("debug", "sim_tests", "consensus_model", "consensus_model_of_five")
+    chosen = WITHOUT_SANITIZER if "sanitizers" in tier.later else "*"  # none runs twice
     with (
         tier.step_beside("consensus model", "build/debug/bin/consensus_model"),
         tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
     ):
-        tier.run(program("debug", "sim_tests", 4 * JOBS))
+        tier.run(program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER=chosen))
 
 
 def same(tier: Tier) -> None:
     tier.build("debug", "tern")
     tier.late_builds()
     tier.step("a seed is a run in every build", "./dev", "same", "1")
+    tier.step("the demo as it is installed", "build/release/bin/tern", "demo")
 
 
 def interop(tier: Tier) -> None:
@@ -232,7 +234,7 @@ def sanitizers(tier: Tier) -> None:
     tier.late_builds()
     tier.run(
         program("tsan", "thread_tests"),
-        program("asan", "sim_tests", 4 * JOBS, **QUICK_ASAN, **SHOWN_BY_SIM),
+        program("asan", "sim_tests", 4 * JOBS, GTEST_FILTER=f"-{WITHOUT_SANITIZER}", **QUICK_ASAN),
     )
 
 
