@@ -13,6 +13,7 @@
 #include "tern/base/timestamp.hpp"
 #include "tern/memory/component_files.hpp"
 #include "tern/platform/agent_runner.hpp"
+#include "tern/platform/borrowed_thread.hpp"
 
 namespace tern::archive {
 namespace {
@@ -141,6 +142,10 @@ class Archive::Impl {
         }
         recorder_.emplace(platform, error_handler());
         replayer_.emplace(platform, error_handler(), context_.file_io_max_length);
+        if (context_.replayer_borrows_thread) {
+            borrowing_replayer_.emplace(*replayer_, replayer_->read_time_ns(), platform.clock,
+                                        "replayer", error_handler());
+        }
         conductor_.emplace(ArchiveConductor::Dependencies{context_, platform, *catalog_, mark_file_,
                                                           events_, archive_events_, errors_,
                                                           *recorder_, *replayer_});
@@ -171,7 +176,7 @@ class Archive::Impl {
         }
     }
 
-    std::vector<Agent*> agents() { return {&*conductor_, &*recorder_, &*replayer_}; }
+    std::vector<Agent*> agents() { return {&*conductor_, &*recorder_, &sharing_replayer()}; }
 
     int invoke() {
         if (closed_) return 0;
@@ -192,7 +197,7 @@ class Archive::Impl {
             runners_.pop_back();
         }
         if (invoker_) attempt([&] { invoker_->close(); });
-        attempt([&] { replayer_->on_close(); });
+        attempt([&] { sharing_replayer().on_close(); });
         attempt([&] { recorder_->on_close(); });
         attempt([&] { conductor_->close(); });
         attempt([&] { catalog_->close(); });
@@ -221,6 +226,11 @@ class Archive::Impl {
     [[nodiscard]] const EventLog& events() const noexcept { return events_; }
 
   private:
+    Agent& sharing_replayer() {
+        if (borrowing_replayer_) return *borrowing_replayer_;
+        return *replayer_;
+    }
+
     ErrorHandler error_handler() {
         return [this](const std::exception& error) {
             if (dynamic_cast<const AgentTermination*>(&error) != nullptr) {
@@ -258,6 +268,7 @@ class Archive::Impl {
     std::optional<Catalog> catalog_;
     std::optional<Recorder> recorder_;
     std::optional<Replayer> replayer_;
+    std::optional<platform::BorrowedThread> borrowing_replayer_;
     std::optional<ArchiveConductor> conductor_;
     std::optional<platform::CompositeAgent> composite_;
     std::optional<platform::AgentInvoker> invoker_;

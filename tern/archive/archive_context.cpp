@@ -178,6 +178,7 @@ void read_threads(const Properties& p, ArchiveContext& c) {
     c.idle_strategy = p.get("aeron.archive.idle.strategy", c.idle_strategy);
     c.recorder_idle_strategy = p.get("aeron.archive.recorder.idle.strategy", "");
     c.replayer_idle_strategy = p.get("aeron.archive.replayer.idle.strategy", "");
+    c.replayer_borrows_thread = p.get_bool("tern.archive.replayer.borrows.thread", false);
     c.threads = platform::ThreadSettings::from_properties(p);
     const auto cpu = [&p](std::string_view name) {
         return platform::ThreadSettings::read_cpu(p, name);
@@ -320,6 +321,7 @@ std::string describe(const ArchiveContext& c) {
     add_ns("aeron.archive.recorder.cycle.threshold", c.recorder_cycle_threshold_ns);
     add_ns("aeron.archive.replayer.cycle.threshold", c.replayer_cycle_threshold_ns);
     add("aeron.archive.threading.mode", to_string(c.threading_mode));
+    add("tern.archive.replayer.borrows.thread", c.replayer_borrows_thread);
     add("aeron.archive.idle.strategy", c.idle_strategy);
     add("aeron.archive.recorder.idle.strategy", c.recorder_idle_strategy);
     add("aeron.archive.replayer.idle.strategy", c.replayer_idle_strategy);

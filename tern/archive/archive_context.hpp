@@ -96,6 +96,8 @@ struct ArchiveContext {
     int conductor_cpu_affinity = platform::kNoCpu;  ///< of the one thread, if shared
     int recorder_cpu_affinity = platform::kNoCpu;   ///< dedicated only
     int replayer_cpu_affinity = platform::kNoCpu;
+    /// Unless dedicated: the replayer has a thread of its own while reads take much of the time.
+    bool replayer_borrows_thread = false;
 
     /// Users, secrets and rights (users.hpp); empty: what the suppliers below say.
     std::string auth_file;

@@ -87,6 +87,8 @@ class Replayer final : public Agent {
     int do_work() override;
     void on_close() override;
     [[nodiscard]] std::string_view role_name() const override { return "archive-replayer"; }
+    /// The time of all reads so far; do_work() adds to it.
+    [[nodiscard]] const std::int64_t& read_time_ns() const noexcept { return statistics_.time_ns; }
 
     WorkerCounters counters;
 

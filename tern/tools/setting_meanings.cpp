@@ -42,6 +42,9 @@ constexpr SettingMeaning kThreads[] = {
      "Threads of `tern node`: single (1), shared (one for each part), dedicated (one for each "
      "agent)",
      "shared; single on less than 4 CPUs without sync level"},
+    {"tern.archive.replayer.borrows.thread",
+     "A replayer that shares a thread has one of its own while reads take much of the time",
+     "false; true in a node that has chosen one thread on 2 or 3 CPUs"},
     {"tern.node.idle.strategy", "How the threads of `tern node` idle",
      "aeron.cluster.idle.strategy"},
     {"aeron.conductor.idle.strategy",

@@ -27,7 +27,12 @@ void choose_node_threads(Properties& properties, int cpus) {
     const bool are_wanted = properties.find("aeron.threading.mode").has_value() ||
                             properties.find("aeron.archive.threading.mode").has_value();
     const bool is_single = cpus < kCpusForThreads && !is_synced && !are_wanted;
-    set_if_unset(properties, "tern.node.threading", is_single ? "single" : "shared");
+    if (properties.find("tern.node.threading")) return;
+    properties.set("tern.node.threading", is_single ? "single" : "shared");
+    const bool is_pinned = properties.find("aeron.conductor.cpu.affinity").has_value();
+    if (is_single && cpus > 1 && !is_pinned) {
+        set_if_unset(properties, "tern.archive.replayer.borrows.thread", "true");
+    }
 }
 
 }  // namespace tern::tools

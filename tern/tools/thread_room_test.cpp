@@ -16,6 +16,20 @@ TEST(ThreadRoom, a_node_on_few_cpus_has_one_thread) {
     EXPECT_EQ(node_threads({}, 4), "shared");
 }
 
+TEST(ThreadRoom, a_second_thread_is_borrowed_where_nobody_has_asked_for_one_alone) {
+    const auto borrows = [](const char* name, const char* value, int cpus) {
+        Properties properties;
+        properties.set(name, value);
+        choose_node_threads(properties, cpus);
+        return properties.get_bool("tern.archive.replayer.borrows.thread", false);
+    };
+    EXPECT_TRUE(borrows("aeron.dir", "/any", 2));
+    EXPECT_FALSE(borrows("aeron.dir", "/any", 1));
+    EXPECT_FALSE(borrows("tern.node.threading", "single", 2));
+    EXPECT_FALSE(borrows("aeron.conductor.cpu.affinity", "1", 2));
+    EXPECT_FALSE(borrows("tern.archive.replayer.borrows.thread", "false", 2));
+}
+
 TEST(ThreadRoom, nobody_waits_for_the_disk_of_an_archive_that_syncs) {
     Properties synced;
     synced.set("aeron.archive.file.sync.level", "1");

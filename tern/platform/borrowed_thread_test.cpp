@@ -1,0 +1,82 @@
+#include "tern/platform/borrowed_thread.hpp"
+
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <chrono>
+#include <thread>
+
+namespace tern::platform {
+namespace {
+
+/// Each of its duty cycles is a millisecond of its own clock, of which it is busy for a share.
+class BusyAgent final : public Agent, public Clock {
+  public:
+    int do_work() override {
+        EXPECT_FALSE(is_closed);
+        busy_ns += kNanosPerMilli * percent / 100;
+        now_ns_ += kNanosPerMilli;
+        is_away = std::this_thread::get_id() != home_;
+        return 1;
+    }
+    void on_close() override {
+        EXPECT_EQ(std::this_thread::get_id(), home_);
+        is_closed = true;
+    }
+    [[nodiscard]] std::string_view role_name() const override { return "busy"; }
+    [[nodiscard]] std::int64_t nano_time() const noexcept override { return now_ns_; }
+    [[nodiscard]] std::int64_t epoch_ns() const noexcept override { return now_ns_; }
+
+    std::atomic<int> percent{0};
+    std::atomic<bool> is_away{false};
+    // Not atomic: the thread sanitizer looks at how they get from one thread to the next.
+    std::int64_t busy_ns = 0;
+    bool is_closed = false;
+
+  private:
+    std::int64_t now_ns_ = 0;
+    std::thread::id home_ = std::this_thread::get_id();
+};
+
+class BorrowedThreads : public ::testing::Test {
+  protected:
+    /// Whether the agent comes to run there.
+    bool invoke_until(bool is_away) {
+        const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+        while (agent_.is_away != is_away && std::chrono::steady_clock::now() < deadline) {
+            borrowed_.do_work();
+            std::this_thread::yield();
+        }
+        return agent_.is_away == is_away;
+    }
+
+    BusyAgent agent_;
+    BorrowedThread borrowed_{agent_, agent_.busy_ns, agent_, "borrowed",
+                             [](const std::exception& error) { ADD_FAILURE() << error.what(); }};
+};
+
+TEST_F(BorrowedThreads, AreNotForAnAgentThatLeavesOthersTheirTime) {
+    agent_.percent = 20;
+    for (int cycle = 0; cycle < 1'000; ++cycle) ASSERT_EQ(borrowed_.do_work(), 1);
+    EXPECT_FALSE(agent_.is_away);
+}
+
+TEST_F(BorrowedThreads, ComeAndGoWithTheWork) {
+    for (int round = 0; round < 20; ++round) {
+        agent_.percent = 30;
+        ASSERT_TRUE(invoke_until(true));
+        EXPECT_EQ(borrowed_.do_work(), 0);
+        agent_.percent = 5;
+        ASSERT_TRUE(invoke_until(false));
+    }
+}
+
+TEST_F(BorrowedThreads, HaveEndedWhenTheAgentIsClosed) {
+    agent_.percent = 100;
+    ASSERT_TRUE(invoke_until(true));
+    borrowed_.on_close();
+    EXPECT_TRUE(agent_.is_closed);
+}
+
+}  // namespace
+}  // namespace tern::platform
