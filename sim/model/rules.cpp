@@ -124,7 +124,7 @@ void restart(Member& member) {
         member.log = {};
     }
     member.term = member.last_row;
-    member.applied = 0;
+    member.applied = member.snapshot;
     member.candidate = std::max<int>(member.candidate_term, member.last_row);
     member.lowest_to_follow = member.candidate_term;
     begin_canvass(member, true);
@@ -304,7 +304,7 @@ void Turn::on_new_term(int self, int from, const Message& message) {
         return begin_following(member, from, message);
     }
     if (message.next_base < member.applied) {
-        world_.violations |= kAppliedIsCut;
+        world_.violations |= message.next_base < member.snapshot ? kSnapshotIsCut : kAppliedIsCut;
         return restart(member);  // it ends itself
     }
     cut(member, message.next_base);

@@ -154,10 +154,11 @@ std::string describe(const World& world) {
     std::string text;
     for (int id = 0; id < kMembers; ++id) {
         const Member& member = nth(world.members, id);
-        text += fmt::format("  {}[{} t{} log {} row {} applied {}]", static_cast<char>('A' + id),
-                            nth(kStates, static_cast<int>(member.state)), int{member.term},
-                            digits(member.log, member.length), int{member.last_row},
-                            int{member.applied});
+        text += fmt::format(
+            "  {}[{} t{} log {} row {} applied {}{}]", static_cast<char>('A' + id),
+            nth(kStates, static_cast<int>(member.state)), int{member.term},
+            digits(member.log, member.length), int{member.last_row}, int{member.applied},
+            member.snapshot == 0 ? "" : fmt::format(" snapshot {}", int{member.snapshot}));
     }
     return text + "  acknowledged " + digits(world.acknowledged, world.acknowledged_length);
 }

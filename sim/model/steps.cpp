@@ -57,6 +57,7 @@ Steps::Steps(const Options& options, const World& world, Visit visit, bool tells
     late_messages();
     for (int self = 0; self < kMembers; ++self) {
         deaths(self);
+        snapshot(self);
         ballot(self);
         if (member(self).leads()) {
             leader(self);
@@ -124,6 +125,22 @@ void Steps::deaths(int self) {
              }
              kill(turn.world(), self);
          });
+}
+
+/// Any entry may be the action that asks for one. It counts once recording.log lists it, which
+/// waits for an entry of the member's term to be committed (CON-12.4).
+void Steps::snapshot(int self) {
+    const Member& own = member(self);
+    if (world_.snapshots >= options_.snapshots || own.applied <= own.snapshot) return;
+    const bool is_in_office = own.state == State::leader || own.state == State::live;
+    const bool is_final = is_in_office && own.applied > nth(own.base, own.term);
+    if (!is_final && !options_.snapshot_listed_at_once) return;
+    for (int position = own.snapshot + 1; position <= own.applied; ++position) {
+        play("lists a snapshot", self, kNone, [position](Turn& turn, Member& changed) {
+            changed.snapshot = position;
+            ++turn.world().snapshots;
+        });
+    }
 }
 
 /// A member may stand whatever it has heard: its voters judge its log.

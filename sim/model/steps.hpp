@@ -30,6 +30,7 @@ class Steps {
     void play(const char* what, int self, int other, Change&& change);
     void late_messages();
     void deaths(int self);
+    void snapshot(int self);
     void ballot(int self);
     void leader(int self);
     void end_of_leader_election(int self);

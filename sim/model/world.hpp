@@ -78,6 +78,7 @@ struct Member {
     Small last_row;                          ///< recording.log: the last term that it has
     std::array<Small, kMostTerms + 1> base;  ///< of each term
     std::array<Small, kMostTerms + 1> end;   ///< of each term; kNone while it is open
+    Small snapshot;                          ///< the position of the latest one that it lists
 
     // In its memory.
     State state;
@@ -144,7 +145,8 @@ enum Violation : int {
     kOtherEntryCommitted = 2,
     kAcknowledgedNotOnQuorum = 4,
     kFollowerHasOtherLog = 8,
-    kAppliedIsCut = 16,  ///< allowed (CON-6.12): the member ends itself, and is right again
+    kAppliedIsCut = 16,   ///< allowed (CON-6.12): the member ends itself, and is right again
+    kSnapshotIsCut = 32,  ///< the member ends itself, at every start
 };
 
 struct World {
@@ -154,6 +156,7 @@ struct World {
     Small acknowledged_term;                  ///< by the leader of which term at the latest
     Log acknowledged;
     Small crashes;
+    Small snapshots;
     Small violations;
 };
 static_assert(std::has_unique_object_representations_v<World>);
@@ -168,15 +171,18 @@ struct Options {
     bool own_term_forgotten = false;
     bool followed_term_not_durable = false;
     bool leaders_term_cut = false;
+    bool snapshot_listed_at_once = false;  ///< upstream's CON-12.4
 
     // Bounds.
     int start = 2;  ///< see initial_world()
     int terms = 3;
     int entries = 3;
     int crashes = 1;
+    int snapshots = 0;
     int late = 0;   ///< messages under way at a time; the others are read at once, or lost
     int steps = 0;  ///< 0: any number
-    int violations = kLeaderLacksAcknowledged | kOtherEntryCommitted | kFollowerHasOtherLog;
+    int violations =
+        kLeaderLacksAcknowledged | kOtherEntryCommitted | kFollowerHasOtherLog | kSnapshotIsCut;
 };
 
 }  // namespace tern::model

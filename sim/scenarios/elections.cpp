@@ -319,9 +319,9 @@ void tail_of_two_is_cut(Run& run) {
     story.end();
 }
 
-/// The leader comes back with a tail, leads a later term, and another member has fetched the tail
-/// when it dies. The third has joined a term in between, without the tail, and nobody heard of it.
-void fetch_tail(ElectionStory& story) {
+/// The leader comes back with a tail, leads a later term, and another member fetches the tail. The
+/// third has joined a term in between, without the tail, and nobody heard of it.
+void lead_with_tail(ElectionStory& story) {
     auto& tailed = story.leader();
     auto& fetching = story.candidate();
     auto& joining = story.voter();
@@ -340,8 +340,13 @@ void fetch_tail(ElectionStory& story) {
     story.join(tailed, fetching);
     story.until_in(fetching, ElectionState::follower_log_replication);
     story.until_not_in(fetching, ElectionState::follower_log_replication);
-    story.part(tailed, fetching);
-    story.stage().lose(tailed, true);
+}
+
+/// That leader dies when its tail has been fetched.
+void fetch_tail(ElectionStory& story) {
+    lead_with_tail(story);
+    story.part(story.leader(), story.candidate());
+    story.stage().lose(story.leader(), true);
 }
 
 /// Of a member that has applied all of its log. It would tell followers of its terms, were it to
@@ -391,6 +396,28 @@ void word_of_a_dead_leader(Run& run) {
     ElectionStory story(run);
     fetch_tail(story);
     story.join(story.voter(), story.candidate());
+    story.speak();
+    story.stage().serve_again("by the one that joined");
+    story.end();
+}
+
+/// The tail asks for a snapshot. That is taken when a quorum has the tail, which is cut all the
+/// same.
+void snapshot_of_a_tail(Run& run) {
+    ElectionStory story(run);
+    auto& tailed = story.leader();
+    auto& fetching = story.candidate();
+    story.part_from_all(tailed);
+    run.await("a snapshot to be asked for", kAnswersWithinNs,
+              [&] { return story.stage().request(tailed, cluster::ControlToggle::snapshot); });
+    lead_with_tail(story);
+    run.world().network().block_port(tailed.host->index(), fetching.host->index(),
+                                     MembersStage::kLogPort);
+    story.until_in(tailed, ElectionState::leader_ready);
+    story.stage().pass(kElectionsHeartbeatNs / 4);
+    story.part(tailed, fetching);
+    story.stage().lose(tailed, true);
+    story.join(story.voter(), fetching);
     story.speak();
     story.stage().serve_again("by the one that joined");
     story.end();
@@ -535,6 +562,7 @@ constexpr std::array kElectionStories{
     NamedStory{"live log comes late", live_log_comes_late},
     NamedStory{"leader dies before its log is fetched", leader_dies_before_its_log_is_fetched},
     NamedStory{"answer comes late", answer_comes_late},
+    NamedStory{"snapshot of a tail", snapshot_of_a_tail},
 };
 
 constexpr auto kStoryNames = [] {

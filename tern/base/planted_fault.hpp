@@ -196,6 +196,7 @@
     X(logged_service_message_queued, "cluster",                                                    \
       "a slow service's message comes again when its member leads")                                \
     X(older_action_ignored, "cluster", "who was about to lead skips an older term's snapshot")     \
+    X(snapshot_listed_at_once, "cluster", "a snapshot of entries that may yet be cut counts")      \
     X(cut_snapshot_awaited, "cluster", "a leader waits for a snapshot whose action was cut")       \
     X(snapshot_of_leader_differs, "cluster", "a leader's snapshot has what the log does not say")  \
     X(session_never_times_out, "cluster", "the session of a dead client stays open")               \

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
 
@@ -111,6 +112,7 @@ void Snapshotting::keep() {
 
 /// As far as it is committed: a term begins with an entry that a quorum has with the term's row.
 bool Snapshotting::is_log_final() const {
+    if (planted(Fault::snapshot_listed_at_once)) return true;
     return !core_.is_electing &&
            core_.commit_position > core_.base_of_term(core_.leadership_term_id);
 }
