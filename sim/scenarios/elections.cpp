@@ -564,6 +564,7 @@ constexpr std::array kElectionStories{
     NamedStory{"answer comes late", answer_comes_late},
     NamedStory{"snapshot of a tail", snapshot_of_a_tail},
 };
+static_assert(kElectionStories.size() <= kStorySeedStep);
 
 constexpr auto kStoryNames = [] {
     std::array<std::string_view, kElectionStories.size()> names;
@@ -577,7 +578,7 @@ std::span<const std::string_view> election_stories() noexcept { return kStoryNam
 
 void play_elections(Run& run) {
     run.make_world(kElectionsWeather);
-    const auto& story = kElectionStories[run.seed() % kElectionStories.size()];
+    const auto& story = kElectionStories[run.seed() % kStorySeedStep % kElectionStories.size()];
     run.note_option(fmt::format("story: {}", story.name));
     story.play(run);
 }

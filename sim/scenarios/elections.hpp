@@ -3,7 +3,7 @@
 // rule of the consensus loses what was answered, or stands still for ever: the stories that the
 // model of the rules (sim/model) tells, and some more, played by the members themselves.
 //
-// A seed is a story (seed modulo their number) in a weather of its own. Where a member keeps to the
+// A seed is a story in a weather of its own. Where a member keeps to the
 // rules the story goes another way, and ends well.
 
 #include <cstdint>
@@ -16,7 +16,11 @@ namespace tern::sim {
 
 void play_elections(Run& run);
 
-/// Names of the stories; the one at i is played by the seeds i, i + size, ...
+/// The story at i is played by the seeds i, i + kStorySeedStep, ..., however many are added after
+/// it. Seeds that are nobody's go round the stories.
+inline constexpr std::uint64_t kStorySeedStep = 64;
+
+/// Names of the stories.
 [[nodiscard]] std::span<const std::string_view> election_stories() noexcept;
 
 }  // namespace tern::sim

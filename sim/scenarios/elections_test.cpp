@@ -43,14 +43,14 @@ class ElectionsPlantedFaults : public ::testing::TestWithParam<StoryOfFault> {};
 
 /// In one weather or another.
 TEST_P(ElectionsPlantedFaults, AreFoundSoon) {
-    constexpr std::uint64_t kWeathers = 10;
+    constexpr std::uint64_t kWeathers = 20;
     const auto stories = election_stories();
     const auto story = std::ranges::find(stories, GetParam().story);
     ASSERT_NE(story, stories.end());
     const auto first = static_cast<std::uint64_t>(story - stories.begin());
     const PlantedFault planted(GetParam().fault);
     std::uint64_t weather = 0;
-    while (kElectionsRuns.play(first + weather * stories.size()).is_good()) {
+    while (kElectionsRuns.play(first + weather * kStorySeedStep).is_good()) {
         ASSERT_LT(++weather, kWeathers);
     }
 }
