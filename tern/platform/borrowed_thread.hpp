@@ -1,6 +1,6 @@
 #pragma once
 // An agent that shares a thread with others, and has one of its own while it would take much of
-// their time. Nothing is paid for that while it has little to do.
+// their time. While it has little to do that costs a look at the clock after work.
 //
 // The agent must be one that can run beside the others. It runs on one thread at a time, and what
 // it did on one is seen on the next.
