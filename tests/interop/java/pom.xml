@@ -1,5 +1,4 @@
-<!-- Fetches the upstream peer of the interop tests: the newest 1.52.x, or, where the registry at
-     hand does not have one, the newest 1.51.x. -->
+<!-- Fetches the Aeron release that the interop tests run against. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
     <modelVersion>4.0.0</modelVersion>
     <groupId>tern</groupId>
@@ -10,7 +9,7 @@
         <dependency>
             <groupId>io.aeron</groupId>
             <artifactId>aeron-all</artifactId>
-            <version>[1.51.0,1.53.0)</version>
+            <version>1.47.4</version>
         </dependency>
     </dependencies>
 </project>
