@@ -204,6 +204,11 @@
     X(closed_session_accepted, "cluster", "a command of a session that is closed is applied")      \
     X(replayed_timer_fires_again, "cluster", "a timer that the log has fired fires again")         \
     X(replayed_service_message_sent_again, "cluster", "a restart repeats a service's messages")    \
+    X(lagging_follower_never_exits, "cluster", "a follower one snapshot behind misses SHUTDOWN")   \
+    X(stalled_leader_stays, "cluster", "a leader that cannot commit never steps down")             \
+    X(entry_before_term_start, "cluster", "a session close precedes the first entry of a term")    \
+    X(snapshot_causes_election, "cluster", "a long snapshot costs the leader its quorum")          \
+    X(service_request_dropped, "cluster", "a back-pressured timer request is dropped")             \
     X(kv_snapshot_loses_last_chunk, "node", "a snapshot of kv lacks its last entries")
 
 namespace tern {

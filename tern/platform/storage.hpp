@@ -45,7 +45,8 @@ class Mapping {
     [[nodiscard]] virtual const std::string& path() const noexcept = 0;
     virtual void sync() = 0;  ///< msync, waiting
     /// Whether path() still names this file: nobody has removed it, or put another in its place.
-    [[nodiscard]] virtual bool is_in_place() const = 0;
+    /// An implementation that cannot determine this returns true.
+    [[nodiscard]] virtual bool is_in_place() const { return true; }
     /// Has the pages of this part of bytes() in memory before their first use. Advice: it changes
     /// no byte, and may do nothing.
     virtual void bring_in(Bytes /*part*/) noexcept {}
@@ -68,6 +69,11 @@ class File {
     /// content stays. StorageError(ENOSPC) when there is no room for all.
     virtual void allocate(std::int64_t size) = 0;
     virtual void sync(bool with_metadata) = 0;  ///< fdatasync, or fsync with metadata
+    /// True if the file system knows that the range lies within a hole. False proves nothing: a
+    /// file system without holes always returns it.
+    [[nodiscard]] virtual bool is_hole(std::int64_t /*offset*/, std::int64_t /*length*/) {
+        return false;
+    }
     [[nodiscard]] virtual FileProtection protection() = 0;
     [[nodiscard]] virtual const std::string& path() const noexcept = 0;
 };
@@ -101,13 +107,19 @@ class Storage {
     [[nodiscard]] virtual bool is_directory(const std::string& path) = 0;
     [[nodiscard]] virtual std::int64_t file_size(const std::string& path) = 0;
     /// Bytes that the file takes of its file system: fewer than its size where it has holes.
-    [[nodiscard]] virtual std::int64_t allocated_size(const std::string& path) = 0;
+    [[nodiscard]] virtual std::int64_t allocated_size(const std::string& path) {
+        return file_size(path);
+    }
     virtual void create_directories(const std::string& path, Visibility visibility) = 0;
     /// Removes a file; returns false when there was none.
     virtual bool remove(const std::string& path) = 0;
     /// Removes an empty directory. False when it stays: it is not empty or not there, something is
     /// mounted there, or this user may not remove it.
-    virtual bool remove_directory(const std::string& path) = 0;
+    virtual bool remove_directory(const std::string& path) {
+        if (!is_directory(path) || !list(path).empty()) return false;
+        remove_all(path);
+        return true;
+    }
     /// Removes a directory and all below it; nothing happens when there is none.
     virtual void remove_all(const std::string& path) = 0;
     virtual void rename(const std::string& from, const std::string& to) = 0;  ///< replaces `to`

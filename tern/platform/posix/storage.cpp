@@ -273,6 +273,11 @@ class PosixFile final : public File {
         const int result = with_metadata ? ::fsync(fd_.get()) : ::fdatasync(fd_.get());
         if (result != 0) fail("sync", path_, errno);
     }
+    bool is_hole(std::int64_t offset, std::int64_t length) override {
+        const off_t data = ::lseek(fd_.get(), offset, SEEK_DATA);
+        if (data < 0) return errno == ENXIO;  // there is no data up to the end of the file
+        return data >= offset + length;
+    }
     FileProtection protection() override {
         const struct stat info = stat_of(fd_.get(), path_);
         return {.is_regular = S_ISREG(info.st_mode),
