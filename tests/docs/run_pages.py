@@ -8,7 +8,8 @@ page has a machine of its own: network, processes, /dev/shm, /run and /var/lib a
 so that ports and directories may be those that readers use. By "ssh HOST COMMAND" it reaches others:
 alpha, beta, gamma and delta have a name, a home, /dev/shm and /var/lib of their own. What a block of
 the language "output" says has to be in the output of the block before it, line by line in this order;
-"..." stands for anything. What a page needs beside its text stands in a comment of HTML.
+"..." stands for anything. If a page needs something that it does not start itself, such as a running
+cluster, the script tests/docs/setup/PAGE.sh runs before its first block.
 
 A command that cannot run here is in a block of another language, such as "console" or "text". Each
 block has to name one, so that nobody leaves a command out by mistake.
@@ -26,6 +27,7 @@ import time
 from dataclasses import dataclass, field
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+SETUP = ROOT / "tests" / "docs" / "setup"
 FENCE = re.compile(r"^```(\S*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 PAGE_SECONDS = 300  # a busy machine may need much of it
 OUTPUT_SECONDS = 30  # for what a process in the background still has to say
@@ -149,6 +151,8 @@ def run_page(page: pathlib.Path, programs: pathlib.Path) -> str:
         return str(error)
     if not blocks:
         return ""
+    if (setup := SETUP / f"{page.stem}.sh").exists():
+        blocks.insert(0, Block(setup.read_text()))
     with tempfile.TemporaryDirectory(prefix="tern-docs-") as name:
         directory = pathlib.Path(name)
         environment = {k: v for k, v in os.environ.items() if not k.startswith(("AERON_", "TERN_"))}
