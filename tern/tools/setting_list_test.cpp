@@ -26,8 +26,9 @@ TEST(Settings, each_has_a_meaning_and_each_meaning_a_setting) {
             if (!is_asked_for || meant.meaning.empty()) unknown.emplace_back(meant.name);
         }
     }
-    EXPECT_THAT(asked, IsEmpty()) << "explain them in setting_meanings.cpp";
-    EXPECT_THAT(unknown, IsEmpty()) << "of setting_meanings.cpp, no component asks for them";
+    EXPECT_THAT(asked, IsEmpty()) << "describe these settings in setting_meanings.cpp";
+    EXPECT_THAT(unknown, IsEmpty())
+        << "these entries of setting_meanings.cpp are empty, or no component reads them";
 }
 
 TEST(Settings, the_manual_has_what_the_code_has) {
@@ -35,7 +36,7 @@ TEST(Settings, the_manual_has_what_the_code_has) {
     std::stringstream page;
     page << file.rdbuf();
     EXPECT_TRUE(page.str() == settings_page(platform::posix::make_platform()))
-        << "write it anew: build/debug/bin/tern settings --markdown > docs/settings.md";
+        << "regenerate the page: build/debug/bin/tern settings --markdown > docs/settings.md";
 }
 
 }  // namespace

@@ -27,24 +27,25 @@ void show_settings(const SettingsOptions& options) {
 }
 
 constexpr std::string_view kSettingsHelp =
-    "Names, types and defaults are those that the components ask for. --json has an array of\n"
-    "settings with name, other_names, type, default, read_by and meaning.\n\n"
+    "With --json, the output is an array with one object per setting. Its fields are name,\n"
+    "other_names, type, default, read_by and meaning.\n\n"
     "Examples:\n"
-    "  tern settings                      # all\n"
-    "  tern settings heartbeat            # those with that in their name\n"
-    "  tern settings --markdown           # docs/settings.md\n"
+    "  tern settings                      # list all settings\n"
+    "  tern settings heartbeat            # list settings whose name contains \"heartbeat\"\n"
+    "  tern settings --markdown           # generate docs/settings.md\n"
     "  tern settings --json | jq -r '.[].name'\n\n"
-    "Exit codes: 0 shown, 1 there is no such setting, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 no setting matches, 2 invalid command line.";
 
 }  // namespace
 
 void add_settings_command(Command& tern) {
     auto options = std::make_shared<SettingsOptions>();
     Command command =
-        tern.add_command("settings", "Show what can be set, with defaults and meanings");
-    command.add_option("NAME", options->part_of_name, "Part of a name; default: all");
-    command.add_flag("--json", options->json, "A JSON array, for machines");
-    command.add_flag("--markdown", options->markdown, "The page docs/settings.md")
+        tern.add_command("settings", "List the settings with their defaults and descriptions");
+    command.add_option("NAME", options->part_of_name,
+                       "List only settings whose name contains this text");
+    command.add_flag("--json", options->json, "Print a JSON array");
+    command.add_flag("--markdown", options->markdown, "Print the manual page docs/settings.md")
         .excludes("--json")
         .excludes("NAME");
     command.footer(std::string(kSettingsHelp));
