@@ -158,38 +158,46 @@ namespace {
 constexpr std::string_view kIntroduction =
     R"(# Settings
 
-Every setting that there is, with its default, who reads it, and what it means. `tern settings --markdown` prints this page.
+This page lists every setting with its default and the components that read it. [Concepts](concepts.md) defines the terms.
+`tern settings TEXT` prints the settings whose name contains TEXT, and `tern settings --markdown` generates this page.
 
-## How to set them
+## Specifying settings
+
+Give a setting with `-D`, as an environment variable, or as a `name=value` line in a property file that you name on the
+command line. Settings are read at startup.
 
 ```bash
-tern driver -Daeron.dir=/dev/shm/aeron-mine -Daeron.threading.mode=SHARED &    # one by one, or in files
-AERON_DIR=/dev/shm/aeron-yours tern driver &                                   # as variables of the environment
-tern settings heartbeat                                                        # which there are
+tern driver -Daeron.dir=/dev/shm/aeron-mine -Daeron.threading.mode=SHARED &    # on the command line
+AERON_DIR=/dev/shm/aeron-yours tern driver &                                   # in the environment
+tern settings heartbeat                                                        # search the settings
 ```
 
-- Names are upstream's; those that begin with `tern.` are Tern's own. `aeron.dir` and `AERON_DIR` are one setting.
-- Of several values for one setting the last counts, in this order: environment, `-D` from left to right, files from
-  left to right. An empty value unsets.
-- Sizes take `k`, `m`, `g` (1,024 each); times `ns`, `us`, `ms`, `s`, and are nanoseconds without.
-- A value that cannot be used as it is written is told on standard error, with what is taken instead; what would make
-  another process than was asked for ends the start with exit code 2. `aeron.*` names that nobody has get a warning,
-  `tern.*` names are refused.
-- Upstream's own files (`low-latency.properties`, ...) are known by name.
+- **Names** are Aeron's, except those that begin with `tern.`. An environment variable uses the name in upper case with
+  underscores, so `aeron.dir` becomes `AERON_DIR`.
+- **Precedence.** Property files override `-D` options, which override the environment. Among several files or options,
+  the last one wins. An empty value unsets a setting.
+- **Units.** Sizes take the suffixes `k`, `m` and `g`, which are powers of 1,024. Times take `ns`, `us`, `ms` and `s`, and
+  are in nanoseconds without a suffix.
+- **Invalid values.** If Tern replaces a value, it logs a warning with the value that it uses instead. If no safe
+  replacement exists, it exits with code 2.
+- **Unknown names.** An unknown `aeron.*` setting logs a warning, and an unknown `tern.*` setting prevents startup.
+- **Aeron's bundled property files**, such as `low-latency.properties`, are built in and can be given by name.
 
-## Who reads what
+## Which command reads which settings
 
-| command | has |
+The "Read by" column of the tables below names components. Each command runs these components:
+
+| Command | Components |
 | --- | --- |
 | `tern driver` | driver |
 | `tern archive` | driver, archive |
-| `tern node` | driver, archive, module, node; service, with `--service` |
+| `tern node` | driver, archive, module (the consensus module), node; also service with `--service` |
 | `tern module` | module |
-| `tern service`, a program of yours with `run_service` | service |
+| `tern service`, or your program that calls `run_service` | service |
 | `tern backup` | driver, archive, backup |
-| `tern ping`, `publish`, `stat` and the like | `aeron.dir` |
+| `tern ping`, `publish`, `stat` and similar tools | None; they read `aeron.dir` |
 | `tern cluster-tool` | tool |
-| programs that read their contexts from properties | client |
+| Programs that create their contexts with `from_properties` | client |
 )";
 
 /// In a cell of a table.
@@ -215,7 +223,8 @@ struct MeantSetting {
 std::string meaning_of(const MeantSetting& setting) {
     std::string text(setting.meant->meaning);
     if (!setting.asked->other_names.empty()) {
-        text += fmt::format(". Also {}", fmt::join(setting.asked->other_names, ", "));
+        text += fmt::format(" It can also be set as {}.",
+                            fmt::join(setting.asked->other_names, " or "));
     }
     return text;
 }
@@ -233,12 +242,13 @@ std::vector<MeantSetting> members_of(const SettingGroup& group,
 
 std::string unsupported_table() {
     std::string text =
-        "\n## Upstream's settings that Tern does not have\n\n"
-        "A value that asks for what happens anyway is taken.\n\n"
-        "| setting | is | because |\n| --- | --- | --- |\n";
+        "\n## Unsupported Aeron settings\n\n"
+        "Tern either refuses to start with these settings or ignores them. A value that matches "
+        "what Tern does anyway is accepted.\n\n"
+        "| Setting | Treatment | Reason |\n| --- | --- | --- |\n";
     for (const auto& each : driver::unsupported_driver_settings()) {
         text += fmt::format("| `{}` | {} | {} |\n", each.name,
-                            each.is_refused ? "refused" : "without effect", cell(each.reason));
+                            each.is_refused ? "refused" : "ignored", cell(each.reason));
     }
     return text;
 }
@@ -267,7 +277,8 @@ std::string settings_page(const platform::Platform& platform) {
     std::string text(kIntroduction);
     for (const SettingGroup& group : setting_groups()) {
         text += fmt::format(
-            "\n## {}\n\n| setting | type | default | read by | means |\n| --- | --- | --- | --- | "
+            "\n## {}\n\n| Setting | Type | Default | Read by | Description |\n| --- | --- | --- | "
+            "--- | "
             "--- "
             "|\n",
             group.title);

@@ -123,7 +123,7 @@ constexpr SettingMeaning kThreads[] = {
      "Pins the service's thread to this CPU. A value of -1 disables pinning."},
     {"aeron.thread.affinity.use.cpuset.offsets",
      "If true, each CPU affinity is an index into the set of CPUs that the process may use, not an "
-     "absolute CPU number"},
+     "absolute CPU number."},
     {"aeron.thread.naming",
      "Selects the style of thread names: classic (such as sender) or new (such as aeron-md-snd)."},
     {"aeron.driver.conductor.cycle.threshold",
@@ -133,7 +133,7 @@ constexpr SettingMeaning kThreads[] = {
     {"aeron.driver.receiver.cycle.threshold",
      "A duty cycle of the driver's receiver that takes longer than this increments a counter."},
     {"aeron.driver.name.resolver.threshold",
-     "A host name lookup that takes longer than this increments a counter"},
+     "A host name lookup that takes longer than this increments a counter."},
     {"aeron.archive.conductor.cycle.threshold",
      "A duty cycle of the archive's conductor that takes longer than this increments a counter."},
     {"aeron.archive.recorder.cycle.threshold",
@@ -308,10 +308,10 @@ constexpr SettingMeaning kNetwork[] = {
 constexpr SettingMeaning kFlow[] = {
     {"aeron.unicast.FlowControl.supplier",
      "Selects the receiver that paces a unicast publisher: unicast_max (the fastest), "
-     "multicast_min (the slowest) or multicast_tagged (the slowest with the group tag)"},
+     "multicast_min (the slowest) or multicast_tagged (the slowest with the group tag)."},
     {"aeron.multicast.FlowControl.supplier",
      "Selects the receiver that paces a multicast publisher: multicast_max (the fastest), "
-     "multicast_min (the slowest) or multicast_tagged (the slowest with the group tag)",
+     "multicast_min (the slowest) or multicast_tagged (the slowest with the group tag).",
      "multicast_max"},
     {"aeron.flow.control.receiver.timeout",
      "Flow control stops waiting for a receiver after this long without a status message from it."},
