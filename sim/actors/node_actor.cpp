@@ -119,6 +119,7 @@ void NodeActor::after_turn_of_module(node::ClusteredNode& node) {
     if (node.module() == nullptr || !is_alive()) return;
     const auto status = node.module()->status();
     if (status.log_recording_id >= 0) log_recording_id_ = status.log_recording_id;
+    commit_position_ = status.commit_position;
     if (node_ == nullptr && !status.is_closed) term_while_closing_ = status.last_recorded_term_id;
     try {
         node.module()->check_invariants();

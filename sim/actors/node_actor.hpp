@@ -43,6 +43,8 @@ class NodeActor final : public Actor {
     [[nodiscard]] std::int64_t term_while_closing() const noexcept {
         return is_alive() ? term_while_closing_ : -1;
     }
+    /// The commit position in its module's last duty cycle, in this or an earlier run.
+    [[nodiscard]] std::int64_t commit_position() const noexcept { return commit_position_; }
     /// It leads, and its service reads the log.
     [[nodiscard]] bool is_serving() const;
     /// It leads or follows, and its service reads the log.
@@ -73,6 +75,7 @@ class NodeActor final : public Actor {
     const Agent* module_turn_ = nullptr;
     std::int64_t log_recording_id_ = -1;
     std::int64_t term_while_closing_ = -1;
+    std::int64_t commit_position_ = 0;
     bool has_stood_still_ = false;  // in this life, for so long that it may end
     std::vector<std::string> findings_;
 };

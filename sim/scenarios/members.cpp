@@ -8,6 +8,7 @@
 #include "sim/actors/backup_actor.hpp"
 #include "sim/harness/election_nemesis.hpp"
 #include "sim/harness/nemesis.hpp"
+#include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
 
 namespace tern::sim {
@@ -15,10 +16,15 @@ namespace {
 
 constexpr std::int64_t kBetweenFaultsNs = 100'000;
 constexpr std::int64_t kCopiedWithinNs = 90 * kNanosPerSecond;
+constexpr std::int64_t kBackupClosedWithinNs = 5 * kNanosPerSecond;
+constexpr std::uint32_t kSourceStopsFirstPpm = 500'000;
 constexpr std::uint32_t kFiveMembersPpm = 250'000;
 constexpr std::uint32_t kStruckElectionsPpm = 700'000;
 constexpr std::uint32_t kFollowerLostPpm = 300'000;
 constexpr std::uint32_t kLostByDeathPpm = 600'000;
+constexpr std::uint32_t kAllOperationsPpm = 500'000;
+constexpr std::uint32_t kLargeDatagramsLostPpm = 300'000;
+constexpr std::uint32_t kFinalShutdownPpm = 500'000;
 
 constexpr FaultSet kPossibleForMembers =
     FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files});
@@ -46,6 +52,7 @@ class MembersScenario {
     std::unique_ptr<BackupActor> backup_;
     std::int64_t next_request_ns_ = 0;
     std::int64_t next_loss_ns_ = 0;
+    std::int64_t next_operation_ns_ = 0;
 };
 
 MembersSpec MembersScenario::draw_spec(int members) {
@@ -80,9 +87,14 @@ void MembersScenario::play(bool with_backup) {
     for (auto& client : stage_.clients()) nemesis_.add_actor(*client, kProcessFaults);
     stage_.start_all();
     if (backup_) backup_->start();
+    const bool has_operations = run_.prng().chance(kAllOperationsPpm);
     while (run_.now_ns() < run_.duration_ns()) {
         nemesis_.step();
         operate();
+        if (has_operations && run_.now_ns() >= next_operation_ns_) {
+            next_operation_ns_ = run_.now_ns() + run_.prng().between({0, 4 * kNanosPerSecond});
+            request_any_operation(run_, stage_);
+        }
         replace_machine();
         if (election_nemesis_) election_nemesis_->step();
         stage_.pass(kBetweenFaultsNs);
@@ -90,8 +102,11 @@ void MembersScenario::play(bool with_backup) {
     if (election_nemesis_) election_nemesis_->stop();
     nemesis_.stop();
     world_.network().options().link = {};
+    if (has_operations) resume_and_restart(run_, stage_);
     stage_.serve_again("after the faults");
     fail_over();
+    if (run_.prng().chance(kLargeDatagramsLostPpm)) drop_large_datagrams_of_leader(run_, stage_);
+    if (run_.prng().chance(kFinalShutdownPpm)) shut_down_with_lagging_members(run_, stage_);
     stage_.finish();
     if (backup_) start_on_copy();
 }
@@ -174,8 +189,11 @@ void MembersScenario::start_on_copy() {
         if (!backup_->is_running()) backup_->start();
         return backup_->position() >= end_position;
     });
+    if (run_.prng().chance(kSourceStopsFirstPpm)) {
+        for (auto& member : stage_.members()) member.node->kill();
+    }
     backup_->ask_to_end();
-    run_.await("the backup's end", kCopiedWithinNs, [&] { return !backup_->is_running(); });
+    run_.await("the backup's end", kBackupClosedWithinNs, [&] { return !backup_->is_running(); });
     for (auto& member : stage_.members()) member.node->kill();
 
     const auto id = static_cast<std::int32_t>(stage_.members().size());

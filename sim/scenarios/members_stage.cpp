@@ -74,8 +74,10 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec, const st
         {"aeron.cluster.snapshot.channel", "aeron:ipc?alias=snapshot|term-length=1m"},
         {"aeron.dir.delete.on.shutdown", "true"}};
     options.settings.insert(options.settings.end(), spec.settings.begin(), spec.settings.end());
-    options.make_service = [this, id](const virtual_world::Process& process) {
-        return make_observed_kv_service(id, checks_, [&process] { return process.is_alive(); });
+    options.make_service = [this, id,
+                            wrap = spec.wrap_service](const virtual_world::Process& process) {
+        auto kv = make_observed_kv_service(id, checks_, [&process] { return process.is_alive(); });
+        return wrap ? wrap(id, std::move(kv)) : kv;
     };
     options.on_led = [this, id](std::int64_t term_id) {
         run_.tell(fmt::format("member {} leads term {}", id, term_id));
@@ -143,6 +145,18 @@ MembersStage::Member* MembersStage::follower() {
         return &member != lost_ && member.node->is_in_office() && !member.node->is_serving();
     });
     return found == members_.end() ? nullptr : &*found;
+}
+
+bool MembersStage::are_all_active() const {
+    return std::ranges::all_of(members_,
+                               [](const Member& member) { return member.node->is_in_office(); });
+}
+
+void MembersStage::await_all_active() {
+    run_.await("all members to lead or follow", kAllServedWithinNs, [&] {
+        for (auto& member : members_) start(member);
+        return are_all_active();
+    });
 }
 
 bool MembersStage::request(Member& member, cluster::ControlToggle toggle) {
@@ -296,11 +310,7 @@ void MembersStage::end_clients() {
 
 /// All members are in office, and their services have all of the log.
 void MembersStage::agree() {
-    run_.await("all members to lead or follow", kAllServedWithinNs, [&] {
-        for (auto& member : members_) start(member);
-        return std::ranges::all_of(
-            members_, [](const Member& member) { return member.node->is_in_office(); });
-    });
+    await_all_active();
     // A timer that was set by one leader's clock is due by the next one's.
     std::int64_t latest_ns = 0;
     std::int64_t earliest_ns = INT64_MAX;

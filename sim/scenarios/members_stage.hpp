@@ -34,6 +34,10 @@ struct MembersSpec {
     /// Whether a member may have to cut what its services have applied, and ends itself.
     bool may_cut_applied = true;
     NodeSettings settings{};  ///< of each member, on top
+    /// Puts a service of the test's own in front of a member's kv service. Empty: there is none.
+    std::function<std::shared_ptr<cluster::ClusteredService>(
+        std::int32_t member_id, std::shared_ptr<cluster::ClusteredService> kv)>
+        wrap_service{};
 };
 
 class MembersStage {
@@ -66,6 +70,9 @@ class MembersStage {
     [[nodiscard]] Member* leader();
     Member& await_leader();
     [[nodiscard]] Member* follower();  ///< one that is in office
+    /// Starts the members that are down, and waits until every member leads or follows.
+    void await_all_active();
+    [[nodiscard]] bool are_all_active() const;
     /// As ClusterTool asks. False when the member does not take it now.
     bool request(Member& member, cluster::ControlToggle toggle);
     /// Time passes, and what has to be true at every moment is looked at.

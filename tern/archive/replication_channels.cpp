@@ -75,11 +75,12 @@ std::string source_replay_channel(const ReplicationRequest& request,
                                   std::string_view resolved_endpoint, std::int32_t session_id,
                                   std::int64_t subscription_id) {
     auto channel = ChannelUri::parse(request.channel);
-    if (channel.is_udp()) channel.replace_endpoint_wildcard_port(resolved_endpoint);
+    const bool is_response = channel.has_control_mode(wire::control_mode::kResponse);
+    if (channel.is_udp() && !is_response) channel.replace_endpoint_wildcard_port(resolved_endpoint);
     if (request.is_live()) {
         channel.put_int(key::kLinger, 0).put_bool(key::kEndOfStream, false);
     }
-    if (channel.has_control_mode(wire::control_mode::kResponse)) {
+    if (is_response) {
         channel.put_int(key::kResponseCorrelationId, subscription_id);
     } else {
         channel.put_int(key::kSessionId, session_id);

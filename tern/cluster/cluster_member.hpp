@@ -49,6 +49,7 @@ struct ClusterMember {
     std::int64_t counted_position = 0;  ///< its log is the leader's up to here
     bool has_joined = false;            ///< its recording.log has the leader's term
     bool is_catching_up = false;        ///< it has asked for a catch-up since it last canvassed
+    bool is_busy = false;               ///< its last report said that it cannot take more log
     std::int64_t published_at_last_report = 0;
 
     bool is_leader = false;

@@ -65,16 +65,14 @@ bool is_unfinished(ConstBytes file) {
 /// A lost vote may be cast twice, so that nobody but the operator can say what to do.
 [[noreturn]] void refuse(const std::string& path, std::string_view why) {
     throw Error(
-        fmt::format("{}: {}; restore the file from a copy; a cluster of one member, which "
-                    "votes with nobody, starts without it: delete it",
+        fmt::format("{}: {}; restore the file from a copy. Only in a single-member cluster is "
+                    "it safe to delete it",
                     path, why));
 }
 
 }  // namespace
 
-NodeStateFile::NodeStateFile(platform::Storage& storage, const std::string& directory,
-                             std::int32_t file_sync_level)
-    : file_sync_level_(file_sync_level) {
+NodeStateFile::NodeStateFile(platform::Storage& storage, const std::string& directory) {
     const auto path = platform::join_path(directory, kNodeStateFileName);
     if (storage.exists(path) && storage.file_size(path) > 0) {
         mapping_ = storage.open_mapped(path, platform::Access::read_write);
@@ -157,7 +155,7 @@ void NodeStateFile::update(std::int64_t candidate_term_id, std::int64_t log_posi
     store(field(kCandidateLogPositionOffset), log_position);
     store(field(kCandidateTimestampOffset), timestamp_ms);
     store_release(field(kCandidateTermIdOffset), candidate_term_id);  // tools read it live
-    if (file_sync_level_ > 0) mapping_->sync();
+    mapping_->sync();  // at every sync level: a forgotten vote could elect two leaders in a term
 }
 
 std::int64_t NodeStateFile::propose_max(std::int64_t candidate_term_id, std::int64_t log_position,

@@ -2,7 +2,7 @@
 // node-state.dat: the one durable vote of a member, the highest candidate term that it proposed or
 // voted for (CLF-11). A fixed file of 1 MiB, mapped.
 //
-// The term is stored last and made durable (sync level > 0) before propose_max() returns, and that
+// The term is stored last and synced to disk before propose_max() returns, and that
 // is called before the corresponding vote or request leaves the node.
 //
 // Errors: tern::Error when the file is there but not understood; StorageError.
@@ -23,8 +23,7 @@ inline constexpr std::int64_t kNodeStateFileLength = 1024 * 1024;
 class NodeStateFile {
   public:
     /// Opens or creates `directory`/node-state.dat.
-    NodeStateFile(platform::Storage& storage, const std::string& directory,
-                  std::int32_t file_sync_level);
+    NodeStateFile(platform::Storage& storage, const std::string& directory);
 
     [[nodiscard]] std::int64_t candidate_term_id() const;  ///< -1: never voted
     [[nodiscard]] std::int64_t log_position() const;
@@ -43,7 +42,6 @@ class NodeStateFile {
     [[nodiscard]] std::byte* field(std::int64_t offset) const;
 
     std::unique_ptr<platform::Mapping> mapping_;
-    std::int32_t file_sync_level_;
     std::int64_t candidate_term_offset_ = 0;  // of the entry's body
 };
 

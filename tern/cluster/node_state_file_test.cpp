@@ -10,7 +10,7 @@ namespace {
 
 class NodeStateFileTest : public ::testing::Test {
   protected:
-    NodeStateFile open() { return {directory_.storage(), directory_.path(), 1}; }
+    NodeStateFile open() { return {directory_.storage(), directory_.path()}; }
     void expect_head_equals(std::string_view golden) {
         const auto expected = testing::read_golden(golden);
         const auto ours = directory_.read("node-state.dat");

@@ -156,7 +156,7 @@ TEST_F(DamagedFiles, RecordingLog) {
 TEST_F(DamagedFiles, NodeState) {
     damage_for_tool("node-state.dat", 192);
     damage("node-state.dat", 192, [&] {
-        cluster::NodeStateFile file(storage(), directory_.path(), 0);
+        cluster::NodeStateFile file(storage(), directory_.path());
         (void)file.propose_max(file.candidate_term_id(), 1, 2);
     });
     EXPECT_GT(refused_, 100);

@@ -18,17 +18,6 @@ namespace {
 using support::TestNode;
 using ::testing::HasSubstr;
 
-// A service message that the log cannot take would stop the cluster for good.
-TEST(NodeStart, IsRefusedWhenServicesCanSendMoreThanTheLogTakes) {
-    const auto platform = platform::posix::make_platform();
-    TestNode node(platform, node::NodeThreading::shared);
-    node.properties().set("aeron.cluster.control.channel", "aeron:ipc?term-length=128k");
-    node.start();
-    node.await([&] { return node.node().ended(); }, "the node's end");
-    EXPECT_THAT(node.node().failure(), HasSubstr("aeron.cluster.control.channel"));
-    node.close();
-}
-
 TEST(NodeStart, EndsWithTheReasonWhyItsArchiveCannotStart) {
     for (const auto threading : {node::NodeThreading::single, node::NodeThreading::shared}) {
         const auto platform = platform::posix::make_platform();

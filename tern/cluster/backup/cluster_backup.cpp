@@ -28,6 +28,10 @@ constexpr std::int64_t kBackupMarkUpdateIntervalNs = 1'000'000'000;
 /// Looked through for a copy that recording.log does not know yet.
 constexpr std::int32_t kMaxRecordingsLookedAt = 1 << 16;
 
+/// How long closing waits for a member's archive to confirm the end of the session. One that has
+/// just stopped never does, and its streams take 10 s to time out.
+constexpr std::int64_t kMemberArchiveCloseTimeoutNs = 500 * kNanosPerMilli;
+
 BackupContext validated(BackupContext context) {
     context.validate();
     return context;
@@ -105,7 +109,7 @@ class ClusterBackup::Impl {
     void follow_live_log();
     void release();
 
-    void await_closed(const ArchiveClient& archive);
+    [[nodiscard]] bool await_closed(const ArchiveClient& archive, std::int64_t deadline_ns);
     void close_step(const char* what, const std::function<void()>& step);
 
     BackupContext ctx_;
@@ -138,7 +142,6 @@ class ClusterBackup::Impl {
     std::int64_t progress_ns_ = 0;
     std::int64_t cool_down_end_ns_ = 0;
     std::int64_t mark_file_deadline_ns_ = 0;
-    std::int64_t close_deadline_ns_ = 0;
     bool is_closed_ = false;
 };
 
@@ -567,15 +570,12 @@ void ClusterBackup::Impl::close_step(const char* what, const std::function<void(
     }
 }
 
-void ClusterBackup::Impl::await_closed(const ArchiveClient& archive) {
-    if (archive == nullptr) return;
+bool ClusterBackup::Impl::await_closed(const ArchiveClient& archive, std::int64_t deadline_ns) {
+    if (archive == nullptr) return true;
     archive->begin_close();
     const auto pause = platform::make_idle_strategy("backoff");
     while (!archive->is_closed() && !aeron_->is_closed()) {
-        if (platform_.clock.nano_time() >= close_deadline_ns_) {
-            throw TimeoutError(fmt::format("no end of the archive's control session within {} ms",
-                                           ctx_.close_timeout_ns / kNanosPerMilli));
-        }
+        if (platform_.clock.nano_time() >= deadline_ns) return false;
         aeron_->do_work();
         archive->do_work();
         if (ctx_.close_idle) {
@@ -584,18 +584,26 @@ void ClusterBackup::Impl::await_closed(const ArchiveClient& archive) {
             pause->idle(0);
         }
     }
+    return true;
 }
 
 void ClusterBackup::Impl::close() {
     if (is_closed_) return;
     is_closed_ = true;
-    close_deadline_ns_ = platform_.clock.nano_time() + ctx_.close_timeout_ns;
+    const auto begin_ns = platform_.clock.nano_time();
     if (aeron_ != nullptr && !aeron_->is_closed()) {
         close_step("copying", [&] { release(); });
         for (const auto& archive : leaving_) {
-            close_step("member's archive", [&] { await_closed(archive); });
+            close_step("member's archive", [&] {
+                (void)await_closed(archive, begin_ns + std::min(ctx_.close_timeout_ns,
+                                                                kMemberArchiveCloseTimeoutNs));
+            });
         }
-        close_step("local archive", [&] { await_closed(local_); });
+        close_step("local archive", [&] {
+            if (await_closed(local_, platform_.clock.nano_time() + ctx_.close_timeout_ns)) return;
+            throw TimeoutError(fmt::format("no end of the archive's control session within {} ms",
+                                           ctx_.close_timeout_ns / kNanosPerMilli));
+        });
         close_step("state", [&] { set_state(BackupState::closed); });
     }
     // What belongs to the client is given up in any case, and before the client.

@@ -34,6 +34,8 @@ constexpr std::int64_t kSlowTickIntervalNs = 10'000'000;
 constexpr std::int64_t kMarkFileUpdateIntervalNs = 1'000'000'000;
 /// More than the driver's default client liveness timeout.
 constexpr std::int64_t kPredecessorTimeoutNs = 12 * kNanosPerSecond;
+/// How long a closing module keeps its streams open for services in other processes.
+constexpr std::int64_t kServicesExitTimeoutNs = 1 * kNanosPerSecond;
 /// RecordingSignal STOP.
 constexpr std::int32_t kSignalStop = 1;
 
@@ -80,6 +82,8 @@ class ConsensusModule::Impl {
     void idle();
     void await(const char* what, const std::function<bool()>& is_done);
     int keep_alive();
+    void leave_log();
+    void await_services();
     void stop_log_recording();
     void close_archive();
 
@@ -96,7 +100,7 @@ class ConsensusModule::Impl {
     Follower follower_;
     CatchupReplays catchups_;
     TerminationDuty termination_;
-    Leader leader_;
+    std::optional<Leader> leader_;  // from the end of an election that it has won to the next one
     std::unique_ptr<Recovery> recovery_;
     std::unique_ptr<Election> election_;
     MemberMessages member_messages_;
@@ -112,6 +116,7 @@ class ConsensusModule::Impl {
     std::optional<std::string> lost_;  // why the node must end at the next tick
     std::int64_t close_deadline_ns_ = 0;
     std::unique_ptr<platform::IdleStrategy> close_idle_ = platform::make_idle_strategy("yield");
+    bool are_services_leaving_ = false;  // they were asked to because this module closes
     bool is_quiet_ = false;
     bool is_closed_ = false;
 };
@@ -128,7 +133,6 @@ ConsensusModule::Impl::Impl(ConsensusModuleContext context, platform::Platform p
       follower_(core_, reader_),
       catchups_(core_),
       termination_(core_),
-      leader_(core_, ingress_, termination_),
       member_messages_(core_, catchups_, termination_, election_),
       backups_(core_),
       requests_(core_) {
@@ -162,10 +166,18 @@ int ConsensusModule::Impl::connect_client() {
 /// The counters of a module that has just closed go when the driver gets to it, and those of one
 /// that died when its client is timed out. Another that stays is a mistake of configuration.
 bool ConsensusModule::Impl::is_alone() {
-    if (!has_module(core_.aeron->counters_reader(), core_.ctx.cluster_id)) return true;
+    const auto& counters = core_.aeron->counters_reader();
+    const bool has_twin = has_module(counters, core_.ctx.cluster_id);
+    if (!has_twin && !is_control_stream_taken(counters, core_.ctx)) return true;
     const auto now_ns = core_.now_ns();
     if (!predecessor_deadline_ns_) predecessor_deadline_ns_ = now_ns + kPredecessorTimeoutNs;
     if (now_ns < *predecessor_deadline_ns_) return false;
+    if (!has_twin) {
+        throw Error(fmt::format(
+            "another cluster on this media driver uses control stream {}: give each cluster its "
+            "own aeron.cluster.service.stream.id and aeron.cluster.consensus.module.stream.id",
+            core_.ctx.service_stream_id));
+    }
     throw Error(
         fmt::format("existing consensus module detected for clusterId={}: it has not gone "
                     "for {} s; two modules of one cluster cannot share a media driver",
@@ -206,6 +218,12 @@ int ConsensusModule::Impl::await_resources() {
     core_.set_state(ModuleState::init);
     core_.set_role(Role::follower);
     core_.files.signal_ready();
+    if (!core_.is_single_member() && core_.ctx.file_sync_level == 0) {
+        core_.notify(
+            "this member does not sync its log to disk, so a power failure can lose acknowledged "
+            "commands. Set aeron.archive.file.sync.level=1 and "
+            "aeron.archive.catalog.file.sync.level=1 (docs/durability.md)");
+    }
     core_.archive = std::make_unique<archive::AsyncArchiveClient>(archive_context(), *core_.aeron,
                                                                   core_.platform);
     phase_ = Phase::connect_archive;
@@ -365,16 +383,17 @@ int ConsensusModule::Impl::run() {
     work += snapshotting_.poll();
     if (election_ != nullptr) {
         work += election_->do_work();
-        if (election_->is_closed()) election_.reset();
+        if (election_->is_closed()) {
+            election_.reset();
+            if (core_.role == Role::leader) leader_.emplace(core_, ingress_, termination_);
+        }
     } else {
         work += consensus_work();
     }
     return work + begin_election();
 }
 
-int ConsensusModule::Impl::consensus_work() {
-    return core_.role == Role::leader ? leader_.work() : follow();
-}
+int ConsensusModule::Impl::consensus_work() { return leader_ ? leader_->work() : follow(); }
 
 int ConsensusModule::Impl::follow() {
     if (core_.state == ModuleState::terminating) {
@@ -406,27 +425,29 @@ int ConsensusModule::Impl::slow_tick() {
     work += backups_.process(now, is_serving);
     if (is_serving) work += requests_.poll();
     if (election_ == nullptr) {
-        if (core_.role == Role::leader) {
-            work += leader_.slow_tick(now);
+        if (leader_) {
+            work += leader_->slow_tick(now);
         } else {
             follower_.check_leader();
         }
     }
+    core_.counters.set(ModuleCounter::leader_commit_position,
+                       leader_ ? core_.commit_position : core_.notified_commit_position);
     core_.counters.at(ModuleCounter::timed_out_clients).add(core_.sessions.take_timed_out());
     return work;
 }
 
 // --- what happens to a running module
 
-/// Not of one that ends: its services were told where.
 int ConsensusModule::Impl::begin_election() {
     if (!core_.election_cause) return 0;
     const auto cause = *std::exchange(core_.election_cause, std::nullopt);
-    if (election_ != nullptr || core_.state == ModuleState::terminating) return 0;
+    if (election_ != nullptr || termination_.is_irrevocable()) return 0;
     // A leader that tells the end of its log leaves as it should.
     if (cause.closed_leader_id == -1) core_.errors.event(cause.reason);
     core_.tell_of_election(cause.reason);
     core_.termination.reset();
+    leader_.reset();
     election_ =
         std::make_unique<Election>(core_, Election::Parts{ingress_, reader_, follower_, catchups_},
                                    std::nullopt, cause.closed_leader_id);
@@ -513,8 +534,14 @@ void ConsensusModule::Impl::quiesce() {
     const bool are_services_told = core_.state == ModuleState::closed ||
                                    (core_.termination && core_.termination->are_services_told);
     if (phase_ == Phase::running && !are_services_told) {
-        core_.services.termination_position(core_.commit_position, false);
+        are_services_leaving_ = core_.services.termination_position(core_.commit_position, false);
     }
+    // A service that is joining the log waits for it, and would miss the request to stop.
+    if (!core_.join.is_awaited()) leave_log();
+}
+
+/// Harmless when repeated.
+void ConsensusModule::Impl::leave_log() {
     close_step("log publication", [&] {
         core_.log_publisher.disconnect();
         if (core_.leader_log) core_.leader_log->close();
@@ -530,6 +557,21 @@ void ConsensusModule::Impl::quiesce() {
         snapshotting_.cancel();
     });
     close_step("log recording", [&] { stop_log_recording(); });
+}
+
+/// A service reports an error if the control stream is gone when it sends a request or an
+/// acknowledgement, so the stream is drained until every service has closed its end.
+void ConsensusModule::Impl::await_services() {
+    auto& control = *control_.get();
+    const auto has_ended = [](const auto& image) {
+        return image->is_closed() || image->is_end_of_stream();
+    };
+    const auto deadline_ns = core_.now_ns() + kServicesExitTimeoutNs;
+    await("end of the services' control stream", [&] {
+        (void)control.poll([](ConstBytes, const client::Header&) {},
+                           ServiceMessages::kFragmentLimit);
+        return std::ranges::all_of(control.images(), has_ended) || core_.now_ns() >= deadline_ns;
+    });
 }
 
 /// Between quiesce() and close(): others are closing, which may take them a while.
@@ -550,6 +592,8 @@ void ConsensusModule::Impl::close() {
     close_deadline_ns_ = core_.now_ns() + core_.ctx.close_timeout_ns;
     const bool has_client = core_.aeron != nullptr && !core_.aeron->is_closed();
     if (has_client) {
+        if (are_services_leaving_) close_step("services", [&] { await_services(); });
+        leave_log();
         // In every ownership mode: the archive hears of it before its client's streams vanish.
         close_step("archive client", [&] { close_archive(); });
         close_step("state", [&] { core_.set_state(ModuleState::closed); });

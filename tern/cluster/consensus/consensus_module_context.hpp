@@ -145,6 +145,9 @@ struct ConsensusModuleContext {
     std::shared_ptr<client::Aeron> aeron;
     /// Once a second while it replays, fetches or catches up; on the module's thread.
     std::function<void(const LogProgress&)> on_progress{};
+    /// Called at startup, on the module's thread, with each fact about the configuration that an
+    /// operator should know and that is not an error.
+    std::function<void(std::string_view)> on_notice{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -10,6 +10,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/invariants.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -126,14 +127,19 @@ int Election::do_work() {
 }
 
 std::optional<LogProgress> Election::progress() const {
-    if (replay_) return {{"replaying the log", replay_->position(), replay_->stop_position()}};
+    // A follower's work ends at its leader's position, not at the end of the current step.
+    const auto leader_position =
+        leader_ == nullptr ? 0 : std::max(catchup_join_position_, core_.notified_commit_position);
+    if (replay_) {
+        return {{"replaying the log", replay_->position(),
+                 std::max(replay_->stop_position(), leader_position)}};
+    }
     if (replication_) {
         return {{"fetching the leader's log", std::max(append_position_, replication_->position()),
-                 replication_stop_}};
+                 std::max(replication_stop_, leader_position)}};
     }
     if (state_ != ElectionState::follower_catchup) return std::nullopt;
-    return {{"catching up with the leader", core_.commit_position,
-             std::max(catchup_join_position_, core_.notified_commit_position)}};
+    return {{"catching up with the leader", core_.commit_position, leader_position}};
 }
 
 /// After a pause, so that a lasting fault does not spin.
@@ -158,29 +164,30 @@ void Election::begin_anew(std::string_view reason) {
 }
 
 void Election::check_deadline(const char* awaited) const {
-    if (core_.now_ns() < state_entry_ns_ + core_.ctx.leader_heartbeat_timeout_ns) return;
+    const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    if (core_.now_ns() < state_entry_ns_ + timeout_ns) return;
+    if (leader_ != nullptr && core_.now_ns() - leader_heard_ns_ > timeout_ns / 2) {
+        throw Error(fmt::format("leader heartbeat timeout while awaiting {}", awaited),
+                    kGenericError, Severity::warn);
+    }
     throw TimeoutError(
         fmt::format("election timed out awaiting {}: state={}", awaited, to_string(state_)));
 }
 
-/// At the start, and not when this member comes to lead. Without a length the driver decides.
+/// An existing log keeps its term length, whatever the channel says now.
 void Election::check_log_channel() const {
-    const auto channel = wire::ChannelUri::parse(core_.ctx.log_channel);
-    const auto term_length = plan_.log ? plan_.log->term_buffer_length
-                                       : channel.get_size(wire::uri_key::kTermLength).value_or(0);
-    if (term_length == 0) return;
-    check_message_length(logbuffer::max_message_length(static_cast<std::int32_t>(term_length)));
-}
-
-/// One message of a service that the log cannot take would hold up all that follow it.
-void Election::check_message_length(std::int64_t into_log) const {
-    const auto from_services = core_.services.max_message_length();
-    if (from_services <= into_log) return;
-    throw Error(fmt::format("services can send messages of {} bytes to the cluster, but its log "
-                            "takes {}: aeron.cluster.control.channel, of the module and its "
-                            "services, needs a term-length that is not above that of the log",
-                            from_services, into_log),
-                kGenericError, Severity::fatal);
+    const auto configured =
+        wire::ChannelUri::parse(core_.ctx.log_channel).get_size(wire::uri_key::kTermLength);
+    const auto term_length = plan_.log ? plan_.log->term_buffer_length : configured.value_or(0);
+    if (term_length == 0) return;  // the driver decides
+    const auto max_length = logbuffer::max_message_length(static_cast<std::int32_t>(term_length)) -
+                            static_cast<std::int64_t>(kSessionHeaderLength);
+    if (configured.value_or(term_length) != term_length) {
+        core_.notify(fmt::format(
+            "term-length={} in aeron.cluster.log.channel is ignored: the existing log keeps its "
+            "term-length of {}, which limits messages to {} bytes",
+            *configured, term_length, max_length));
+    }
 }
 
 bool Election::is_due(std::int64_t interval_ns) {
@@ -300,6 +307,10 @@ void Election::stand() {
 }
 
 void Election::complete() {
+    // A request that arrived during the election may be from a leader that has been replaced.
+    if (core_.termination && core_.termination->leadership_term_id != leadership_term_id_) {
+        core_.termination.reset();
+    }
     core_.set_leadership_term_id(leadership_term_id_);
     core_.sessions.set_leadership(leadership_term_id_, core_.leader_member_id,
                                   encode_ingress_endpoints(core_.members));

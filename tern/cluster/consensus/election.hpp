@@ -31,6 +31,7 @@
 #include "tern/cluster/consensus/log_replication.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/recovery_plan_query.hpp"
+#include "tern/cluster/consensus/stall_detector.hpp"
 
 namespace tern::cluster {
 
@@ -112,6 +113,7 @@ class Election {
     void answer(const ClusterMember& member, std::int64_t log_term_id);
     [[nodiscard]] wire::cluster::NewLeadershipTerm announcement(std::int64_t log_term_id) const;
     [[nodiscard]] std::int64_t counted_quorum() const;
+    [[nodiscard]] bool is_replication_stalled();
     void write_row();
     void complete_as_leader();
 
@@ -132,9 +134,10 @@ class Election {
     int follower_log_await();
     int follower_ready();
     void begin_follower_log();
+    bool restart_if_log_has_ended();
     bool join_follower_log();
     [[nodiscard]] std::int64_t recorded_position() const;
-    int report_append_position(std::uint8_t flags);
+    int report_append_position();
     void complete_as_follower();
 
     void complete();
@@ -145,7 +148,6 @@ class Election {
     void on_new_term(const wire::cluster::NewLeadershipTermEvent& event);
     void check_deadline(const char* awaited) const;
     void check_log_channel() const;
-    void check_message_length(std::int64_t into_log) const;
     /// Whether `interval_ns` have passed since it was last due in this state.
     bool is_due(std::int64_t interval_ns);
 
@@ -177,6 +179,7 @@ class Election {
     std::optional<RecoveryPlanQuery> query_;
     std::unique_ptr<LogReplay> replay_;
     bool is_joining_ = false;
+    std::optional<StallDetector> stall_;  // while a quorum fetches this leader's log
 
     // Of a follower: what its leader has said.
     ClusterMember* leader_ = nullptr;

@@ -61,7 +61,7 @@ bool Election::may_nominate() const {
     const auto& ctx = core_.ctx;
     if (ctx.appointed_leader_id != -1 && ctx.appointed_leader_id != ctx.member_id) return false;
     const auto now_ns = core_.now_ns();
-    if (now_ns < core_.no_nomination_before_ns) return false;
+    if (core_.is_standing_aside()) return false;
     const auto& own = core_.own_member();
     if (is_unanimous_candidate(core_.members, own, closed_leader_id_)) return true;
     const auto heard_ns = core_.time_of_last_leader_update_ns;
@@ -119,8 +119,9 @@ int Election::request_votes() {
     return sent;
 }
 
-/// A quorum's yes is enough. A ballot whose end is noticed late is lost, whatever votes are in: its
-/// voters have stopped waiting, and some may follow an older leader again.
+/// A quorum of votes wins, unless a refusal has arrived first. A ballot whose end is noticed late
+/// is lost, whatever votes are in: its voters have stopped waiting, and some may follow an older
+/// leader again.
 int Election::candidate_ballot() {
     const auto elapsed_ns = core_.now_ns() - state_entry_ns_;
     const auto timeout_ns = core_.ctx.election_timeout_ns;
@@ -170,7 +171,9 @@ void Election::on_request_vote(const ClusterMember& candidate, const msg::Reques
                                        request.log_leadership_term_id, request.log_position) > 0;
     if (is_behind && !planted(Fault::vote_for_shorter_log)) {
         candidate_term_id_ = propose(term_id);
-        vote(candidate, request, false);
+        // A leader that has stepped down has the longest log, and its refusal would lose the
+        // ballot.
+        if (!core_.is_standing_aside()) vote(candidate, request, false);
         if (is_leading()) answer(candidate, request.log_leadership_term_id);
         return;
     }

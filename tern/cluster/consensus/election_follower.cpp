@@ -210,7 +210,7 @@ int Election::follower_log_replication() {
         append_position_ = replication_->position();
         reported_ns_ = INT64_MIN;
     }
-    const int reported = report_append_position(0);
+    const int reported = report_append_position();
     if (has_ended && core_.notified_commit_position >= append_position_) {
         end_replication();
         return 1;
@@ -240,13 +240,17 @@ void Election::end_replication() {
         replication_term_id_, base, is_whole ? replication_stop_ : kNullPosition,
         core_.cluster_time());
     log_leadership_term_id_ = std::max(log_leadership_term_id_, replication_term_id_);
+    // This member's first recording is not in the plan, which it needs should it come to lead.
+    if (!plan_.log && core_.log_recording_id != -1) return begin_anew("the log has a recording");
     begin_canvass();
 }
 
 // --- applying what is there
 
 /// When it has grown, and now and then.
-int Election::report_append_position(std::uint8_t flags) {
+int Election::report_append_position() {
+    const bool is_busy = replay_ != nullptr || core_.state == ModuleState::snapshot;
+    const std::uint8_t flags = is_busy ? append_flags::kBusy : 0;
     const auto now_ns = core_.now_ns();
     if (reported_ns_ != INT64_MIN &&
         now_ns - reported_ns_ < core_.ctx.leader_heartbeat_interval_ns) {
@@ -279,13 +283,14 @@ int Election::follower_replay() {
                 begin_canvass();
                 return 1;
             }
-            return report_append_position(0);
+            return report_append_position();
         }
-        if (core_.state == ModuleState::snapshot) return 0;  // the services' acks come first
+        // The services' acks come first.
+        if (core_.state == ModuleState::snapshot) return report_append_position();
         replay_ = std::make_unique<LogReplay>(core_, parts_.reader, log_position_, limit);
     }
     const auto position = replay_->position();
-    const int reported = report_append_position(0);
+    const int reported = report_append_position();
     if (!replay_->poll()) return replay_->position() > position ? 1 : reported;
     log_position_ = replay_->stop_position();
     replay_.reset();
@@ -301,7 +306,7 @@ void Election::begin_follower_log() {
 }
 
 int Election::follower_catchup_init() {
-    if (core_.state == ModuleState::snapshot) return 0;
+    if (core_.state == ModuleState::snapshot) return report_append_position();
     if (core_.follower_log == nullptr) {
         begin_follower_log();
         core_.follower_log->listen_for_catchup();
@@ -322,11 +327,21 @@ int Election::follower_catchup_init() {
     return 1;
 }
 
+/// A leader that stops gracefully ends its log. That is no error, and nobody need wait for it.
+bool Election::restart_if_log_has_ended() {
+    const auto* image = core_.follower_log->image();
+    if (image == nullptr || image->end_of_stream_position() == INT64_MAX) return false;
+    closed_leader_id_ = leader_->id;
+    begin_anew("the leader has closed its log");
+    return true;
+}
+
 /// Archive and services join the log where this member stands. The term's row is written before
 /// anything of the log is reported: what a leader counts must outlive this member's end.
 bool Election::join_follower_log() {
     auto& log = *core_.follower_log;
     log.poll(core_.now_ns(), core_.errors);
+    if (restart_if_log_has_ended()) return false;
     const auto* image = log.image();
     if (image == nullptr) {
         check_deadline("the leader's log");
@@ -346,7 +361,7 @@ bool Election::join_follower_log() {
         const auto* term = core_.files.recording_log().find_last_term();
         core_.recording.emplace(*core_.aeron, *core_.archive);
         core_.recording->begin(
-            {.channel = log.channel(),
+            {.channel = with_cluster_alias(log.channel(), core_.ctx.cluster_id),
              .stream_id = core_.ctx.log_stream_id,
              .session_id = log.session_id(),
              .source = archive::SourceLocation::remote,
@@ -394,6 +409,7 @@ std::int64_t Election::recorded_position() const {
 /// A leader that hears of a position near its own stops the replay, which ends an image that has no
 /// other source: it hears of none before the live log can arrive (CON-7.5).
 int Election::follower_catchup() {
+    if (restart_if_log_has_ended()) return 1;
     auto& log = *core_.follower_log;
     const auto append = recorded_position();
     const auto target = std::max(catchup_join_position_, core_.notified_commit_position);
@@ -424,7 +440,7 @@ int Election::follower_log_init() {
         set_state(ElectionState::follower_ready);
         return 1;
     }
-    if (core_.state == ModuleState::snapshot) return 0;
+    if (core_.state == ModuleState::snapshot) return report_append_position();
     begin_follower_log();
     core_.follower_log->listen_live();
     set_state(ElectionState::follower_log_await);
@@ -438,9 +454,10 @@ int Election::follower_log_await() {
 }
 
 int Election::follower_ready() {
+    if (restart_if_log_has_ended()) return 1;
     if (parts_.follower.report(leadership_term_id_, recorded_position(), append_flags::kJoined) ==
         0) {
-        check_deadline("the leader to be told");
+        check_deadline("the sending of AppendPosition to the leader");
         return 0;
     }
     complete_as_follower();

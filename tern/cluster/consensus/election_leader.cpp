@@ -17,9 +17,15 @@ void Election::begin_leading() {
     core_.lowest_term_to_follow = std::max(core_.lowest_term_to_follow, leadership_term_id_);
     core_.leader_member_id = core_.ctx.member_id;
     core_.set_role(Role::leader);
+    is_leader_startup_ = false;  // clients may have outlived a restart, so their sessions stay
     count_votes();
     begin_leader_log();
     announced_commit_position_ = kNullPosition;
+    core_.termination.reset();  // of an earlier leader
+    // A follower retries a fetch after the longer of these timeouts; it gets two attempts.
+    const auto heartbeat_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    stall_.emplace(core_.ctx.member_id, heartbeat_ns,
+                   2 * std::max(heartbeat_ns, core_.ctx.archive.message_timeout_ns));
     set_state(ElectionState::leader_log_replication,
               core_.is_single_member() ? "single-node cluster leader" : "quorum leader");
 }
@@ -126,12 +132,25 @@ int Election::announce() {
     return 1;
 }
 
+bool Election::is_replication_stalled() {
+    return stall_->is_stalled({.now_ns = core_.now_ns(),
+                               .quorum_position = counted_quorum(),
+                               .log_position = append_position_},
+                              core_.members);
+}
+
 int Election::leader_log_replication() {
     if (!core_.leader_log->poll()) return 0;
-    check_message_length(core_.leader_log->publication()->max_message_length());
     auto& own = core_.own_member();
     own.update_position(leadership_term_id_, append_position_, core_.now_ns());
     const int announced = announce();
+    if (is_replication_stalled()) {
+        core_.stand_aside();
+        restart(
+            "the leader steps down: its followers respond, but cannot fetch its log. Check the MTU "
+            "of its network path and its archive");
+        return 1;
+    }
     if (counted_quorum() < append_position_) return announced;
     core_.log_publisher.connect(*core_.leader_log->publication());
     set_state(ElectionState::leader_replay);
@@ -142,8 +161,6 @@ int Election::leader_replay() {
     core_.own_member().update_position(leadership_term_id_, append_position_, core_.now_ns());
     const int announced = announce();
     if (replay_ == nullptr) {
-        // Of others nobody knows whether they have just started, too: clients may live on.
-        is_leader_startup_ = is_node_startup_ && core_.is_single_member();
         if (planted(Fault::leader_skips_replay)) log_position_ = append_position_;
         if (log_position_ >= append_position_) {
             set_state(ElectionState::leader_init);
@@ -172,7 +189,7 @@ int Election::leader_init() {
         const auto* term = core_.files.recording_log().find_last_term();
         core_.recording.emplace(*core_.aeron, *core_.archive);
         core_.recording->begin(
-            {.channel = log.recording_channel(),
+            {.channel = with_cluster_alias(log.recording_channel(), core_.ctx.cluster_id),
              .stream_id = core_.ctx.log_stream_id,
              .session_id = log.publication()->session_id(),
              .source = archive::SourceLocation::local,
@@ -241,8 +258,10 @@ void Election::complete_as_leader() {
     core_.timers->set_current_time(now.cluster_time);
     core_.sessions.set_leadership(leadership_term_id_, core_.leader_member_id,
                                   encode_ingress_endpoints(core_.members));
-    core_.sessions.on_new_leadership(is_leader_startup_, now);
-    core_.set_control_toggle(ControlToggle::neutral);
+    core_.sessions.on_new_leadership(now);
+    // While the cluster is suspended, NEUTRAL would accept a request that then blocks RESUME.
+    core_.set_control_toggle(core_.state == ModuleState::suspended ? ControlToggle::suspend
+                                                                   : ControlToggle::neutral);
     complete();
 }
 

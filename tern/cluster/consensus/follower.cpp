@@ -13,14 +13,17 @@ namespace msg = wire::cluster;
 void Follower::begin() {
     consumer_.begin(*core_.follower_log->image());
     reported_position_ = kNullPosition;
+    core_.followed_position = 0;
 }
 
 std::int64_t Follower::committed_position() const {
     if (planted(Fault::follower_applies_uncommitted)) return core_.append_position().value_or(0);
-    return std::min(core_.notified_commit_position, core_.append_position().value_or(0));
+    return std::min(core_.notified_commit_position,
+                    core_.append_position().value_or(core_.followed_position));
 }
 
 int Follower::work() {
+    core_.followed_position = core_.append_position().value_or(core_.followed_position);
     const int applied = apply();
     look_for_end();
     return applied + report();
@@ -34,6 +37,7 @@ int Follower::report() {
 int Follower::report(std::int64_t leadership_term_id, std::int64_t position, std::uint8_t flags) {
     const auto* leader = find_member(core_.members, core_.leader_member_id);
     if (leader == nullptr) return 0;
+    if (core_.state == ModuleState::snapshot) flags |= append_flags::kBusy;
     const auto now_ns = core_.now_ns();
     const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns;
     if (position <= reported_position_ && flags == reported_flags_ && !is_due) return 0;
@@ -65,7 +69,9 @@ void Follower::look_for_end() {
 void Follower::check_leader() {
     const bool is_late =
         core_.now_ns() >= core_.time_of_last_log_update_ns + core_.ctx.leader_heartbeat_timeout_ns;
-    if (core_.may_apply() && is_late) core_.enter_election("leader heartbeat timeout");
+    if (core_.may_apply() && is_late && !core_.is_in_snapshot_grace()) {
+        core_.enter_election("leader heartbeat timeout");
+    }
 }
 
 }  // namespace tern::cluster

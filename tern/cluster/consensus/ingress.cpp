@@ -30,11 +30,13 @@ Ingress::Ingress(ModuleCore& core)
 
 void Ingress::connect() {
     const auto& ctx = core_.ctx;
-    const auto& endpoint = core_.own_member().endpoints.ingress;
-    const auto address = platform::SocketAddress::parse(endpoint);
-    if (!is_leader() && address && address->is_multicast())
-        return;  // the leader is the one to hear
-    network_.channel = ingress_subscription_channel(ctx.ingress_channel, endpoint);
+    auto channel =
+        ingress_subscription_channel(ctx.ingress_channel, core_.own_member().endpoints.ingress);
+    const auto uri = wire::ChannelUri::parse(channel);
+    const auto address = platform::SocketAddress::parse(uri.get_or(wire::uri_key::kEndpoint, ""));
+    // Only the leader listens to a multicast group: a follower would redirect every client.
+    if (!is_leader() && address && address->is_multicast()) return;
+    network_.channel = std::move(channel);
     open(network_);
     if (is_leader() && ctx.is_ipc_ingress_allowed &&
         !network_.channel.starts_with(wire::kIpcChannel)) {
@@ -110,7 +112,7 @@ const Ingress::Arrival& Ingress::arrival() {
 void Ingress::on_image_unavailable(const client::Image& image) {
     network_assembler_.free_session(image.session_id());
     ipc_assembler_.free_session(image.session_id());
-    if (is_leader() && core_.state == ModuleState::active) {
+    if (core_.may_append()) {
         core_.sessions.on_ingress_image_unavailable(image.correlation_id(), core_.now());
     }
 }
@@ -171,9 +173,13 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
     auto* session = open_session(request.leadership_term_id, request.cluster_session_id, header);
     const bool is_taken_anyway = planted(Fault::closed_session_accepted) && is_leader();
     if (session == nullptr && !is_taken_anyway) return ControlledAction::continue_;
+    const auto payload = message.subspan(kSessionHeaderLength);
+    if (payload.size() > core_.log_publisher.max_payload_length()) [[unlikely]] {
+        if (session != nullptr) core_.sessions.refuse_long_message(*session, payload.size());
+        return ControlledAction::continue_;
+    }
     const auto appended = core_.log_publisher.append_message(
-        request.cluster_session_id, core_.leadership_term_id, arrival().cluster_time,
-        message.subspan(kSessionHeaderLength));
+        request.cluster_session_id, core_.leadership_term_id, arrival().cluster_time, payload);
     if (!appended) return ControlledAction::abort;
     if (session != nullptr) session->time_of_last_activity_ns = arrival().monotonic_ns;
     return ControlledAction::continue_;

@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -17,7 +20,7 @@ constexpr std::int64_t kSessionCheckIntervalNs = 10'000'000;
 int Leader::work() {
     if (is_log_lost()) return on_log_lost();
     int work = 0;
-    if (core_.state == ModuleState::active) work = append();
+    if (core_.state == ModuleState::active && !is_aborting_) work = append();
     if (core_.state == ModuleState::terminating) work = termination_.work();
     return work + core_.update_leader_position();
 }
@@ -33,12 +36,26 @@ int Leader::append() {
     });
     for (auto& tracker : core_.trackers) {
         work += tracker.append([&](std::int64_t message_id, ConstBytes payload) {
-            return core_.log_publisher.append_message(message_id, core_.leadership_term_id,
-                                                      timestamp, payload);
+            return append_service_message(message_id, payload, timestamp);
         });
     }
     ingress_.poll_connect();
     return work + ingress_.poll();
+}
+
+/// A message that the log cannot take is skipped, because it would block all that follow it.
+std::optional<std::int64_t> Leader::append_service_message(std::int64_t message_id,
+                                                           ConstBytes payload,
+                                                           std::int64_t timestamp) {
+    auto& log = core_.log_publisher;
+    if (payload.size() <= log.max_payload_length()) {
+        return log.append_message(message_id, core_.leadership_term_id, timestamp, payload);
+    }
+    core_.errors.event(
+        fmt::format("a message of service {} was dropped: {}",
+                    PendingServiceMessageTracker::service_id_of(message_id), log.describe_limit()),
+        Severity::error);
+    return log.position();
 }
 
 /// What was appended is committed when it is recorded. That the recording has ended is looked for:
@@ -60,13 +77,9 @@ int Leader::on_log_lost() {
 int Leader::slow_tick(const ClusterNow& now) {
     int work = check_control_toggle();
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
+    check_quorum(now.monotonic_ns);
+    check_ingress(now.monotonic_ns);
     if (core_.state == ModuleState::active) {
-        if (!core_.is_single_member() && !planted(Fault::lone_leader_stays) &&
-            !has_active_quorum(core_.members, now.monotonic_ns,
-                               core_.ctx.leader_heartbeat_timeout_ns)) {
-            core_.enter_election("inactive follower quorum");
-        }
-        check_ingress(now.monotonic_ns);
         work += core_.sessions.process_pending(now);
         // All of them: not in each tick while many are being opened.
         if (now.monotonic_ns >= session_check_deadline_ns_) {
@@ -79,16 +92,39 @@ int Leader::slow_tick(const ClusterNow& now) {
     return work;
 }
 
+/// A leader steps down when it has lost its quorum, or when its log no longer reaches one. It needs
+/// no quorum to finish a snapshot or a termination that is already committed.
+void Leader::check_quorum(std::int64_t now_ns) {
+    const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    const auto log_position = core_.log_publisher.position();
+    const auto recorded_by_quorum = std::min(quorum_position(core_.members, now_ns, timeout_ns),
+                                             core_.append_position().value_or(0));
+    const bool is_stalled = stall_.is_stalled(
+        {.now_ns = now_ns, .quorum_position = recorded_by_quorum, .log_position = log_position},
+        core_.members);
+    const bool needs_quorum = core_.may_apply() || core_.commit_position < log_position;
+    if (core_.is_single_member() || !needs_quorum || core_.is_in_snapshot_grace()) return;
+    if (!has_active_quorum(core_.members, now_ns, timeout_ns)) {
+        if (!planted(Fault::lone_leader_stays)) core_.enter_election("inactive follower quorum");
+    } else if (is_stalled && core_.commit_position < log_position) {
+        core_.stand_aside();
+        core_.enter_election(fmt::format(
+            "the leader steps down: its log has not been committed beyond position {} for {} ms, "
+            "although its followers respond. Check the MTU of its network path and its disk",
+            core_.commit_position, timeout_ns / kNanosPerMilli));
+    }
+}
+
 /// Who cannot be reached by clients lets somebody else lead.
 void Leader::check_ingress(std::int64_t now_ns) {
     const auto patience_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    if (core_.is_single_member() || ingress_.is_connected()) {
+    if (core_.is_single_member() || ingress_.is_connected() || core_.state != ModuleState::active) {
         deaf_since_ns_.reset();
     } else if (!deaf_since_ns_) {
         deaf_since_ns_ = now_ns;
     } else if (now_ns - *deaf_since_ns_ >= patience_ns) {
         deaf_since_ns_.reset();
-        core_.no_nomination_before_ns = now_ns + 4 * patience_ns;
+        core_.stand_aside();
         core_.enter_election("no client can reach this leader");
     }
 }
@@ -113,6 +149,10 @@ int Leader::check_control_toggle() {
         core_.set_control_toggle(ControlToggle::neutral);
         throw Error(fmt::format("invalid toggle value: {}", value));
     }
+    if (*toggle == ControlToggle::resume && core_.state == ModuleState::active) {
+        core_.set_control_toggle(ControlToggle::neutral);  // it would block every later request
+    }
+    is_aborting_ = false;
     if (!is_honoured(*toggle, core_.state)) return 0;
     using Action = msg::ClusterAction;
     switch (*toggle) {
@@ -139,6 +179,9 @@ int Leader::check_control_toggle() {
             termination_.begin();
             break;
         case ControlToggle::abort:
+            // The services cannot reach a final position that is never committed.
+            is_aborting_ = true;
+            if (core_.commit_position < core_.log_publisher.position()) return 0;
             termination_.begin();
             core_.set_state(ModuleState::terminating);
             break;

@@ -1,7 +1,7 @@
 #pragma once
 // What a leader in office does (CON-3.5, CON-3.6): appends what clients, timers and services bring,
 // commits what a quorum has recorded, looks after sessions, and does what operators ask for by the
-// control toggle.
+// control toggle. An object lives for one leadership term.
 //
 // Thread safety: the module's thread.
 
@@ -10,6 +10,7 @@
 
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
@@ -17,7 +18,11 @@ namespace tern::cluster {
 class Leader {
   public:
     Leader(ModuleCore& core, Ingress& ingress, TerminationDuty& termination)
-        : core_(core), ingress_(ingress), termination_(termination) {}
+        : core_(core),
+          ingress_(ingress),
+          termination_(termination),
+          stall_(core.ctx.member_id, core.ctx.leader_heartbeat_timeout_ns,
+                 core.ctx.leader_heartbeat_timeout_ns) {}
 
     int work();
     int slow_tick(const ClusterNow& now);
@@ -26,6 +31,9 @@ class Leader {
     int append();
     [[nodiscard]] bool is_log_lost() const;
     int on_log_lost();
+    std::optional<std::int64_t> append_service_message(std::int64_t message_id, ConstBytes payload,
+                                                       std::int64_t timestamp);
+    void check_quorum(std::int64_t now_ns);
     void check_ingress(std::int64_t now_ns);
     int check_control_toggle();
     bool append_action(wire::cluster::ClusterAction action, std::int32_t flags);
@@ -33,6 +41,8 @@ class Leader {
     ModuleCore& core_;
     Ingress& ingress_;
     TerminationDuty& termination_;
+    StallDetector stall_;
+    bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
     std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription
 };

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <charconv>
+
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -14,6 +16,7 @@ namespace {
 /// that receivers give, however long a term is; and all of a log comes into memory as messages go
 /// through.
 constexpr std::string_view kConsensusTermLength = "256k";
+constexpr std::string_view kClusterAliasInfix = "-cluster-";
 }  // namespace
 
 bool is_log_mdc(std::string_view log_channel) {
@@ -121,6 +124,23 @@ std::string with_port_zero(std::string_view endpoint) {
     const auto colon = endpoint.rfind(':');
     if (colon == std::string_view::npos) return {};
     return std::string(endpoint.substr(0, colon)) + ":0";
+}
+
+std::string with_cluster_alias(std::string_view channel, std::int32_t cluster_id) {
+    if (cluster_id == 0) return std::string(channel);
+    auto uri = ChannelUri::parse(channel);
+    const auto alias =
+        fmt::format("{}{}{}", uri.get_or(key::kAlias, ""), kClusterAliasInfix, cluster_id);
+    return uri.put(key::kAlias, alias).to_string();
+}
+
+std::int32_t cluster_id_in_alias(std::string_view channel) {
+    std::int32_t id = 0;
+    if (const auto at = channel.rfind(kClusterAliasInfix); at != std::string_view::npos) {
+        const auto digits = channel.substr(at + kClusterAliasInfix.size());
+        std::from_chars(digits.data(), digits.data() + digits.size(), id);
+    }
+    return id;
 }
 
 }  // namespace tern::cluster

@@ -64,4 +64,10 @@ struct LeaderLogChannel {
 /// "host:0" of "host:port"; empty when there is no port.
 [[nodiscard]] std::string with_port_zero(std::string_view endpoint);
 
+/// The channel of a log recording, with the cluster's id in its alias, so that clusters which share
+/// an archive can distinguish their logs. The alias of cluster 0 stays as it is in Aeron.
+[[nodiscard]] std::string with_cluster_alias(std::string_view channel, std::int32_t cluster_id);
+/// The cluster id in the alias of a recording's channel, or 0 if there is none.
+[[nodiscard]] std::int32_t cluster_id_in_alias(std::string_view channel);
+
 }  // namespace tern::cluster

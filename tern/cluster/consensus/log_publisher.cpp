@@ -36,6 +36,13 @@ std::int64_t LogPublisher::position() const {
     return publication_->position();
 }
 
+std::string LogPublisher::describe_limit() const {
+    return fmt::format(
+        "it is longer than the {} bytes that the cluster's log takes. The limit follows from the "
+        "log's term-length of {}, which aeron.cluster.log.channel set when the log was created",
+        max_payload_length(), publication_->term_buffer_length());
+}
+
 std::optional<std::int64_t> LogPublisher::append_message(std::int64_t session_id,
                                                          std::int64_t leadership_term_id,
                                                          std::int64_t timestamp,

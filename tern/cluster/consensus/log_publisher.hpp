@@ -9,11 +9,13 @@
 
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "tern/base/bytes.hpp"
 #include "tern/client/exclusive_publication.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
 namespace tern::cluster {
@@ -28,6 +30,12 @@ class LogPublisher {
     void connect(client::ExclusivePublication& publication) { publication_ = &publication; }
     void disconnect() noexcept { publication_ = nullptr; }
     [[nodiscard]] bool is_connected() const noexcept { return publication_ != nullptr; }
+    /// The longest payload of a session message that the log takes. Only while it is connected.
+    [[nodiscard]] std::size_t max_payload_length() const noexcept {
+        return static_cast<std::size_t>(publication_->max_message_length()) - kSessionHeaderLength;
+    }
+    /// Explains that limit in an error message.
+    [[nodiscard]] std::string describe_limit() const;
     /// Where the next message begins; only when connected.
     [[nodiscard]] std::int64_t position() const;
 

@@ -65,7 +65,7 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
     auto* member = find_member(core_.members, message.follower_member_id);
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     catchups_.stop(member->id);
-    member->is_catching_up = member->has_joined = false;
+    member->is_catching_up = member->has_joined = member->is_busy = false;
     if (election_ != nullptr) return election_->on_canvass_position(*member, message);
     if (core_.role == Role::follower) return join_search(*member);
     if (core_.role != Role::leader || message.log_leadership_term_id > core_.leadership_term_id) {

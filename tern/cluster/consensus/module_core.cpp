@@ -12,6 +12,8 @@ namespace tern::cluster {
 namespace {
 /// Of a member that is alone. Others are waited for, and soon.
 constexpr std::int64_t kMaxElectionDelayNs = 5'000'000'000;
+/// A leader that has stepped down stays out of elections for this many heartbeat timeouts.
+constexpr std::int64_t kTimeoutsToStandAside = 4;
 }  // namespace
 
 ModuleCore::ModuleCore(ConsensusModuleContext context, platform::Platform host)
@@ -24,6 +26,10 @@ ModuleCore::ModuleCore(ConsensusModuleContext context, platform::Platform host)
 void ModuleCore::enter_election(std::string reason, std::int32_t closed_leader_id) {
     if (is_electing || election_cause) return;
     election_cause = ElectionCause{std::move(reason), closed_leader_id};
+}
+
+void ModuleCore::stand_aside() {
+    no_nomination_before_ns = now_ns() + kTimeoutsToStandAside * ctx.leader_heartbeat_timeout_ns;
 }
 
 void ModuleCore::tell_of_election(std::string_view reason) const {
@@ -67,6 +73,7 @@ int ModuleCore::update_leader_position() {
 void ModuleCore::on_append_position(ClusterMember& follower,
                                     const wire::cluster::AppendPosition& report) {
     follower.update_position(report.leadership_term_id, report.log_position, now_ns());
+    follower.is_busy = (report.flags & append_flags::kBusy) != 0;
     const bool is_of_this_term = report.leadership_term_id == own_member().leadership_term_id;
     const bool is_catching_up =
         follower.is_catching_up && (report.flags & append_flags::kCatchup) != 0;

@@ -26,6 +26,8 @@ inline constexpr std::uint8_t kCatchup = 1;  ///< read from a catch-up replay
 inline constexpr std::uint8_t kNative = 2;   ///< kJoined is told, or not so
 /// recording.log has the term: what is reported outlives the member's end.
 inline constexpr std::uint8_t kJoined = 4;
+/// The member is taking a snapshot or replaying its own log, so its position may not advance.
+inline constexpr std::uint8_t kBusy = 8;
 }  // namespace append_flags
 
 /// Why a new leader is needed.
@@ -48,6 +50,8 @@ struct ModuleCore : ReplicaState {
     std::optional<ElectionCause> election_cause;  ///< taken up when the part that runs returns
     std::int64_t time_of_last_log_update_ns = 0;
     std::int64_t notified_commit_position = 0;  ///< the leader's word
+    /// How far the log that this member follows is recorded. It outlives the recording.
+    std::int64_t followed_position = 0;
 
     // What this member must not go back on (CON-6.15).
     std::int64_t lowest_term_to_follow = -1;  ///< the highest voted for, led or followed
@@ -59,6 +63,9 @@ struct ModuleCore : ReplicaState {
     std::int64_t no_nomination_before_ns = INT64_MIN;
 
     void enter_election(std::string reason, std::int32_t closed_leader_id = -1);
+    /// Keeps this member from becoming a candidate until the others have had time to elect one.
+    void stand_aside();
+    [[nodiscard]] bool is_standing_aside() const { return now_ns() < no_nomination_before_ns; }
     /// To the event log.
     void tell_of_election(std::string_view reason) const;
     /// The leader of this term was heard.

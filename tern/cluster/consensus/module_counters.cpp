@@ -8,6 +8,7 @@
 #include "tern/base/version.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
 
@@ -44,6 +45,7 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
          "Total max snapshot duration in ns"},
         {snapshot_threshold_exceeded, types::kClusterTotalSnapshotThresholdExceeded,
          "Total max snapshot duration exceeded count: threshold=" + snapshot},
+        {leader_commit_position, kLeaderCommitPositionTypeId, "Cluster leader commit position"},
     }};
 }
 
@@ -56,6 +58,24 @@ bool has_module(const memory::CountersReader& counters, std::int32_t cluster_id)
                           load<std::int32_t>(counters.key(id).data()) == cluster_id);
     });
     return found;
+}
+
+bool is_control_stream_taken(const memory::CountersReader& counters,
+                             const ConsensusModuleContext& context) {
+    const auto own = wire::ChannelUri::parse(context.control_channel);
+    const auto pinned_session = own.get(wire::uri_key::kSessionId);
+    bool has_other_module = false;
+    bool has_publisher = false;
+    counters.for_each([&](std::int32_t id) {
+        if (counters.type_id(id) == types::kConsensusModuleState) has_other_module = true;
+        if (counters.type_id(id) != types::kPublisherLimit) return;
+        const auto key = memory::parse_stream_key(counters.key(id));
+        if (!key || key->stream_id != context.service_stream_id) return;
+        if (pinned_session && *pinned_session != std::to_string(key->session_id)) return;
+        has_publisher =
+            has_publisher || (!own.is_udp() && key->channel.starts_with(wire::kIpcChannel));
+    });
+    return has_other_module && has_publisher;
 }
 
 std::string cluster_counter_label(std::string_view name, std::int32_t cluster_id) {

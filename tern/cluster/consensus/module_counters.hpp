@@ -31,8 +31,10 @@ enum class ModuleCounter : std::uint8_t {
     cycle_threshold_exceeded,
     max_snapshot_duration,
     snapshot_threshold_exceeded,
+    leader_commit_position,  ///< Tern's own: as announced to a follower; on a leader, its own
 };
-inline constexpr std::size_t kModuleCounterCount = 15;
+inline constexpr std::size_t kModuleCounterCount = 16;
+inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 
 class ModuleCounters {
   public:
@@ -54,6 +56,11 @@ class ModuleCounters {
 
 /// The driver has the state counter of a module of this cluster: one that lives, or has just gone.
 [[nodiscard]] bool has_module(const memory::CountersReader& counters, std::int32_t cluster_id);
+
+/// The module of another cluster on this driver sends to its services on the same control stream.
+/// Each would then obey the other's module.
+[[nodiscard]] bool is_control_stream_taken(const memory::CountersReader& counters,
+                                           const ConsensusModuleContext& context);
 
 /// "<name> - clusterId=<id>", as most counters of a cluster are labelled.
 [[nodiscard]] std::string cluster_counter_label(std::string_view name, std::int32_t cluster_id);

@@ -56,7 +56,7 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     places.keep_previous_errors(storage, *mark_file_, now_ms);
     places.write_link(storage, memory::kClusterMarkLinkName);
     error_log_.emplace(mark_file_->error_log());
-    node_state_.emplace(storage, places.cluster_directory, context.file_sync_level);
+    node_state_.emplace(storage, places.cluster_directory);
     if (!context.delete_directory_on_start) migrate_candidate_term();
     recording_log_.emplace(storage, places.cluster_directory,
                            RecordingLog::Open::create_or_read_write, context.file_sync_level);

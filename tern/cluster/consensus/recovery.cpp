@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -71,11 +72,21 @@ void Recovery::stop_stale_recording() {
     begin_plan();
 }
 
+/// A log without a cluster id in its alias is cluster 0's, or was recorded by Aeron or an earlier
+/// release. Another cluster claims it only if its directory has taken part in an election.
+bool Recovery::may_be_own(const archive::RecordingDescriptor& log) const {
+    const auto cluster_id = cluster_id_in_alias(log.original_channel);
+    return cluster_id == core_.ctx.cluster_id ||
+           (cluster_id == 0 && core_.files.node_state().candidate_term_id() >= 0);
+}
+
 void Recovery::begin_look_for_lost_log() {
     request_id_ = core_.archive->list_recordings_for_uri(
         0, kMaxLogRecordings, "alias=log", core_.ctx.log_stream_id,
         [this](const archive::RecordingDescriptor& descriptor) {
-            if (descriptor.stop_position != descriptor.start_position) lost_log_ = descriptor;
+            if (descriptor.stop_position != descriptor.start_position && may_be_own(descriptor)) {
+                lost_log_ = descriptor;
+            }
         });
     state_ = State::look_for_lost_log;
 }
@@ -88,10 +99,11 @@ void Recovery::look_for_lost_log() {
     if (lost_log_) {
         core_.files.recording_log().discard_new();
         throw Error(
-            fmt::format("recording.log in {} knows of no log, but the archive has one: recording "
-                        "{}, stream {}, positions {} to {}. A start would forget it. Put "
-                        "recording.log back from a copy; or, to begin anew, remove the archive "
-                        "directory as well, or set tern.cluster.new.log=true",
+            fmt::format("recording.log in {} lists no log, but the archive has one: recording {}, "
+                        "stream {}, positions {} to {}. Starting now would ignore it. If it is "
+                        "this member's log, restore recording.log from a copy. If it belongs to "
+                        "another cluster, or to start with an empty log, set "
+                        "tern.cluster.new.log=true, which deletes nothing",
                         core_.ctx.cluster_directory, lost_log_->recording_id, lost_log_->stream_id,
                         lost_log_->start_position, lost_log_->stop_position),
             kGenericError, Severity::fatal);

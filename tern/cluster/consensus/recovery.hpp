@@ -51,6 +51,7 @@ class Recovery {
     };
     [[nodiscard]] bool is_seeded() const;
     void stop_stale_recording();
+    [[nodiscard]] bool may_be_own(const archive::RecordingDescriptor& log) const;
     void begin_look_for_lost_log();
     void look_for_lost_log();
     void begin_plan();

@@ -74,6 +74,15 @@ std::int64_t ReplicaState::base_of_term(std::int64_t term_id) const {
     return term == nullptr ? kNullPosition : term->term_base_log_position;
 }
 
+bool ReplicaState::may_append() const noexcept {
+    return role == Role::leader && state == ModuleState::active &&
+           (!is_electing || planted(Fault::entry_before_term_start));
+}
+
+bool ReplicaState::is_in_snapshot_grace() const {
+    return now_ns() < snapshot_grace_end_ns && !planted(Fault::snapshot_causes_election);
+}
+
 void ReplicaState::set_state(ModuleState next) {
     events.on_change(state, next);
     state = next;

@@ -11,6 +11,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tern/archive/client/async_archive_client.hpp"
@@ -100,6 +101,8 @@ struct ReplicaState {
     std::int64_t snapshot_log_position = kNullPosition;
     std::int64_t snapshot_term_id = -1;
     std::int64_t snapshot_begin_ns = 0;
+    /// Until then, a silent member may just be writing its snapshot.
+    std::int64_t snapshot_grace_end_ns = INT64_MIN;
     bool is_electing = false;
 
     // Effects of this leader's appends that are not committed yet (CON-7.10).
@@ -119,6 +122,12 @@ struct ReplicaState {
         return state == ModuleState::active || state == ModuleState::suspended;
     }
 
+    /// Whether entries may be appended now. In an election, the term's own entry is still to come.
+    [[nodiscard]] bool may_append() const noexcept;
+    /// Whether the other members may still be writing a snapshot that this member has finished. A
+    /// node on one thread sends nothing while that thread waits for its service or its disk.
+    [[nodiscard]] bool is_in_snapshot_grace() const;
+
     void set_state(ModuleState next);
     void set_role(Role next);
     void set_leadership_term_id(std::int64_t term_id);
@@ -129,6 +138,9 @@ struct ReplicaState {
     void restore_uncommitted();
     /// Enters SNAPSHOT because of that term's action that ends at `log_position`.
     void begin_snapshot(std::int64_t log_position, std::int64_t term_id);
+    void notify(std::string_view notice) const {
+        if (ctx.on_notice) ctx.on_notice(notice);
+    }
     /// Ends the node at once: services are told, the reason is logged; throws AgentTermination.
     [[noreturn]] void terminate_unexpectedly(const std::string& reason);
 };

@@ -90,8 +90,7 @@ void ServiceMessages::on_service_message(ConstBytes message) {
 }
 
 void ServiceMessages::on_close_session(std::int64_t session_id) {
-    const bool may_append = core_.role == Role::leader && core_.state == ModuleState::active;
-    core_.sessions.on_service_close(session_id, may_append, core_.now());
+    core_.sessions.on_service_close(session_id, core_.may_append(), core_.now());
 }
 
 void ServiceMessages::on_members_query(std::int64_t correlation_id, bool is_extended) {

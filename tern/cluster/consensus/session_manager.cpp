@@ -374,6 +374,14 @@ void SessionManager::on_close_request(ClusterSession& session, const ClusterNow&
     try_append_close(session, now);
 }
 
+void SessionManager::refuse_long_message(ClusterSession& session, std::size_t length) {
+    const auto limit = log_publisher_.describe_limit();
+    // The error log's text has no length, so that it stays one entry whatever clients send.
+    errors_.event("a client's message was refused: " + limit);
+    send_event(session, EventCode::error,
+               fmt::format("a message of {} bytes was refused: {}", length, limit));
+}
+
 void SessionManager::on_service_close(std::int64_t session_id, bool may_append,
                                       const ClusterNow& now) {
     auto* session = find(session_id);
@@ -499,14 +507,10 @@ void SessionManager::prepare_for_new_leadership(std::int64_t log_position) {
     });
 }
 
-void SessionManager::on_new_leadership(bool is_startup, const ClusterNow& now) {
+void SessionManager::on_new_leadership(const ClusterNow& now) {
     for (const auto& session : sessions_) {
         session->time_of_last_activity_ns = now.monotonic_ns;
         if (!session->is_open()) continue;
-        if (is_startup) {
-            begin_close(*session, CloseReason::timeout);
-            continue;
-        }
         session->is_new_leader_event_pending = !planted(Fault::new_leader_untold);
         connect_response(*session, session->response_channel);
     }

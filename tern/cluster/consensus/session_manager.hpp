@@ -74,6 +74,8 @@ class SessionManager {
     /// Null unless it is open.
     [[nodiscard]] ClusterSession* find_open(std::int64_t session_id);
     void on_close_request(ClusterSession& session, const ClusterNow& now);
+    /// Reports a message that is too long for the log to the client and to the operator.
+    void refuse_long_message(ClusterSession& session, std::size_t length);
     void on_ingress_image_unavailable(std::int64_t image_correlation_id, const ClusterNow& now);
     /// A service wants the session closed; only an active leader appends it at once.
     void on_service_close(std::int64_t session_id, bool may_append, const ClusterNow& now);
@@ -91,8 +93,8 @@ class SessionManager {
 
     // Leadership.
     void prepare_for_new_leadership(std::int64_t log_position);
-    /// Startup: every recovered session is timed out; else it gets an event of the new leader.
-    void on_new_leadership(bool is_startup, const ClusterNow& now);
+    /// Every open session gets an event that names the new leader.
+    void on_new_leadership(const ClusterNow& now);
     void sweep(std::int64_t commit_position);
     /// All sessions were active now: after a snapshot or a suspension.
     void refresh_activity(std::int64_t now_ns);

@@ -9,6 +9,11 @@
 
 namespace tern::cluster {
 
+namespace {
+/// The other members may need this many times the duration of this member's snapshot on top.
+constexpr std::int64_t kSnapshotGraceFactor = 2;
+}  // namespace
+
 int Snapshotting::poll() {
     const int work = core_.state == ModuleState::snapshot ? take() : 0;
     return work + append_taken();
@@ -138,7 +143,12 @@ void Snapshotting::finish() {
     append_taken();  // before the toggle says that it is done
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);
-    if (core_.termination) {
+    core_.snapshot_grace_end_ns =
+        now_ns + kSnapshotGraceFactor * (now_ns - core_.snapshot_begin_ns);
+    // A follower may know of the shutdown while it is still taking an earlier snapshot. It returns
+    // to its log, and terminates when it has applied that up to the final position.
+    const bool is_last = core_.role == Role::leader || planted(Fault::lagging_follower_never_exits);
+    if (core_.termination && is_last) {
         core_.termination->deadline_ns = now_ns + core_.ctx.termination_timeout_ns;
         core_.set_state(ModuleState::terminating);
         return;

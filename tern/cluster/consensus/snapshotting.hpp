@@ -27,7 +27,7 @@ class Snapshotting {
     Snapshotting& operator=(const Snapshotting&) = delete;
 
     int poll();  ///< returns work done
-    /// An election or the end: what is under way is given up.
+    /// Abandons the snapshot in progress, because the module is closing.
     void cancel() noexcept { taker_.reset(); }
 
   private:

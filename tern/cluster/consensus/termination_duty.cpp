@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
@@ -11,6 +12,11 @@ namespace tern::cluster {
 
 namespace msg = wire::cluster;
 
+namespace {
+/// A member that is alive but makes no progress is awaited for this many termination timeouts.
+constexpr std::int64_t kMaxTimeoutsWithoutProgress = 30;
+}  // namespace
+
 void TerminationDuty::begin() {
     core_.termination =
         Termination{.position = core_.log_publisher.position(),
@@ -18,6 +24,7 @@ void TerminationDuty::begin() {
                     .leadership_term_id = core_.leadership_term_id};
     for (auto& member : core_.members) member.has_terminated = false;
     told_ns_ = 0;
+    progress_ns_ = core_.now_ns();
     tell_others();
 }
 
@@ -57,6 +64,15 @@ bool TerminationDuty::is_reached() const {
            core_.commit_position >= core_.termination->position;
 }
 
+bool TerminationDuty::is_irrevocable() const {
+    if (!core_.termination) return false;
+    const auto position = core_.termination->position;
+    if (core_.commit_position >= position) return true;
+    return core_.role == Role::follower && core_.follower_log != nullptr &&
+           !core_.follower_log->image()->is_closed() &&
+           std::min(core_.notified_commit_position, core_.followed_position) >= position;
+}
+
 int TerminationDuty::work() {
     auto& termination = *core_.termination;
     if (!termination.are_services_done) check_services_gone();
@@ -77,11 +93,24 @@ int TerminationDuty::work() {
     leave();
 }
 
-bool TerminationDuty::have_others_ended() const {
-    if (core_.now_ns() >= core_.termination->deadline_ns) return true;
-    return std::ranges::all_of(core_.members, [&](const ClusterMember& member) {
-        return member.has_terminated || member.id == core_.ctx.member_id;
-    });
+bool TerminationDuty::have_others_ended() {
+    std::uint64_t sum = 0;
+    for (const auto& member : core_.members) {
+        sum += static_cast<std::uint64_t>(member.counted_position);
+    }
+    if (std::exchange(members_position_sum_, sum) != sum) progress_ns_ = core_.now_ns();
+    return std::ranges::none_of(core_.members,
+                                [&](const ClusterMember& member) { return is_awaited(member); });
+}
+
+/// A member that lags needs this leader and its archive to reach the final position.
+bool TerminationDuty::is_awaited(const ClusterMember& member) const {
+    if (member.has_terminated || member.id == core_.ctx.member_id) return false;
+    const auto now_ns = core_.now_ns();
+    if (now_ns < core_.termination->deadline_ns || core_.is_in_snapshot_grace()) return true;
+    const auto timeout_ns = core_.ctx.termination_timeout_ns;
+    return member.is_active(now_ns, timeout_ns) &&
+           (now_ns - progress_ns_) / kMaxTimeoutsWithoutProgress < timeout_ns;
 }
 
 void TerminationDuty::tell_of_missing_members() {

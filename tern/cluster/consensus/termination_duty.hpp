@@ -1,12 +1,13 @@
 #pragma once
 // The end of the whole cluster by SHUTDOWN or ABORT, as one member takes part in it (CON-14).
 //
-// The leader tells the others at which position, ends its services, and leaves when all others have
-// said that they are through, or after ctx.termination_timeout_ns: its error log then names those
-// who have not, each with kNotAcknowledged. A follower ends its services when it has applied the
-// log up to there, says so, and leaves. Leaving is an AgentTermination (expected) out of work().
+// The leader sends the final position to the others, and stops its services at that position.
+// It exits when every other member has acknowledged or has been silent for
+// ctx.termination_timeout_ns; its error log then names the missing ones, each with
+// kNotAcknowledged. A follower stops its services when it has applied the log up to the final
+// position, acknowledges, and exits. Exiting is an expected AgentTermination out of work().
 //
-// Once services were told there is no way back, whoever leads by then.
+// An election cancels the termination until it is irrevocable. After that, no election starts.
 //
 // Thread safety: the module's thread.
 
@@ -30,18 +31,23 @@ class TerminationDuty {
     void on_position(const wire::cluster::TerminationPosition& message);
     /// Follower: the log was applied up to there.
     [[nodiscard]] bool is_reached() const;
+    /// The final position is committed, and this member needs nobody else to reach it.
+    [[nodiscard]] bool is_irrevocable() const;
     /// In state TERMINATING.
     int work();
 
   private:
     int tell_others();
-    [[nodiscard]] bool have_others_ended() const;
+    [[nodiscard]] bool have_others_ended();
+    [[nodiscard]] bool is_awaited(const ClusterMember& member) const;
     void check_services_gone();
     void tell_of_missing_members();
     [[noreturn]] void leave();
 
     ModuleCore& core_;
     std::int64_t told_ns_ = 0;
+    std::uint64_t members_position_sum_ = 0;  // changes whenever a lagging member makes progress
+    std::int64_t progress_ns_ = 0;
 };
 
 }  // namespace tern::cluster

@@ -96,9 +96,14 @@ void VirtualNetwork::block_port(HostIndex from, HostIndex to, std::uint16_t port
     link(from, to).blocked_port = port;
 }
 
+void VirtualNetwork::block_longer_than(HostIndex from, HostIndex to, std::size_t length) {
+    link(from, to).max_length = length;
+}
+
 void VirtualNetwork::unblock(HostIndex from, HostIndex to) {
     link(from, to).is_blocked = false;
     link(from, to).blocked_port.reset();
+    link(from, to).max_length = kMaxDatagramLength;
 }
 
 void VirtualNetwork::isolate(HostIndex host) {
@@ -131,6 +136,7 @@ void VirtualNetwork::heal() {
         for (Link& link : host.links) {
             link.is_blocked = false;
             link.blocked_port.reset();
+            link.max_length = kMaxDatagramLength;
         }
     }
 }
@@ -215,7 +221,8 @@ void VirtualNetwork::transmit(HostIndex from, HostIndex to, const Route& route, 
     ++counts_.sent;
     timeline_.note(Event::datagram_sent, number_of(route.source), number_of(route.destination),
                    hash);
-    if (link.is_blocked || route.destination.port() == link.blocked_port) {
+    if (link.is_blocked || route.destination.port() == link.blocked_port ||
+        bytes.size() > link.max_length) {
         return drop(&NetworkCounts::blocked, hash);
     }
     if (is_lost(link, options) || arrivals_.size() >= kMaxInFlight) {

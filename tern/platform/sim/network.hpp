@@ -88,7 +88,9 @@ class VirtualNetwork {
     void block(HostIndex from, HostIndex to);
     /// The same of what goes to one port; a link has one such at a time.
     void block_port(HostIndex from, HostIndex to, std::uint16_t port);
-    void unblock(HostIndex from, HostIndex to);  ///< ends both
+    /// The same for datagrams longer than `length` bytes, as on a link with the wrong MTU.
+    void block_longer_than(HostIndex from, HostIndex to, std::size_t length);
+    void unblock(HostIndex from, HostIndex to);  ///< ends all three
     void isolate(HostIndex host);                ///< both directions, to and from all other hosts
     /// From now on two hosts reach each other if a group has both of them, or if one of them is in
     /// no group. Groups may overlap: {{0, 1}, {1, 2}} parts 0 and 2 only.
@@ -137,6 +139,7 @@ class VirtualNetwork {
         std::optional<LinkOptions> options;
         bool is_blocked = false;
         std::optional<std::uint16_t> blocked_port{};
+        std::size_t max_length = kMaxDatagramLength;
         bool is_in_burst = false;  // of losses
         std::int64_t last_arrival_ns = 0;
         std::int64_t stalled_until_ns = 0;
