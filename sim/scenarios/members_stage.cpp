@@ -282,7 +282,11 @@ void MembersStage::fail_over(const std::function<Member&()>& whom, bool by_death
     for (const auto& client : clients_) lost.push_back(client->lost_sessions());
     Member& member = whom();
     lose(member, by_death);
-    (void)await_leader();
+    // A member that started during the faults may still exit of them; a supervisor restarts it.
+    run_.await("a leader", kAllServedWithinNs, [&] {
+        start_all();
+        return leader() != nullptr;
+    });
     for (auto& client : clients_) client->set_quiet(false);
     serve_again("without " + member.host->name());
     std::size_t i = 0;
