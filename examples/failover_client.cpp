@@ -112,6 +112,8 @@ class Client {
                     },
                     "an answer");
                 if (answered_ == number) return answer_;
+            } catch (const tern::cluster::SessionError&) {
+                throw;  // the cluster has rejected the request, and would reject it again
             } catch (const tern::Error& error) {  // no answer, no leader, or the session has ended
                 if (++tries == kMaxTries) throw;
                 fmt::print(stderr, "asking again: {}\n", error.what());

@@ -1,6 +1,6 @@
 // A cluster client: sends the names it is given to the greeting service, prints the answers.
 //
-//   example_greeting_client AERON_DIR 0=localhost:9002,1=localhost:9102 Ada Grace
+//   example_greeting_client AERON_DIR localhost:9002,localhost:9102 Ada Grace
 //
 // The client finds the leader by itself, and goes over to the next one when the leader changes.
 

@@ -373,6 +373,37 @@ TEST_P(ClusterClientTest, no_cluster_is_a_timeout_that_says_what_was_tried) {
     node_.close_and_expect_no_errors();
 }
 
+TEST_P(ClusterClientTest, a_missing_driver_is_named) {
+    auto aeron = aeron_context();
+    aeron.driver_timeout_ns = kNanosPerMilli;
+    EXPECT_THAT([&] { (void)ClusterClient::connect(context(), aeron, platform_); },
+                ::testing::ThrowsMessage<client::DriverTimeoutException>(::testing::AllOf(
+                    HasSubstr("no media driver is running"), HasSubstr(node_.aeron_directory()),
+                    HasSubstr("tern driver"))));
+}
+
+/// The node sends its responses to another port than the client listens on, as behind NAT.
+TEST_P(ClusterClientTest, an_unreachable_egress_is_named_when_the_callers_deadline_passes) {
+    node_.properties().set("aeron.cluster.egress.channel",
+                           "aeron:udp?endpoint=" + support::free_endpoint(platform_));
+    node_.start();
+    node_.await_leader();
+    auto patient = context();
+    patient.message_timeout_ns = support::kPatienceNs;
+    const auto give_up_once_received = [this, pause = idle()](int work) {
+        const bool is_received = node_.counter(memory::counter_type::kClusterSession) > 0;
+        if (is_received) throw TimeoutError("is there a leader?");
+        pause(work);
+    };
+    EXPECT_THAT(
+        [&] {
+            (void)ClusterClient::connect(patient, aeron_context(), platform_,
+                                         give_up_once_received);
+        },
+        ::testing::ThrowsMessage<TimeoutError>(HasSubstr("cannot reach that address (NAT")));
+    node_.close();
+}
+
 INSTANTIATE_TEST_SUITE_P(Threading, ClusterClientTest,
                          ::testing::Values(node::NodeThreading::single, node::NodeThreading::shared,
                                            node::NodeThreading::dedicated),

@@ -132,7 +132,7 @@ TEST_F(Examples, service_and_client) {
         EXPECT_EQ(await_line(*service, "started"), started);
         await_line(*node, "ready");
         std::vector<std::string> client_arguments = {member.aeron_directory(),
-                                                     "0=" + member.ingress_endpoint()};
+                                                     member.ingress_endpoint()};
         client_arguments.insert(client_arguments.end(), names.begin(), names.end());
         EXPECT_EQ(expect_exit(*start("greeting_client", client_arguments), 0), greetings);
         expect_exit(*support::start_tern(

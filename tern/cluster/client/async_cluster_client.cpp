@@ -178,7 +178,15 @@ void AsyncClusterClient::Impl::on_session_event(const msg::SessionEvent& event) 
             fmt::format("cluster client: session {} was closed by the cluster: {}",
                         cluster_session_id_, event.detail));
     }
-    if (context_.listener.on_session_event) context_.listener.on_session_event(event);
+    if (context_.listener.on_session_event) {
+        context_.listener.on_session_event(event);
+    } else if (event.code == msg::EventCode::error) {
+        const SessionError error(
+            fmt::format("cluster client: the cluster reported an error for session {}: {}",
+                        cluster_session_id_, event.detail));
+        if (!session_error_) session_error_ = error;
+        report(error);
+    }
 }
 
 void AsyncClusterClient::Impl::on_new_leader(const msg::NewLeaderEvent& event,
@@ -189,10 +197,27 @@ void AsyncClusterClient::Impl::on_new_leader(const msg::NewLeaderEvent& event,
     }
     egress_image_ = image_of(header);
     has_looked_ = false;
-    go_to_new_leader(event);
+    go_to_new_leader(event, leader_channel(event));
 }
 
-void AsyncClusterClient::Impl::go_to_new_leader(const msg::NewLeaderEvent& event) {
+/// Empty when the event has no endpoint for the leader, which is reported.
+std::string AsyncClusterClient::Impl::leader_channel(const msg::NewLeaderEvent& event) {
+    if (context_.ingress_endpoints.empty()) return context_.ingress_channel;
+    try {
+        for (const auto& [id, endpoint] : parse_member_endpoints(event.ingress_endpoints)) {
+            if (id != event.leader_member_id) continue;
+            return member_ingress_channel(context_.ingress_channel, endpoint);
+        }
+    } catch (const Error& error) {
+        report(error);
+    }
+    report(Error(fmt::format("cluster client: no endpoint for the new leader, member {}: {}",
+                             event.leader_member_id, event.ingress_endpoints)));
+    return {};
+}
+
+void AsyncClusterClient::Impl::go_to_new_leader(const msg::NewLeaderEvent& event,
+                                                std::string channel) {
     leadership_term_id_ = event.leadership_term_id;
     leader_member_id_ = event.leader_member_id;
     encode_session_header();
@@ -201,23 +226,7 @@ void AsyncClusterClient::Impl::go_to_new_leader(const msg::NewLeaderEvent& event
     set_state(State::await_new_leader_connection);
 
     ingress_ = std::make_unique<IngressPublication>(context_.is_ingress_exclusive);
-    ingress_channel_ = context_.ingress_channel;
-    if (!context_.ingress_endpoints.empty()) {
-        ingress_channel_.clear();
-        try {
-            for (const auto& [id, endpoint] : parse_ingress_endpoints(event.ingress_endpoints)) {
-                if (id != leader_member_id_) continue;
-                ingress_channel_ = member_ingress_channel(context_.ingress_channel, endpoint);
-            }
-        } catch (const Error& error) {
-            report(error);
-        }
-        if (ingress_channel_.empty()) {
-            report(
-                Error(fmt::format("cluster client: no endpoint for the new leader, member {}: {}",
-                                  leader_member_id_, event.ingress_endpoints)));
-        }
-    }
+    ingress_channel_ = std::move(channel);
     if (context_.listener.on_new_leader) context_.listener.on_new_leader(event);
 }
 
@@ -275,6 +284,8 @@ void AsyncClusterClient::Impl::take_found_leader() {
                                     .cluster_session_id = cluster_session_id_,
                                     .leader_member_id = scout_->leader_member_id(),
                                     .ingress_endpoints = context_.ingress_endpoints};
+    // The configured list may lack the leader or its id, so the scout's channel is used.
+    std::string channel = scout_->ingress_->channel();
     scout_.reset();  // which closes its session
     const auto images = egress_.get()->images();
     const auto open =
@@ -282,7 +293,7 @@ void AsyncClusterClient::Impl::take_found_leader() {
     if (open == images.end() || found.leadership_term_id <= leadership_term_id_) return;
     assembler_.free_session(egress_image_->session_id());
     egress_image_ = *open;
-    go_to_new_leader(found);
+    go_to_new_leader(found, std::move(channel));
 }
 
 int AsyncClusterClient::Impl::add_new_leader_ingress() {
@@ -455,6 +466,10 @@ AsyncClusterClient::EndReason AsyncClusterClient::end_reason() const noexcept {
     return impl_->end_reason();
 }
 const std::string& AsyncClusterClient::error() const noexcept { return impl_->error(); }
+std::optional<SessionError> AsyncClusterClient::take_session_error() {
+    return impl_->take_session_error();
+}
+std::string AsyncClusterClient::egress_diagnosis() const { return impl_->egress_diagnosis(); }
 std::int64_t AsyncClusterClient::cluster_session_id() const noexcept {
     return impl_->cluster_session_id();
 }

@@ -32,6 +32,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 
@@ -45,6 +46,12 @@ class Aeron;
 }  // namespace tern::client
 
 namespace tern::cluster {
+
+/// The cluster has rejected something that this client sent, and has left the session open.
+class SessionError : public Error {
+  public:
+    using Error::Error;
+};
 
 class AsyncClusterClient {
   public:
@@ -90,6 +97,12 @@ class AsyncClusterClient {
     [[nodiscard]] EndReason end_reason() const noexcept;
     /// Why it has ended; empty otherwise.
     [[nodiscard]] const std::string& error() const noexcept;
+    /// The first ERROR event of the session since the previous call. There is none if
+    /// listener.on_session_event is set, because that listener receives the events.
+    [[nodiscard]] std::optional<SessionError> take_session_error();
+    /// While connecting: explains the silence if a member has received the connect request but
+    /// nothing has reached this client's egress endpoint. Otherwise empty.
+    [[nodiscard]] std::string egress_diagnosis() const;
 
     [[nodiscard]] std::int64_t cluster_session_id() const noexcept;  ///< -1 before connected
     [[nodiscard]] std::int64_t leadership_term_id() const noexcept;  ///< -1 before connected

@@ -5,6 +5,8 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <optional>
+#include <utility>
 #include <vector>
 
 #include "tern/base/duration.hpp"
@@ -33,6 +35,8 @@ class AsyncClusterClient::Impl {
     State state() const noexcept { return state_; }
     EndReason end_reason() const noexcept { return end_reason_; }
     const std::string& error() const noexcept { return error_; }
+    std::optional<SessionError> take_session_error() { return std::exchange(session_error_, {}); }
+    std::string egress_diagnosis() const;
     std::int64_t cluster_session_id() const noexcept { return cluster_session_id_; }
     std::int64_t leadership_term_id() const noexcept { return leadership_term_id_; }
     std::int32_t leader_member_id() const noexcept { return leader_member_id_; }
@@ -94,7 +98,8 @@ class AsyncClusterClient::Impl {
     Action on_session_message(ConstBytes message, const client::Header& header);
     void on_session_event(const wire::cluster::SessionEvent& event);
     void on_new_leader(const wire::cluster::NewLeaderEvent& event, const client::Header& header);
-    void go_to_new_leader(const wire::cluster::NewLeaderEvent& event);
+    std::string leader_channel(const wire::cluster::NewLeaderEvent& event);
+    void go_to_new_leader(const wire::cluster::NewLeaderEvent& event, std::string channel);
     int look_for_leader(std::int64_t now_ns);
     void begin_to_look(std::int64_t now_ns);
     void take_found_leader();
@@ -113,6 +118,7 @@ class AsyncClusterClient::Impl {
     State state_ = State::create_egress_subscription;
     EndReason end_reason_ = EndReason::none;
     std::string error_;
+    std::optional<SessionError> session_error_;
     std::int64_t deadline_ns_ = 0;             // of the state
     std::int64_t new_leader_timeout_ns_ = 0;   // known when connected
     std::int64_t keep_alive_deadline_ns_ = 0;  // when the next is due
@@ -132,6 +138,7 @@ class AsyncClusterClient::Impl {
     std::int64_t correlation_id_ = -1;  // of the connect step that awaits an answer
     std::int64_t answer_patience_ns_ = 0;
     std::int64_t answer_deadline_ns_ = 0;
+    bool was_egress_reached_ = false;   // by any member, while connecting
     std::vector<Question> unanswered_;  // asked before; whoever answers first is taken
     std::int64_t cluster_session_id_ = -1;
     std::int64_t leadership_term_id_ = -1;

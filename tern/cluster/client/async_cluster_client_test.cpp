@@ -4,6 +4,7 @@
 
 #include <gmock/gmock.h>
 
+#include "tern/cluster/client/cluster_client.hpp"
 #include "tern/cluster/testing/fake_cluster_fixture.hpp"
 
 namespace tern::cluster {
@@ -266,6 +267,63 @@ TEST_F(AsyncClusterClientTest, looks_for_a_new_leader_whose_event_was_lost) {
     EXPECT_EQ(last<msg::SessionMessageHeader>()->cluster_session_id, kSession);
     EXPECT_EQ(last<msg::SessionMessageHeader>()->leadership_term_id, kTerm + 1);
     EXPECT_EQ(last<msg::SessionCloseRequest>()->cluster_session_id, kOfScout);
+}
+
+TEST_F(AsyncClusterClientTest, goes_to_the_leader_that_it_found_whatever_the_order_of_its_list) {
+    context_.ingress_endpoints = "h2:1,h1:1,h0:1";
+    connect_to_leader();
+    lose_leader();
+    up_ = {"h0:1"};
+    elapse(kHeartbeatTimeoutNs + 200 * kNanosPerMilli);
+    auto answer = event(msg::EventCode::ok);
+    answer.cluster_session_id = kSession + 1;
+    answer.correlation_id = last<msg::SessionConnectRequest>().value().correlation_id;
+    answer.leadership_term_id = kTerm + 1;
+    answer.leader_member_id = 0;
+    say(0, answer);
+    rounds(10);
+    EXPECT_GT(client_->offer(bytes("hello")), 0);
+    rounds();
+    EXPECT_EQ(received_.back().endpoint, "h0:1");
+}
+
+TEST_F(AsyncClusterClientTest, an_error_event_is_reported_and_leaves_the_session_open) {
+    context_.listener.on_session_event = {};
+    connect_to_leader();
+    say(2, event(msg::EventCode::error, "too long"));
+    rounds();
+    EXPECT_THAT(reported_, ElementsAre(HasSubstr("error for session 7: too long")));
+    EXPECT_THAT(client_->take_session_error().value().what(), HasSubstr("too long"));
+    EXPECT_FALSE(client_->take_session_error());
+    EXPECT_GT(client_->offer(bytes("shorter")), 0);
+}
+
+TEST_F(AsyncClusterClientTest, an_error_event_is_left_to_a_listener_for_session_events) {
+    connect_to_leader();
+    say(2, event(msg::EventCode::error, "too long"));
+    rounds();
+    EXPECT_THAT(events_, ElementsAre(msg::EventCode::error));
+    EXPECT_THAT(reported_, IsEmpty());
+    EXPECT_FALSE(client_->take_session_error());
+}
+
+TEST_F(AsyncClusterClientTest, an_error_event_ends_the_wait_of_a_blocking_client) {
+    context_.listener.on_session_event = {};
+    up_ = {"h2:1"};
+    const auto waiting = ClusterClient::connect(context_, *aeron_, platform_, [&](int) {
+        round();
+        const auto request = last<msg::SessionConnectRequest>();
+        if (!request || request->correlation_id == correlation_id_) return;
+        correlation_id_ = request->correlation_id;
+        say(2, event(msg::EventCode::ok));
+    });
+    waiting->send("a long message");
+    say(2, event(msg::EventCode::error, "too long"));
+    EXPECT_THAT([&] { waiting->poll_until([] { return false; }, "an answer"); },
+                ::testing::ThrowsMessage<SessionError>(HasSubstr("too long")));
+    waiting->send("shorter");
+    say_text(2, "done");
+    waiting->poll_until([&] { return !messages_.empty(); }, "an answer");
 }
 
 TEST_F(AsyncClusterClientTest, new_leader_that_is_not_reached_in_time_ends_it) {

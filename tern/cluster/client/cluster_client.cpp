@@ -6,6 +6,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/client/driver_connection.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::cluster {
@@ -50,7 +51,7 @@ std::unique_ptr<ClusterClient> ClusterClient::connect(ClusterClientContext conte
         aeron_context.client_name =
             context.client_name.empty() ? "cluster-client" : context.client_name;
     }
-    auto owned = client::Aeron::connect(std::move(aeron_context), platform);
+    auto owned = connect_to_driver(std::move(aeron_context), platform);
     client::Aeron& aeron = *owned;
     return connect(std::unique_ptr<ClusterClient>(
         new ClusterClient(std::move(context), std::move(owned), aeron, platform, std::move(idle))));
@@ -72,7 +73,16 @@ std::unique_ptr<ClusterClient> ClusterClient::connect(std::unique_ptr<ClusterCli
             if (reason == AsyncClusterClient::EndReason::connect_timeout) throw TimeoutError(why);
             throw ClusterClientError(why, reason);
         }
-        client->idle_(client->poll());
+        const int work = client->poll();
+        if (client->is_closed()) continue;
+        try {
+            client->idle_(work);
+        } catch (const TimeoutError&) {
+            // The caller's own deadline has passed first. Only the client knows the likely cause.
+            const std::string diagnosis = client->async_.egress_diagnosis();
+            if (diagnosis.empty()) throw;
+            throw TimeoutError("cluster connect timeout: " + diagnosis);
+        }
     }
     return client;
 }
@@ -99,6 +109,7 @@ int ClusterClient::poll() {
 void ClusterClient::poll_until(const std::function<bool()>& condition, const char* what) {
     std::int64_t deadline_ns = clock_.nano_time() + message_timeout_ns_;
     while (!condition()) {
+        if (auto error = async_.take_session_error()) throw *std::move(error);
         // Between leaders the core has the deadline: it closes itself.
         if (!async_.is_connected()) deadline_ns = clock_.nano_time() + message_timeout_ns_;
         if (is_closed()) {

@@ -14,8 +14,11 @@
 // and notices a new leader.
 //
 // Errors: ClusterClientError when the session cannot be had or has ended, with the reason;
-// TimeoutError naming what was awaited. Closing: close(), or the destructor, tells the cluster, and
-// closes the Aeron client if it is owned; harmless when the cluster or the driver is gone.
+// TimeoutError naming what was awaited; SessionError, from the next call that has to wait, when the
+// cluster has rejected an earlier message and listener.on_session_event is not set.
+//
+// Closing: close(), or the destructor, tells the cluster, and closes the Aeron client if it is
+// owned; harmless when the cluster or the driver is gone.
 //
 // Thread safety: none; one thread. Not to be used inside agents: they must not wait.
 
@@ -66,7 +69,8 @@ class ClusterClient {
     /// when the session has ended: is_closed() tells.
     int poll();
     /// Polls until `condition()` or the message timeout, which throws TimeoutError naming `what`.
-    /// The time between leaders is not counted: it has the new leader timeout.
+    /// The time between leaders is not counted: it has the new leader timeout. Throws SessionError
+    /// as soon as the cluster rejects a message; the session stays usable.
     void poll_until(const std::function<bool()>& condition, const char* what);
 
     /// As AsyncClusterClient: does not wait.

@@ -126,6 +126,7 @@ int AsyncClusterClient::Impl::look_again() {
 /// time: only its silence tells.
 int AsyncClusterClient::Impl::await_answer() {
     const int work = egress_.get()->controlled_poll(assembler_, kFragmentLimit);
+    if (work > 0 || egress_.get()->is_connected()) was_egress_reached_ = true;
     if (work > 0 || state_ != State::poll_response) return work;
     if (!ingress_->is_connected()) return look_again();  // it will not answer
     if (clock_.nano_time() < answer_deadline_ns_) return 0;
@@ -242,11 +243,30 @@ void AsyncClusterClient::Impl::on_challenge(const msg::Challenge& challenge) {
 }
 
 void AsyncClusterClient::Impl::on_redirect(const msg::SessionEvent& event) {
-    members_.redirect(event.leader_member_id, parse_ingress_endpoints(event.detail),
+    members_.redirect(event.leader_member_id, parse_member_endpoints(event.detail),
                       ingress_member_id_, std::move(ingress_));
     leader_member_id_ = event.leader_member_id;
     redirect_deadline_ns_ = clock_.nano_time() + kRedirectPatienceNs;
     set_state(State::await_publication_connected);
+}
+
+/// A member subscribes to its ingress only when it has a leader, so an ingress publication that
+/// stays connected rules out an election as the cause.
+std::string AsyncClusterClient::Impl::egress_diagnosis() const {
+    if (!is_connecting() || was_egress_reached_) return {};
+    const auto is_received = [](const Question& asked) {
+        return asked.ingress && asked.ingress->is_connected();
+    };
+    const bool is_latest_received = state_ == State::poll_response && ingress_->is_connected();
+    if (!is_latest_received && std::ranges::none_of(unanswered_, is_received)) return {};
+    const auto egress = wire::ChannelUri::parse(response_channel_);
+    return fmt::format(
+        "a cluster member received the connect request, but nothing has arrived at this client's "
+        "egress endpoint {}. The members probably cannot reach that address (NAT, a container "
+        "network, a firewall, or localhost on another host): set aeron.cluster.egress.channel to "
+        "an endpoint that they can reach. A cluster that is suspended or is taking a snapshot "
+        "does not respond either",
+        egress.get_or(wire::uri_key::kEndpoint, response_channel_));
 }
 
 std::string AsyncClusterClient::Impl::describe_connect() const {
@@ -263,6 +283,8 @@ std::string AsyncClusterClient::Impl::describe_connect() const {
         egress == nullptr ? "<unknown>" : (response_channel_.empty() ? "null" : response_channel_));
     const std::string errors = members_.errors();
     if (!errors.empty()) text += fmt::format(" refused: {}", errors);
+    const std::string diagnosis = egress_diagnosis();
+    if (!diagnosis.empty()) text += fmt::format("; {}", diagnosis);
     return text;
 }
 

@@ -124,7 +124,7 @@ TEST_F(ClusterClientConnectTest, redirect_that_does_not_name_the_leader_fails) {
     rounds();
     EXPECT_TRUE(client_->is_closed());
     EXPECT_EQ(client_->end_reason(), EndReason::connect_failed);
-    EXPECT_EQ(client_->error(), "redirected to member 2, whose endpoint is not told");
+    EXPECT_EQ(client_->error(), "redirected to member 2, which has no known ingress endpoint");
 }
 
 TEST_F(ClusterClientConnectTest, garbled_redirect_fails) {
@@ -192,6 +192,40 @@ TEST_F(ClusterClientConnectTest, times_out_saying_where_it_was) {
     EXPECT_TRUE(driver_->publications().empty());
     client_->begin_close();
     EXPECT_EQ(client_->end_reason(), EndReason::connect_timeout);
+}
+
+TEST_F(ClusterClientConnectTest, finds_the_leader_from_a_list_without_ids_in_any_order) {
+    context_.ingress_endpoints = "h2:1, h0:1, h1:1";
+    make();
+    await_request(1);  // the third entry, while the leader has id 2
+    say(1, event(msg::EventCode::redirect, kEndpoints));
+    await_request(2);
+    say(2, event(msg::EventCode::ok));
+    rounds();
+    EXPECT_TRUE(client_->is_connected());
+}
+
+TEST_F(ClusterClientConnectTest, a_list_of_separators_is_refused) {
+    context_.ingress_endpoints = " ,\n";
+    EXPECT_THROW(make(), ConfigurationError);
+}
+
+TEST_F(ClusterClientConnectTest, a_timeout_names_an_egress_endpoint_that_nothing_has_reached) {
+    make();
+    await_request(2);
+    elapse(context_.message_timeout_ns);
+    EXPECT_EQ(client_->end_reason(), EndReason::connect_timeout);
+    EXPECT_THAT(client_->error(), HasSubstr("egress endpoint me:1. The members probably cannot"));
+    EXPECT_THAT(client_->error(), HasSubstr("NAT"));
+}
+
+TEST_F(ClusterClientConnectTest, a_timeout_does_not_blame_an_egress_endpoint_that_was_reached) {
+    make();
+    await_request(2);
+    (void)egress_of(2);
+    elapse(context_.message_timeout_ns);
+    EXPECT_EQ(client_->end_reason(), EndReason::connect_timeout);
+    EXPECT_THAT(client_->error(), ::testing::Not(HasSubstr("NAT")));
 }
 
 TEST_F(ClusterClientConnectTest, what_is_for_others_or_for_nobody_is_passed_over) {

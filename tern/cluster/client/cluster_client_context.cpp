@@ -37,7 +37,8 @@ void ClusterClientContext::validate() const {
     const auto ingress = wire::ChannelUri::parse(ingress_channel);
     require(!ingress.is_ipc() || ingress_endpoints.empty(),
             "AeronCluster.Context ingressEndpoints must be null when using IPC ingress");
-    if (!ingress_endpoints.empty()) (void)parse_ingress_endpoints(ingress_endpoints);
+    require(ingress_endpoints.empty() || !parse_ingress_endpoints(ingress_endpoints).empty(),
+            "the list of ingress endpoints names no endpoint: expected HOST:PORT,HOST:PORT");
     require(!egress_channel.empty(), "egressChannel must be specified");
     (void)wire::ChannelUri::parse(egress_channel);
     require(client_name.size() <= kMaxClientNameLength,

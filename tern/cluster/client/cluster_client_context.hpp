@@ -37,6 +37,8 @@ struct EgressListener {
     std::function<client::ControlledAction(const EgressMessage&)> on_controlled_message;
 
     // The rest may be empty.
+    /// Without this listener an ERROR event, such as the rejection of a message that is too long
+    /// for the log, goes to the error handler and to AsyncClusterClient::take_session_error().
     std::function<void(const wire::cluster::SessionEvent&)> on_session_event;
     std::function<void(const wire::cluster::NewLeaderEvent&)> on_new_leader;
     std::function<void(const wire::cluster::AdminResponse&)> on_admin_response;
@@ -50,7 +52,8 @@ struct ClusterClientContext {
     /// Required. "aeron:udp" with ingress_endpoints, or a whole channel without.
     std::string ingress_channel;
     std::int32_t ingress_stream_id = kIngressStreamId;
-    /// "0=host:port,1=host:port": the members; any that are up will do to find the leader.
+    /// "host:port,host:port" or "0=host:port,1=host:port": the members, in any order. Any that are
+    /// up will do to find the leader.
     std::string ingress_endpoints;
     /// Required. "aeron:udp?endpoint=host:0" lets the system choose a port.
     std::string egress_channel;

@@ -22,8 +22,13 @@ struct IngressEndpoint {
     std::string endpoint;
 };
 
-/// "0=host:port,1=host:port" (CLF-17.2). Of a repeated member the last counts. Throws
-/// ConfigurationError.
+/// The list that a cluster sends: "0=host:port,1=host:port" (CLF-17.2). Of a repeated member the
+/// last counts. Throws ConfigurationError.
+[[nodiscard]] std::vector<IngressEndpoint> parse_member_endpoints(std::string_view text);
+
+/// The list that a user writes. Entries are separated by commas or line breaks, and white space and
+/// empty entries are ignored. An entry without "ID=" gets an unused id, which only labels it: a
+/// client learns the real ids from the cluster. Throws ConfigurationError.
 [[nodiscard]] std::vector<IngressEndpoint> parse_ingress_endpoints(std::string_view text);
 
 /// The ingress channel of a member: UDP channels get its endpoint.

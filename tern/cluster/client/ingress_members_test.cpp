@@ -17,6 +17,32 @@ TEST(IngressEndpoints, are_parsed) {
     EXPECT_TRUE(parse_ingress_endpoints("").empty());
 }
 
+TEST(IngressEndpoints, are_read_as_people_write_them) {
+    const auto read = [](std::string_view text) {
+        std::string all;
+        for (const auto& [id, endpoint] : parse_ingress_endpoints(text)) {
+            all += fmt::format("<{} {}>", id, endpoint);
+        }
+        return all;
+    };
+    for (const std::string_view text :
+         {"a:1,b:2", "a:1, b:2", " a:1 ,\tb:2 ", "a:1,b:2,", "a:1,,b:2", "a:1,b:2\r\n",
+          "a:1\r\nb:2\r\n", "a:1,\nb:2", "0 = a:1, 1 = b:2,\r\n", "0=a:1,b:2"}) {
+        EXPECT_EQ(read(text), "<0 a:1><1 b:2>") << text;
+    }
+    EXPECT_EQ(read("[::1]:1, [fe80::1%eth0]:2"), "<0 [::1]:1><1 [fe80::1%eth0]:2>");
+    EXPECT_EQ(read("a:1,0=b:2,c:3"), "<0 b:2><1 a:1><2 c:3>") << "no entry displaces another";
+}
+
+TEST(IngressEndpoints, an_entry_that_is_no_endpoint_is_named) {
+    for (const std::string entry : {"a", "a:", ":1", "a:0", "a:65536", "a:1 b:2", "a:1;b:2",
+                                    "::1:1", "[::1]", "[::1]:1;[::2]:2", "\"a:1", "udp://a:1"}) {
+        EXPECT_THAT([&] { (void)parse_ingress_endpoints("c:3," + entry); },
+                    ThrowsMessage<ConfigurationError>(
+                        HasSubstr("'" + entry + "' is not HOST:PORT or ID=HOST:PORT")));
+    }
+}
+
 TEST(IngressEndpoints, later_duplicates_win) {
     const auto endpoints = parse_ingress_endpoints("0=a:1,1=b:1,0=c:1");
     ASSERT_EQ(endpoints.size(), 2U);
@@ -28,7 +54,7 @@ TEST(IngressEndpoints, garbage_is_refused) {
     const auto parse = [](std::string_view text) {
         return [text] { (void)parse_ingress_endpoints(text); };
     };
-    EXPECT_THAT(parse("0=a:1,b:1"),
+    EXPECT_THAT([] { (void)parse_member_endpoints("0=a:1,b:1"); },
                 ThrowsMessage<ConfigurationError>("endpoint missing '=' separator: 0=a:1,b:1"));
     EXPECT_THAT(parse("x=a:1"), ThrowsMessage<ConfigurationError>(HasSubstr("x=a:1")));
     EXPECT_THAT(parse("=a:1"), ThrowsMessage<ConfigurationError>(HasSubstr("member id")));

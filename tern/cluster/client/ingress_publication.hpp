@@ -17,12 +17,15 @@ class IngressPublication {
 
     /// `aeron` outlives this object, or its close().
     void begin(client::Aeron& aeron, const std::string& channel, std::int32_t stream_id) {
+        channel_ = channel;
         if (is_exclusive_) {
             exclusive_.begin(aeron, aeron.async_add_exclusive_publication(channel, stream_id));
         } else {
             shared_.begin(aeron, aeron.async_add_publication(channel, stream_id));
         }
     }
+    /// The channel that begin() was given.
+    [[nodiscard]] const std::string& channel() const noexcept { return channel_; }
     /// True once it is there. Throws when the driver refused, after which it is idle.
     bool poll() { return is_exclusive_ ? exclusive_.poll() != nullptr : shared_.poll() != nullptr; }
     [[nodiscard]] bool is_idle() const noexcept {
@@ -68,6 +71,7 @@ class IngressPublication {
         return is_idle() ? client::kPublicationClosed : client::kNotConnected;
     }
     bool is_exclusive_;
+    std::string channel_;
     client::AsyncResource<client::ExclusivePublication> exclusive_;  // one of the two
     client::AsyncResource<client::Publication> shared_;
 };
