@@ -11,6 +11,11 @@
 // What may be called where: sends, timers and session closes are allowed from the callbacks of the
 // log (sessions, messages, timers, new term) and refused with an Error from on_start,
 // on_role_change, do_background_work and on_terminate, where they would differ between members.
+//
+// Requests to the cluster (Cluster::schedule_timer, cancel_timer, offer, and ClientSession::close)
+// need no retry. While the consensus module is behind they wait in Cluster::idle(), and like it
+// they throw AgentTermination when the container must stop. A module that accepts nothing for three
+// driver timeouts (30 s by default) stops the container.
 
 #include <cstdint>
 #include <functional>
@@ -52,7 +57,7 @@ class ClientSession {
     }
     /// As offer, gathering the message from several parts.
     virtual std::int64_t offer(std::span<const ConstBytes> parts) = 0;
-    /// Asks the cluster to close the session. False: try again after Cluster::idle().
+    /// Asks the cluster to close the session; harmless when it is closing. Always returns true.
     virtual bool close() = 0;
 };
 
@@ -73,13 +78,13 @@ class Cluster {
     virtual void for_each_session(const std::function<void(ClientSession&)>& action) = 0;
 
     /// Fires on_timer_event(id) once, in log order, at or after `deadline` in time_unit(). An
-    /// existing id is moved. False: not handed over, idle() and try again. Ids are shared by all
-    /// services of a node; INT64_MAX is neither an id nor a deadline.
+    /// existing id is moved. Ids are shared by all services of a node; INT64_MAX is neither an id
+    /// nor a deadline. This call and cancel_timer() always return true.
     virtual bool schedule_timer(std::int64_t id, std::int64_t deadline) = 0;
     virtual bool cancel_timer(std::int64_t id) = 0;
 
     /// Appends a message to the log, for all services, with no session. Every member's service
-    /// offers the same message; it is appended once. A position, or BACK_PRESSURED/ADMIN_ACTION.
+    /// offers the same message; it is appended once. Always returns a positive number.
     virtual std::int64_t offer(ConstBytes message) = 0;
     std::int64_t offer(const TextMessage auto& text) {
         return offer(as_bytes(std::string_view(text)));

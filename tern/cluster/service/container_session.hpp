@@ -29,7 +29,7 @@ class SessionHost {
     /// Whether clients hear this member. Throws as check_may_send().
     [[nodiscard]] virtual bool is_answering() const = 0;
     [[nodiscard]] virtual Stamp stamp() const = 0;
-    /// False when the module could not be asked now.
+    /// Waits until the module has the request.
     virtual bool request_close(std::int64_t session_id) = 0;
     /// Counts and logs.
     virtual void report(const std::exception& error) noexcept = 0;

@@ -104,22 +104,24 @@ void ModuleLink::queue_ack(std::int64_t log_position, std::int64_t timestamp,
 
 bool ModuleLink::flush_acks() {
     while (!acks_.empty()) {
-        if (!send(acks_.front())) return false;
+        const std::int64_t result = send(acks_.front());
+        if (result == client::kNotConnected) throw Error("publication is not connected");
+        if (result < 0) return false;
         acks_.pop_front();
     }
     return true;
 }
 
 bool ModuleLink::schedule_timer(std::int64_t id, std::int64_t deadline) {
-    return send(message::ScheduleTimer{.correlation_id = id, .deadline = deadline});
+    return send(message::ScheduleTimer{.correlation_id = id, .deadline = deadline}) > 0;
 }
 
 bool ModuleLink::cancel_timer(std::int64_t id) {
-    return send(message::CancelTimer{.correlation_id = id});
+    return send(message::CancelTimer{.correlation_id = id}) > 0;
 }
 
 bool ModuleLink::close_session(std::int64_t cluster_session_id) {
-    return send(message::CloseSession{.cluster_session_id = cluster_session_id});
+    return send(message::CloseSession{.cluster_session_id = cluster_session_id}) > 0;
 }
 
 std::int64_t ModuleLink::offer(std::int64_t leadership_term_id, ConstBytes payload) {
@@ -129,18 +131,17 @@ std::int64_t ModuleLink::offer(std::int64_t leadership_term_id, ConstBytes paylo
                                                      .cluster_session_id = context_.service_id,
                                                      .timestamp = 0});
     const std::array<ConstBytes, 2> parts{ConstBytes(header), payload};
-    return require_connected(publication_->offer(parts));
+    return require_usable(publication_->offer(parts));
 }
 
 template <typename Message>
-bool ModuleLink::send(const Message& message) {
+std::int64_t ModuleLink::send(const Message& message) {
     std::array<std::byte, wire::kBlockEnd<Message>> bytes;
     (void)wire::encode(Bytes(bytes), message);
-    return require_connected(publication_->offer(ConstBytes(bytes))) > 0;
+    return require_usable(publication_->offer(ConstBytes(bytes)));
 }
 
-std::int64_t ModuleLink::require_connected(std::int64_t result) const {
-    if (result == client::kNotConnected) throw Error("publication is not connected");
+std::int64_t ModuleLink::require_usable(std::int64_t result) const {
     if (result == client::kPublicationClosed) throw Error("publication is closed");
     if (result == client::kMaxPositionExceeded) {
         throw Error(fmt::format("publication at max position: term-length={}",

@@ -65,18 +65,18 @@ class ModuleLink {
     [[nodiscard]] bool flush_acks();
     [[nodiscard]] bool has_queued_acks() const noexcept { return !acks_.empty(); }
 
-    // One attempt each: false means back pressure. Throw Error when the module is not there.
+    // One attempt each. False or a negative result means that the module is behind or has
+    // disconnected. They throw Error when the publication can never be used again.
     [[nodiscard]] bool schedule_timer(std::int64_t id, std::int64_t deadline);
     [[nodiscard]] bool cancel_timer(std::int64_t id);
     [[nodiscard]] bool close_session(std::int64_t cluster_session_id);
-    /// A position, BACK_PRESSURED or ADMIN_ACTION.
     [[nodiscard]] std::int64_t offer(std::int64_t leadership_term_id, ConstBytes message);
 
   private:
     template <typename Message>
-    [[nodiscard]] bool send(const Message& message);
-    /// The result as it is, but for those that mean that the module is not there.
-    std::int64_t require_connected(std::int64_t result) const;
+    [[nodiscard]] std::int64_t send(const Message& message);
+    /// Returns an offer's result, or throws if it means that no later offer can succeed.
+    std::int64_t require_usable(std::int64_t result) const;
     void on_message(ConstBytes message, ModuleRequests& requests);
 
     const ServiceContainerContext& context_;

@@ -67,6 +67,7 @@ void run_container(ServiceContainerContext context, const platform::Platform& pl
     context.termination_hook = [&] { stop.raise(); };
     const auto container = memory::launch_once_free(
         platform, stop, [&] { return std::make_unique<ServiceContainer>(context, platform); });
+    container->set_callback_error_handler(complain);
     platform::AgentRunner runner(*container, platform::make_idle_strategy(context.idle_strategy),
                                  on_error);
     const platform::posix::ServiceManager manager(platform.system);

@@ -11,6 +11,9 @@ namespace {
 
 /// Most that one idle() counts for: a process that stood still proves nothing of its clients.
 constexpr std::int64_t kMaxCountedIdleNs = 100 * kNanosPerMilli;
+/// How long one request may wait for the consensus module, in driver timeouts. It is longer than
+/// the driver takes to notice that a module has died.
+constexpr std::int64_t kRequestWaitInDriverTimeouts = 3;
 
 }  // namespace
 
@@ -31,26 +34,53 @@ void ServiceContainer::Impl::for_each_session(const std::function<void(ClientSes
                             kNames[static_cast<std::size_t>(callback_)]));
 }
 
-bool ServiceContainer::Impl::schedule_timer(std::int64_t id, std::int64_t deadline) {
+/// Repeats `attempt` until the module has the request. Dropping one would make this member differ
+/// from the others, so the only other way out is to stop the container.
+template <typename Attempt>
+bool ServiceContainer::Impl::hand_over(std::string_view request, const Attempt& attempt) {
     check_may_send();
-    return module_->schedule_timer(id, deadline);
+    for (std::int64_t waited_ns = 0; !attempt(); waited_ns += timed_idle()) {
+        if (planted(Fault::service_request_dropped)) return false;
+        if (waited_ns / kRequestWaitInDriverTimeouts < context_.driver_timeout_ns) continue;
+        throw AgentTermination(
+            fmt::format(
+                "the consensus module did not accept the service's {} at log position {} "
+                "within {} ({} times aeron.driver.timeout): check the module's error log "
+                "and restart this member",
+                request, log_position_,
+                format_duration_ns(kRequestWaitInDriverTimeouts * context_.driver_timeout_ns),
+                kRequestWaitInDriverTimeouts),
+            false);
+    }
+    return true;
+}
+
+bool ServiceContainer::Impl::schedule_timer(std::int64_t id, std::int64_t deadline) {
+    return hand_over("timer", [&] { return module_->schedule_timer(id, deadline); });
 }
 
 bool ServiceContainer::Impl::cancel_timer(std::int64_t id) {
-    check_may_send();
-    return module_->cancel_timer(id);
+    return hand_over("timer cancellation", [&] { return module_->cancel_timer(id); });
 }
 
 std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
-    check_may_send();
-    return module_->offer(leadership_term_id_, message);
+    std::int64_t result = 0;
+    hand_over("message", [&] {
+        result = module_->offer(leadership_term_id_, message);
+        return result > 0;
+    });
+    return result;
 }
 
 bool ServiceContainer::Impl::request_close(std::int64_t session_id) {
-    if (!sessions_.contains(session_id)) {
-        throw Error(fmt::format("unknown clusterSessionId: {}", session_id));
-    }
-    return module_->close_session(session_id);
+    if (!sessions_.contains(session_id)) return true;  // called from its on_session_close
+    return hand_over("session close", [&] { return module_->close_session(session_id); });
+}
+
+std::int64_t ServiceContainer::Impl::timed_idle() {
+    const std::int64_t began_ns = platform_.clock.nano_time();
+    idle(0);
+    return std::min(platform_.clock.nano_time() - began_ns, kMaxCountedIdleNs);
 }
 
 void ServiceContainer::Impl::idle(int work_count) {
@@ -71,10 +101,8 @@ bool ServiceContainer::Impl::wait_for(ClientSession& waiting) {
     const auto found = sessions_.find(waiting.id());
     if (found == sessions_.end() || found->second->is_closing()) return false;
     ContainerSession& session = *found->second;
-    const std::int64_t began_ns = platform_.clock.nano_time();
-    idle(0);
+    const std::int64_t waited_ns = session.add_wait(timed_idle());
     const std::int64_t now_ns = platform_.clock.nano_time();
-    const std::int64_t waited_ns = session.add_wait(std::min(now_ns - began_ns, kMaxCountedIdleNs));
     const std::int64_t limit_ns = patience_.limit_ns(now_ns);
     if (waited_ns < limit_ns) return true;
     patience_.gave_up(now_ns);
@@ -84,7 +112,7 @@ bool ServiceContainer::Impl::wait_for(ClientSession& waiting) {
                              session.id(), format_duration_ns(limit_ns)),
                  kGenericError, Severity::warn));
     session.miss_answers();
-    while (!session.close()) idle(0);
+    session.close();
     return false;
 }
 

@@ -5,6 +5,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
+#include "tern/cluster/client/driver_connection.hpp"
 #include "tern/cluster/mark_file_places.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -97,7 +98,7 @@ void ServiceContainer::Impl::connect() {
     context.use_conductor_invoker = true;
     context.error_handler = [this](const std::exception& error) { report(error); };
     context.await_idle = [this] { wait_idle(0); };
-    aeron_ = client::Aeron::connect(std::move(context), platform_);
+    aeron_ = connect_to_driver(std::move(context), platform_);
     is_aeron_owned_ = true;
 }
 
@@ -396,7 +397,8 @@ int ServiceContainer::Impl::take_snapshot() {
     const int work = taker_->do_work();
     if (!taker_->is_finished()) return work;
     if (!taker_->error().empty()) {
-        report(Error(fmt::format("service snapshot failed: {}", taker_->error())));
+        report(Error(fmt::format("service snapshot failed at log position {}: {}", log_position_,
+                                 taker_->error())));
     }
     const std::int64_t duration_ns = platform_.clock.nano_time() - snapshot_started_ns_;
     counters_.max_snapshot->propose_max(duration_ns);
@@ -502,9 +504,26 @@ void ServiceContainer::Impl::wait_idle(int work_count) {
     }
 }
 
-void ServiceContainer::Impl::report(const std::exception& error) noexcept {
+void ServiceContainer::Impl::count_error() noexcept {
     ++error_count_;
     if (counters_.errors) counters_.errors->increment();
+}
+
+[[gnu::noinline]] void ServiceContainer::Impl::report_callback_error(
+    const CallbackSite& site, const std::exception& error) noexcept {
+    count_error();
+    const Error located = locate_error(error, site, log_position_);
+    error_log_->record(platform_.clock.epoch_ms(),
+                       callback_errors_.take(error) ? located : recurring_error(error, site));
+    if (callback_error_handler_) {
+        callback_error_handler_(located);
+    } else if (context_.error_handler) {
+        context_.error_handler(error);
+    }
+}
+
+void ServiceContainer::Impl::report(const std::exception& error) noexcept {
+    count_error();
     if (error_log_) error_log_->record(platform_.clock.epoch_ms(), error);
     if (context_.error_handler) context_.error_handler(error);
 }
@@ -529,6 +548,9 @@ void ServiceContainer::quiesce() noexcept { impl_->quiesce(); }
 void ServiceContainer::on_close() { impl_->close(); }
 void ServiceContainer::interrupt_after(std::int64_t timeout_ns) noexcept {
     impl_->interrupt_after(timeout_ns);
+}
+void ServiceContainer::set_callback_error_handler(ErrorHandler handler) {
+    impl_->set_callback_error_handler(std::move(handler));
 }
 std::string_view ServiceContainer::role_name() const { return impl_->name(); }
 ServiceContainerStatus ServiceContainer::status() const { return impl_->status(); }

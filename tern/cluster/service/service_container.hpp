@@ -17,8 +17,9 @@
 //
 // Errors: the constructor throws and leaves nothing open. A running container counts errors
 // (counter 215) and records them in the error log of its mark file; an exception out of a log
-// callback is recorded and the service goes on with the next message (CST-5.3). An expected end
-// leaves do_work() as AgentTermination(expected), after the termination hook, and is no error.
+// callback is recorded with its log position and session, and the service goes on with the next
+// message (CST-5.3). An expected end leaves do_work() as AgentTermination(expected), after the
+// termination hook, and is no error.
 //
 // Thread safety: one thread at a time; status() from that thread; interrupt_after() from any.
 
@@ -68,6 +69,12 @@ class ServiceContainer final : public Agent {
     /// For whoever is about to close the container: a service that still waits in Cluster::idle()
     /// when the time has passed is thrown out of it, so that its thread can be joined.
     void interrupt_after(std::int64_t timeout_ns) noexcept;
+
+    /// From now on `handler` receives the exceptions of the service's callbacks, as an Error whose
+    /// text names the callback, the log position and the session or timer. Without it, the
+    /// context's error_handler receives them as they were thrown. On the container's thread, or
+    /// before that starts.
+    void set_callback_error_handler(ErrorHandler handler);
 
     [[nodiscard]] ServiceContainerStatus status() const;
     /// What its mark file says: about once a second the time, and INT64_MAX until its cluster is

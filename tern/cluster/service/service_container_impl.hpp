@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/callback_errors.hpp"
 #include "tern/cluster/service/client_patience.hpp"
 #include "tern/cluster/service/module_link.hpp"
 #include "tern/cluster/service/service_container.hpp"
@@ -32,6 +33,9 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void close() noexcept;
     void interrupt_after(std::int64_t timeout_ns) noexcept {
         interrupt_ns_.store(platform_.clock.nano_time() + timeout_ns, std::memory_order_relaxed);
+    }
+    void set_callback_error_handler(ErrorHandler handler) {
+        callback_error_handler_ = std::move(handler);
     }
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
     [[nodiscard]] ServiceContainerStatus status() const;
@@ -122,10 +126,20 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void call_on_terminate() noexcept;
     void track_cycle(std::int64_t started_ns);
     void wait_idle(int work_count);
+    void count_error() noexcept;
+    void report_callback_error(const CallbackSite& site, const std::exception& error) noexcept;
     template <typename Step>
     void try_step(Step&& step) noexcept;
 
+    // service_cluster.cpp
+    template <typename Attempt>
+    bool hand_over(std::string_view request, const Attempt& attempt);
+    /// Idles once, and returns the time that counts as waited.
+    std::int64_t timed_idle();
+
     // service_log.cpp
+    template <typename Action>
+    void call_service(const CallbackSite& site, const Action& action);
     void begin_join();
     int do_join();
     void attach_image();
@@ -170,6 +184,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::array<std::int64_t, 5> counter_registrations_{};
     Counters counters_;
     std::int64_t error_count_ = 0;
+    CallbackErrorBudget callback_errors_;
+    ErrorHandler callback_error_handler_;
 
     State state_ = State::open_streams;
     Callback callback_ = Callback::none;

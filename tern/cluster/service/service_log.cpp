@@ -26,6 +26,18 @@ Message decode_logged(ConstBytes bytes) {
 
 }  // namespace
 
+/// Runs a callback. Its exception is reported, and the service continues with the next entry.
+template <typename Action>
+void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action& action) {
+    try {
+        action();
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (const std::exception& error) {
+        report_callback_error(site, error);
+    }
+}
+
 void ServiceContainer::Impl::begin_join() {
     joining_ = std::move(*requests_.join);
     requests_.join.reset();
@@ -106,7 +118,9 @@ bool ServiceContainer::Impl::are_responses_open() {
 
 void ServiceContainer::Impl::set_role(Role role) {
     if (std::exchange(role_, role) == role) return;
-    within(Callback::role_change, [&] { context_.service->on_role_change(role); });
+    call_service({"on_role_change"}, [&] {
+        within(Callback::role_change, [&] { context_.service->on_role_change(role); });
+    });
 }
 
 int ServiceContainer::Impl::poll_log() {
@@ -186,8 +200,11 @@ void ServiceContainer::Impl::on_session_message(const message::SessionMessageHea
         const auto found = sessions_.find(from.cluster_session_id);
         last_speaker_ = found == sessions_.end() ? nullptr : found->second.get();
     }
-    context_.service->on_session_message(last_speaker_, from.timestamp,
-                                         bytes.subspan(kSessionHeaderLength), header);
+    const std::string_view subject = from.cluster_session_id >= 0 ? "session" : "";
+    call_service({"on_session_message", subject, from.cluster_session_id}, [&] {
+        context_.service->on_session_message(last_speaker_, from.timestamp,
+                                             bytes.subspan(kSessionHeaderLength), header);
+    });
 }
 
 client::ControlledAction ServiceContainer::Impl::on_session_open(ConstBytes bytes,
@@ -214,7 +231,9 @@ client::ControlledAction ServiceContainer::Impl::on_session_open(ConstBytes byte
             fmt::format("clashing open clusterSessionId={} leadershipTermId={} logPosition={}",
                         open.cluster_session_id, open.leadership_term_id, position));
     }
-    context_.service->on_session_open(*entry->second, cluster_time_);
+    ClientSession& session = *entry->second;
+    call_service({"on_session_open", "session", session.id()},
+                 [&] { context_.service->on_session_open(session, cluster_time_); });
     return client::ControlledAction::continue_;
 }
 
@@ -232,15 +251,18 @@ void ServiceContainer::Impl::on_session_close(ConstBytes bytes, std::int64_t pos
                     kGenericError, Severity::warn);
     }
     session.mapped()->disconnect(*aeron_);
-    context_.service->on_session_close(*session.mapped(), cluster_time_,
-                                       static_cast<CloseReason>(close.close_reason));
+    call_service({"on_session_close", "session", close.cluster_session_id}, [&] {
+        context_.service->on_session_close(*session.mapped(), cluster_time_,
+                                           static_cast<CloseReason>(close.close_reason));
+    });
 }
 
 void ServiceContainer::Impl::on_timer(ConstBytes bytes, std::int64_t position) {
     const auto timer = decode_logged<message::TimerEvent>(bytes);
     log_position_ = position;
     cluster_time_ = timer.timestamp;
-    context_.service->on_timer_event(timer.correlation_id, cluster_time_);
+    call_service({"on_timer_event", "timer", timer.correlation_id},
+                 [&] { context_.service->on_timer_event(timer.correlation_id, cluster_time_); });
 }
 
 client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
@@ -282,9 +304,11 @@ void ServiceContainer::Impl::on_new_term(ConstBytes bytes) {
     if (term.time_unit != message::ClusterTimeUnit::null) {
         time_unit_ = static_cast<TimeUnit>(term.time_unit);
     }
-    context_.service->on_new_leadership_term_event(
-        term.leadership_term_id, term.log_position, term.timestamp, term.term_base_log_position,
-        term.leader_member_id, term.log_session_id, time_unit_, term.app_version);
+    call_service({"on_new_leadership_term_event", "term", term.leadership_term_id}, [&] {
+        context_.service->on_new_leadership_term_event(
+            term.leadership_term_id, term.log_position, term.timestamp, term.term_base_log_position,
+            term.leader_member_id, term.log_session_id, time_unit_, term.app_version);
+    });
 }
 
 }  // namespace tern::cluster

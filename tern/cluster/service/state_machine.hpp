@@ -16,7 +16,8 @@
 //     }
 //
 // The state must follow from the messages alone, as clustered_service.hpp says; its other callbacks
-// (sessions, timers, roles) can be overridden, too. Thread safety: as there.
+// (sessions, timers, roles) can be overridden, too. Scheduling or cancelling a timer, offering a
+// message and closing a session need no retry. Thread safety: as there.
 
 #include <string_view>
 
