@@ -48,11 +48,11 @@ ControlledAction LogReader::on_message(ConstBytes message, const client::Header&
     if (is_session_message(message) && session_header_of(message).cluster_session_id >= 0) {
         return ControlledAction::continue_;
     }
-    return on_event(message, header.position(), is_caught_up);
+    return on_event(message, header, is_caught_up);
 }
 
 [[gnu::noinline]] ControlledAction LogReader::on_event(ConstBytes message,
-                                                       std::int64_t log_position,
+                                                       const client::Header& frame,
                                                        bool is_caught_up) {
     const auto header = wire::MessageHeader::read(message);
     if (!header || header->schema_id != msg::kSchema.id) {
@@ -64,11 +64,10 @@ ControlledAction LogReader::on_message(ConstBytes message, const client::Header&
             on_session_message(message);
             break;
         case msg::TimerEvent::kId:
-            if (!is_caught_up) return ControlledAction::abort;
-            on_timer(message);
+            if (!on_timer(message, frame, is_caught_up)) return ControlledAction::abort;
             break;
         case msg::SessionOpenEvent::kId:
-            on_session_open(message, log_position);
+            on_session_open(message, frame.position());
             break;
         case msg::SessionCloseEvent::kId:
             on_session_close(message);
@@ -99,10 +98,20 @@ void LogReader::on_session_message(ConstBytes message) {
     core_.trackers[static_cast<std::size_t>(swept)].sweep_logged(header.cluster_session_id);
 }
 
-void LogReader::on_timer(ConstBytes message) {
+bool LogReader::on_timer(ConstBytes message, const client::Header& frame, bool is_caught_up) {
     const auto timer = decode_log_message<msg::TimerEvent>(message);
-    if (planted(Fault::replayed_timer_fires_again)) return;
-    core_.timers->cancel(timer.correlation_id);
+    const bool is_due = core_.timers->is_due(timer.correlation_id, timer.timestamp);
+    const std::int64_t begin = frame.position() - (frame.next_term_offset() - frame.term_offset());
+    const bool is_in_batch = begin == last_timer_end_ && timer.timestamp == last_timer_timestamp_;
+    if (!is_caught_up && !(is_in_batch && is_due)) return false;
+    last_timer_end_ = frame.position();
+    last_timer_timestamp_ = timer.timestamp;
+    // A timer with a later deadline was moved after the leader had appended this event. It is
+    // still scheduled on the leader, and so it stays scheduled here.
+    if (is_due && !planted(Fault::replayed_timer_fires_again)) {
+        core_.timers->cancel(timer.correlation_id);
+    }
+    return true;
 }
 
 void LogReader::on_session_open(ConstBytes message, std::int64_t log_position) {

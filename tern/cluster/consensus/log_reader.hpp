@@ -7,6 +7,12 @@
 // before a timer event until the services have caught up: whether the event is that of a timer
 // which is still scheduled depends on all that they asked for before (CON-9.4).
 //
+// Adjacent timer events with one timestamp are a batch, and the reader waits only before the first.
+// A later event of the batch is applied at once if its timer is known to be due. Any request for
+// that timer which is still unread comes from a callback of the same batch. The leader received it
+// after appending the event, or it would have ended the batch (make_timer_service()). So the
+// request takes effect after the event here, as it did on the leader.
+//
 // Malformed messages and incompatible ones throw Error, fatal where the member cannot go on.
 //
 // Thread safety: the module's thread.
@@ -48,10 +54,11 @@ class LogReader {
     [[nodiscard]] client::ControlledAction on_message(ConstBytes message,
                                                       const client::Header& header);
     /// All but the messages of clients, which are nothing to the module.
-    client::ControlledAction on_event(ConstBytes message, std::int64_t log_position,
+    client::ControlledAction on_event(ConstBytes message, const client::Header& frame,
                                       bool is_caught_up);
     void on_session_message(ConstBytes message);
-    void on_timer(ConstBytes message);
+    /// False when the event has to wait for the services.
+    [[nodiscard]] bool on_timer(ConstBytes message, const client::Header& frame, bool is_caught_up);
     void on_session_open(ConstBytes message, std::int64_t log_position);
     void on_session_close(ConstBytes message);
     void on_cluster_action(ConstBytes message);
@@ -60,6 +67,8 @@ class LogReader {
     ReplicaState& core_;
     OnNewTerm on_new_term_;
     bool is_caught_up_ = false;
+    std::int64_t last_timer_end_ = kNullPosition;  // log position after the latest timer event
+    std::int64_t last_timer_timestamp_ = 0;
     bool has_acted_ = false;  // on a cluster action, in this turn
     client::ImageControlledFragmentAssembler<Handler> assembler_;
 };

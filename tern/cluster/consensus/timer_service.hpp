@@ -36,6 +36,8 @@ class TimerService {
     virtual void schedule(std::int64_t correlation_id, std::int64_t deadline) = 0;
     /// Whether it was scheduled.
     virtual bool cancel(std::int64_t correlation_id) = 0;
+    /// Whether it is scheduled with a deadline <= now.
+    [[nodiscard]] virtual bool is_due(std::int64_t correlation_id, std::int64_t now) const = 0;
     /// All timers, in an order that depends only on the calls made before.
     virtual void for_each(const Visit& visit) const = 0;
     /// Winds the clock to `now` (never backwards): after a snapshot load and on becoming leader.
@@ -48,6 +50,7 @@ class PriorityHeapTimerService final : public TimerService {
     int poll(std::int64_t now, const Expire& expire) override;
     void schedule(std::int64_t correlation_id, std::int64_t deadline) override;
     bool cancel(std::int64_t correlation_id) override;
+    [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override;
     void for_each(const Visit& visit) const override;
     void set_current_time(std::int64_t) override {}
     [[nodiscard]] std::size_t size() const override { return heap_.size(); }
@@ -76,6 +79,7 @@ class WheelTimerService final : public TimerService {
     int poll(std::int64_t now, const Expire& expire) override;
     void schedule(std::int64_t correlation_id, std::int64_t deadline) override;
     bool cancel(std::int64_t correlation_id) override;
+    [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override;
     void for_each(const Visit& visit) const override;
     void set_current_time(std::int64_t now) override;
     [[nodiscard]] std::size_t size() const override { return place_by_id_.size(); }
@@ -114,6 +118,10 @@ class WheelTimerService final : public TimerService {
 
 /// By upstream's supplier names "io.aeron.cluster.WheelTimerServiceSupplier" and
 /// "io.aeron.cluster.PriorityHeapTimerServiceSupplier"; throws ConfigurationError for others.
+///
+/// The result keeps one more rule, on which LogReader relies. Suppose that timers expire at time T,
+/// and a timer that is also due at T is cancelled or moved before its turn. If a deadline <= T is
+/// then requested, nothing more expires until the clock has left T.
 [[nodiscard]] std::unique_ptr<TimerService> make_timer_service(std::string_view supplier,
                                                                std::int64_t wheel_tick_resolution,
                                                                std::int32_t ticks_per_wheel);
