@@ -242,6 +242,8 @@ void reschedule_within_a_batch(Run& run, const std::string& timer_service) {
         if (id % 10 == 2) cluster.schedule_timer(id + kAhead, now);
         if (id % 10 == 4) cluster.schedule_timer(id + kAhead, now + kNeverMs);
         if (id % 10 == 6) cluster.cancel_timer(id + kAhead);
+        // A timer at the end of the backlog moves to its front.
+        if (id % 10 == 0) cluster.schedule_timer(kBurstLength - 1 - id, 0);
     };
     ScriptedCluster members(run, 1, {schedule_burst, on_timer},
                             {{"aeron.cluster.timer.service.supplier", timer_service}});
