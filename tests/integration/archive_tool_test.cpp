@@ -228,6 +228,7 @@ TEST_F(ArchiveTool, CapacityIsToldAndGrows) {
     EXPECT_EQ(run({"count-entries"}).out, "3\n");
     EXPECT_THROW(run({"capacity", "2147483648"}), ConfigurationError);
     EXPECT_THROW(run({"capacity", "1m"}), ConfigurationError);
+    EXPECT_EQ(run({"max-entries", "100000"}).exit_code, 255) << "it resizes nothing";
 }
 
 TEST_F(ArchiveTool, AsksBeforeWhatCannotBeUndone) {

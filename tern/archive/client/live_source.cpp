@@ -91,9 +91,9 @@ void LiveSource::on_no_image() {
     if (is_absence_reported_ || clock_.nano_time() - image_deadline_ns_ < 0) return;
     is_absence_reported_ = true;
     report(Error(
-        fmt::format("No image became available on the live subscription within {}. This could be "
-                    "caused by the publisher being down, or by a misconfiguration of the "
-                    "subscriber or a firewall between them.",
+        fmt::format("No image became available on the live stream in {}. Check that its publisher "
+                    "is running, that both ends use the same channel and stream id, and that the "
+                    "network lets UDP through.",
                     format_duration_ns(context_.archive.message_timeout_ns)),
         kGenericError, Severity::warn));
 }

@@ -13,54 +13,33 @@ namespace tern::tools {
 
 namespace {
 
-constexpr std::string_view kArchiveToolHelp =
-    R"(Usage: <archive-dir> <command> (items in square brackets are optional)
+constexpr std::string_view kArchiveCommandList = R"(Commands that only read:
+  describe [ID]     List the valid recordings, or show recording ID in whatever state it is.
+  describe-all      List every recording with its state, including invalid ones.
+  dump [LIMIT]      Print each recording's frames, asking whether to continue after every LIMIT.
+  count-entries     Print how many recordings are valid.
+  errors            Show the error logs of the archive and its media driver.
+  pid               Print the process id of the archive.
 
-  capacity [capacity in bytes]: gets or increases catalog capacity.
+Commands that write, and refuse to run while the archive is running:
+  verify [ID] [-a] [-checksum NAME]
+                    Check one recording, or all, against the segment files. Repairs a torn tail
+                    and marks a damaged recording invalid. Reads only the last segment of each
+                    recording unless -a is given. With -checksum it also checks every frame.
+  checksum NAME [ID] [-a]
+                    Write checksums into the catalog and the frames of one recording, or all.
+                    Covers only the last segment of each recording unless -a is given.
+  mark-invalid ID   Hide a recording from clients. The next compact deletes it.
+  mark-valid ID     Undo mark-invalid.
+  compact           Permanently delete every recording that is not valid, with its segment files.
+  delete-orphaned-segments [ID]
+                    Permanently delete segment files that lie outside their recording's start
+                    and stop positions, such as detached segments.
+  capacity [BYTES]  Print the size of the catalog file, after growing it to BYTES if given.
+  migrate           Upgrade a directory in an old format to the current one, in place.
+  max-entries       Obsolete. Use capacity.
 
-  checksum className [recordingId] [-a]: computes and persists checksums.
-     checksums are computed using the specified Checksum implementation
-     (e.g. io.aeron.archive.checksum.Crc32).
-     Only the last segment file of each recording is processed by default,
-     unless flag '-a' is specified in which case all of the segment files are processed.
-
-  compact: compacts Catalog file by removing entries in non-valid state and deleting the
-     corresponding segment files.
-
-  count-entries: queries the number of `VALID` recording entries in the catalog.
-
-  delete-orphaned-segments [recordingId]: deletes orphaned recording segments that have been detached,
-     If recordingId is specified, only delete orphaned segments for that recording.
-     i.e. outside the start and stop recording range, but are not deleted.
-
-  describe: prints out descriptors for all valid recordings in the catalog.
-
-  describe recordingId: prints out descriptor for the specified recording entry in the catalog.
-
-  describe-all: prints out descriptors for all recordings in the catalog.
-
-  dump [data fragment limit per recording]: prints descriptor(s)
-     in the catalog and associated recorded data.
-
-  errors: prints errors for the archive and media driver.
-
-  max-entries [number of entries]: *** DEPRECATED: use `capacity` instead. ***
-
-  migrate: migrates archive MarkFile, Catalog, and recordings to the latest version.
-
-  pid: prints just PID of archive.
-
-  verify [recordingId] [-a] [-checksum className]: verifies descriptor(s) in the catalog
-     checking recording files availability and contents. Only the last segment file is
-     verified unless flag '-a' is specified, i.e. meaning verify all segment files.
-     To perform checksum for each data frame specify the '-checksum' flag together with
-     the Checksum implementation class name (e.g. io.aeron.archive.checksum.Crc32).
-     Faulty entries are marked as `INVALID`.
-
-  mark-invalid <recordingId>: marks a recording as invalid. 
-
-  mark-valid <recordingId>: marks a previously invalidated recording as valid. 
-
+ID is a recording id. NAME is CRC-32 or CRC-32C; Aeron's class names for them also work.
 )";
 
 }  // namespace
@@ -86,7 +65,11 @@ std::span<const ArchiveTool::Command> ArchiveTool::commands() {
     return kCommands;
 }
 
-std::string ArchiveTool::help() { return std::string(kArchiveToolHelp); }
+std::string ArchiveTool::help() {
+    return "Usage: tern archive-tool DIR COMMAND [ARGUMENTS] [OPTIONS]\n\n" + command_list();
+}
+
+std::string ArchiveTool::command_list() { return std::string(kArchiveCommandList); }
 
 ArchiveTool::ArchiveTool(ArchiveToolOptions options, platform::Platform platform,
                          ArchiveToolStreams streams)
@@ -172,7 +155,7 @@ bool ArchiveTool::ask(std::string_view question) {
     streams_.flush();
     auto answer = streams_.answer();
     if (!answer) {
-        throw NoAnswerError("no answer on standard input; with --yes it is yes");
+        throw NoAnswerError("no answer on standard input; pass --yes to confirm without a prompt");
     }
     std::ranges::transform(*answer, answer->begin(),
                            [](char c) { return c >= 'A' && c <= 'Z' ? char(c - 'A' + 'a') : c; });

@@ -1,6 +1,7 @@
 #pragma once
 // What `tern archive-tool` does: upstream's ArchiveTool on an archive directory (ARC-11), its
-// output the same to the byte, and more of what an operator needs.
+// results the same to the byte, and more of what an operator needs. Help and prompts are Tern's
+// own.
 //
 // Commands that read work on a running archive and on one that has ended. Those that write refuse
 // while an archive runs in the directory, and look again before each change. What they find and
@@ -53,8 +54,9 @@ class ArchiveTool {
     /// Runs a command with its arguments; returns the exit code.
     int run(std::span<const std::string> words);
 
-    /// As upstream prints it.
+    /// The usage line and command_list().
     [[nodiscard]] static std::string help();
+    [[nodiscard]] static std::string command_list();
 
   private:
     using Arguments = std::span<const std::string>;

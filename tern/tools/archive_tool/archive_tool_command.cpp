@@ -97,15 +97,13 @@ void add_command(Command& tern, const std::string& name, const std::string& desc
     auto line = std::make_shared<ArchiveToolArguments>();
     Command command = tern.add_command(name, description);
     command.take_words("DIR COMMAND [ARGUMENTS] [OPTIONS]");
-    add_directory_options(command, line->named, "The same as DIR");
+    add_directory_options(command, line->named, "Same as DIR");
     command.add_flag("--json", line->json,
-                     "One JSON object, for machines; dump: one for each recording and frame");
-    command.add_flag("--yes", line->yes, "Answer every question so");
+                     "Print one JSON object; dump prints one per recording and frame");
+    command.add_flag("--yes", line->yes, "Answer yes to every prompt");
     command.add_flag("--progress", line->progress,
-                     "Say how far long work is, also when standard error is no terminal");
-    command.footer(ArchiveTool::help() +
-                   "Commands that write refuse while the archive is running.\n\n"
-                   "Examples:\n" +
+                     "Report progress even when standard error is not a terminal");
+    command.footer(ArchiveTool::command_list() + "\nExamples:\n" +
                    fmt::format("  tern {0} /var/lib/aeron/archive describe\n"
                                "  tern {0} /var/lib/aeron/archive verify -a -checksum CRC-32C\n"
                                "  tern {0} /var/lib/aeron/archive compact --yes --json",
@@ -121,8 +119,8 @@ void add_command(Command& tern, const std::string& name, const std::string& desc
 }  // namespace
 
 void add_archive_tool_commands(Command& tern) {
-    add_command(tern, "archive-tool", "Look at, verify and mend an archive's files");
-    add_command(tern, "catalog-tool", "The same as archive-tool");
+    add_command(tern, "archive-tool", "Inspect, verify or repair an archive's files");
+    add_command(tern, "catalog-tool", "Alias of archive-tool");
 }
 
 }  // namespace tern::tools

@@ -128,11 +128,12 @@ int ArchiveTool::count_entries(Arguments) {
     return kExitSuccess;
 }
 
-int ArchiveTool::max_entries(Arguments) {
+int ArchiveTool::max_entries(Arguments arguments) {
     constexpr std::string_view kMessage = "max-entries is deprecated please use capacity.";
     print(kMessage);
     json_["message"] = kMessage;
-    return kExitSuccess;
+    if (arguments.empty()) return kExitSuccess;
+    return fail("the catalog was not resized; use: capacity BYTES", kExitRefused);
 }
 
 int ArchiveTool::pid(Arguments) {

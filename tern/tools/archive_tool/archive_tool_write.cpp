@@ -46,10 +46,9 @@ int ArchiveTool::verify(Arguments words) {
         {.confirm_cut =
              [this](const std::string& path) {
                  return ask(fmt::format(
-                     "Last fragment in segment file: {} straddles a page boundary,\n"
-                     "i.e. it is not possible to verify if it was written correctly.\n\n"
-                     "Please choose the corrective action: (y) to truncate the file or (n) to do "
-                     "nothing",
+                     "The last frame in {} crosses a page boundary and has no usable checksum,\n"
+                     "so a crash may have left it half written.\n\n"
+                     "Discard that frame? Answering n keeps it. (y/n)",
                      platform_.storage.absolute(path)));
              },
          .before_change = [this] { directory_.refuse_while_running(); },
@@ -176,8 +175,8 @@ int ArchiveTool::mark_invalid(Arguments arguments) {
 int ArchiveTool::compact(Arguments) {
     directory_.refuse_while_running();
     json_["is_done"] = false;
-    if (!confirm("WARNING: Compacting the Catalog is non-recoverable operation! All non-ACTIVE "
-                 "recordings will be deleted along with the corresponding segment files.")) {
+    if (!confirm("WARNING: compact permanently deletes every recording that is not valid, and its "
+                 "segment files. To see which, run describe-all.")) {
         return kExitSuccess;
     }
     directory_.refuse_while_running();
@@ -202,12 +201,10 @@ int ArchiveTool::delete_orphaned_segments(Arguments arguments) {
     if (!arguments.empty()) id = parse_number(arguments.front(), "recordingId", 0);
     directory_.refuse_while_running();
     json_["is_done"] = false;
-    const auto warning =
-        id ? fmt::format(
-                 "WARNING: All orphaned segment files owned by the RecordingId[{}] will be "
-                 "deleted.",
-                 *id)
-           : std::string("WARNING: All orphaned segment files will be deleted.");
+    const auto warning = fmt::format(
+        "WARNING: this permanently deletes the segment files that lie outside {}, including "
+        "detached segments that could still be attached again.",
+        id ? fmt::format("recording {}", *id) : "their recordings");
     if (!confirm(warning)) return kExitSuccess;
     auto catalog = open_catalog(platform::Access::read_write);
     if (id) (void)find_entry(catalog, *id);
@@ -224,8 +221,8 @@ int ArchiveTool::delete_orphaned_segments(Arguments arguments) {
 int ArchiveTool::migrate(Arguments) {
     directory_.refuse_while_running();
     json_["is_done"] = false;
-    if (!confirm("WARNING: please ensure archive is not running and that a backup has been taken "
-                 "of the archive directory before attempting migration(s).")) {
+    if (!confirm("WARNING: migrate rewrites the archive's files in place, and older software may "
+                 "not be able to read them afterwards. Copy the directory first.")) {
         return kExitSuccess;
     }
     directory_.refuse_while_running();
