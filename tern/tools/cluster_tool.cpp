@@ -15,6 +15,7 @@
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/error_text.hpp"
 #include "tern/tools/json.hpp"
+#include "tern/tools/life.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -59,54 +60,53 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
     static constexpr ToggleCommand kSnapshot{ControlToggle::snapshot, ModuleState::active,
                                              30 * kNanosPerSecond};
     static constexpr ToggleCommand kSuspend{ControlToggle::suspend, ModuleState::active, 0};
-    static constexpr ToggleCommand kResume{ControlToggle::resume, ModuleState::suspended,
-                                           kNanosPerSecond};
+    static constexpr ToggleCommand kResume{ControlToggle::resume, ModuleState::suspended, 0};
     static constexpr ToggleCommand kShutdown{ControlToggle::shutdown, ModuleState::active, 0};
     static constexpr ToggleCommand kAbort{ControlToggle::abort, ModuleState::active, 0};
     static constexpr ToggleCommand kValidate{cluster::NodeControlToggle::validate_recording_log,
                                              ModuleState::active, 30 * kNanosPerSecond};
     static const std::array kCommands{
-        Command{"describe", "prints out all descriptors in the mark file.",
+        Command{"describe", "Print the mark files of the consensus module and its services.",
                 [](ClusterTool& tool, Arguments) { return tool.describe(); }},
-        Command{"pid", "prints PID of cluster component.",
+        Command{"pid", "Print the process id of the consensus module or backup.",
                 [](ClusterTool& tool, Arguments) { return tool.pid(); }},
-        Command{"recovery-plan", "[service count] prints recovery plan of cluster component.",
+        Command{"recovery-plan", "Show what a restart would load. Takes the number of services.",
                 [](ClusterTool& tool, Arguments a) { return tool.recovery_plan(a); }},
-        Command{"recording-log", "prints recording log of cluster component.",
+        Command{"recording-log", "List the terms and snapshots in recording.log.",
                 [](ClusterTool& tool, Arguments) { return tool.recording_log(); }},
         Command{"sort-recording-log",
-                "reorders entries in the recording log to match the order in memory.",
+                "Sort recording.log (stopped node). Fails if it is already sorted.",
                 [](ClusterTool& tool, Arguments) { return tool.sort_recording_log(); }},
         Command{"seed-recording-log-from-snapshot",
-                "creates a new recording log based on the latest valid snapshot.",
+                "Drop the log and keep only the newest snapshot (stopped node).",
                 [](ClusterTool& tool, Arguments) { return tool.seed_recording_log(); }},
-        Command{"errors", "prints Aeron and cluster component error logs.",
+        Command{"errors", "Show the error logs of the module, its driver and its services.",
                 [](ClusterTool& tool, Arguments) { return tool.errors(); }},
-        Command{"list-members", "prints leader memberId and active members.",
+        Command{"list-members", "List the members, their log positions and the leader.",
                 [](ClusterTool& tool, Arguments) { return tool.list_members(); }},
-        Command{"backup-query", "[delay] get, or set, time of next backup query.",
+        Command{"backup-query", "Show when a backup next polls; pass a delay to reschedule it.",
                 [](ClusterTool& tool, Arguments a) { return tool.backup_query(a); }},
         Command{"invalidate-latest-snapshot",
-                "marks the latest snapshot as a invalid so the previous is loaded.",
+                "Make the next start ignore the newest snapshot (stopped node).",
                 [](ClusterTool& tool, Arguments) { return tool.invalidate_latest_snapshot(); }},
-        Command{"is-leader", "returns zero if the cluster node is leader, non-zero if not.",
+        Command{"is-leader", "Exit with 0 only if this node is running and is the leader.",
                 [](ClusterTool& tool, Arguments) { return tool.is_leader(); }},
-        Command{"snapshot", "triggers a snapshot on the leader.",
+        Command{"snapshot", "Take a snapshot and wait until the leader has stored it.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kSnapshot); }},
-        Command{"suspend", "suspends appending to the log.",
+        Command{"suspend", "Pause the cluster, so that it accepts no commands.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kSuspend); }},
-        Command{"resume", "resumes appending to the log.",
+        Command{"resume", "Let a suspended cluster accept commands again.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kResume); }},
-        Command{"shutdown", "initiates an orderly stop of the cluster with a snapshot.",
+        Command{"shutdown", "Take a snapshot, then stop every member. See --wait.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kShutdown); }},
-        Command{"abort", "stops the cluster without a snapshot.",
+        Command{"abort", "Stop every member now; the next start replays the log.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kAbort); }},
         Command{
             "describe-latest-cm-snapshot",
-            "prints the contents of the latest valid consensus module snapshot.",
+            "Decode the consensus module's part of the newest snapshot.",
             [](ClusterTool& tool, Arguments) { return tool.describe_latest_module_snapshot(); }},
         Command{"validate-recording-log",
-                "triggers the cluster node to validate its recording log against the archive.",
+                "Start a check for snapshots that the archive lacks; see errors.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kValidate); }},
     };
     return kCommands;
@@ -117,9 +117,13 @@ bool ClusterTool::has_command(std::string_view name) {
 }
 
 std::string ClusterTool::help() {
-    std::string text = "Usage: <cluster-dir> <command> [options]\n";
+    return "Usage: tern cluster-tool DIR COMMAND [ARGS] [OPTIONS]\n\n" + command_list();
+}
+
+std::string ClusterTool::command_list() {
+    std::string text = "Commands:\n";
     for (const Command& command : commands()) {
-        append_format(text, "{:>{}}: {}\n", command.name, kNameColumn, command.help);
+        append_format(text, "  {:<{}} {}\n", command.name, kNameColumn, command.help);
     }
     return text;
 }
@@ -143,7 +147,8 @@ int ClusterTool::run(const std::string& command, std::span<const std::string> ar
         return kExitRefused;
     }
     if (options_.wait_ns && command != "shutdown") {
-        throw ConfigurationError(fmt::format("--wait belongs to shutdown, not to {}", command));
+        throw ConfigurationError(
+            fmt::format("--wait applies only to shutdown, not to {}", command));
     }
     const int exit_code = found->run(*this, arguments);
     if (options_.json) out_(to_line(json_));
@@ -180,6 +185,20 @@ bool ClusterTool::await_mark_file() {
 
 int ClusterTool::refuse_without_mark_file() {
     return fail(fmt::format("{} does not exist.", memory::kClusterMarkFileName));
+}
+
+bool ClusterTool::is_node_running() const {
+    if (!directory_.has_module()) return false;
+    // A crash can leave a mark file without a header. No node runs with such a file.
+    const auto path = directory_.module_mark_path();
+    if (platform_.storage.file_size(path) < memory::kMarkHeaderLength) return false;
+    return is_running(memory::ClusterMarkFile::open(platform_.storage, path), platform_);
+}
+
+int ClusterTool::refuse_while_running() {
+    return fail(fmt::format(
+        "{} was not changed because the node in {} is running. Stop the node and try again.",
+        cluster::kRecordingLogFileName, directory_.path()));
 }
 
 // --- commands on files
@@ -221,18 +240,30 @@ int ClusterTool::recording_log() {
 }
 
 int ClusterTool::sort_recording_log() {
+    if (is_node_running()) return refuse_while_running();
     const bool is_changed = cluster::sort_recording_log(platform_.storage, directory_.path());
     json_["sorted"] = is_changed;
     return is_changed ? kExitSuccess : kExitRefused;
 }
 
 int ClusterTool::seed_recording_log() {
+    if (is_node_running()) return refuse_while_running();
+    if (RecordingLog(platform_.storage, directory_.path(), RecordingLog::Open::read_only, 0)
+            .latest_snapshots(0)
+            .empty()) {
+        json_["seeded"] = false;
+        return fail(fmt::format(
+            "{} in {} was not changed because it lists no valid snapshot, and dropping the log "
+            "would lose all state. Start the cluster and take a snapshot first.",
+            cluster::kRecordingLogFileName, directory_.path()));
+    }
     cluster::seed_recording_log_from_snapshot(platform_.storage, directory_.path());
     json_["seeded"] = true;
     return kExitSuccess;
 }
 
 int ClusterTool::invalidate_latest_snapshot() {
+    if (is_node_running()) return refuse_while_running();
     const auto path = platform::join_path(directory_.path(), cluster::kRecordingLogFileName);
     if (!platform_.storage.exists(path)) throw Error(path + " does not exist");
     RecordingLog log(platform_.storage, directory_.path(), RecordingLog::Open::create_or_read_write,

@@ -2,8 +2,9 @@
 // What `tern cluster-tool` does: upstream's ClusterTool on a cluster directory (CST-11), and a
 // shutdown that waits until it is done.
 //
-// Commands that only read files work on a running node and on one that has ended. The others talk
-// to the running node through its driver; what they open there they close before they return.
+// Commands that only read files work on a running node and on one that has ended; those that edit
+// recording.log refuse while it runs. The others talk to the running node through its driver, and
+// succeed only once its counters show the effect. What they open they close before they return.
 // Waiting is polling with an idle strategy, up to a deadline.
 //
 // Exit codes are upstream's: 0 for success, 255 where upstream returns -1, 1 for what it throws.
@@ -51,8 +52,9 @@ class ClusterTool {
     int run(const std::string& command, std::span<const std::string> arguments);
 
     [[nodiscard]] static bool has_command(std::string_view name);
-    /// One line for each command, as upstream lays them out.
+    /// The usage line and command_list().
     [[nodiscard]] static std::string help();
+    [[nodiscard]] static std::string command_list();
 
   private:
     struct Command;
@@ -74,12 +76,16 @@ class ClusterTool {
     int backup_query(std::span<const std::string> arguments);
     int describe_latest_module_snapshot();
     int toggle(const ToggleCommand& command);
+    /// Sets the toggle and waits for the effect. Returns why that failed, or an empty text.
+    [[nodiscard]] std::string apply(const ToggleCommand& command, cluster::NodeControls& controls);
     int wait_for_end(const cluster::ShutdownWatch& watch, const cluster::NodeControls& controls,
                      std::int32_t member_id, std::int64_t timeout_ns);
     int report_snapshots(const cluster::ShutdownWatch& watch, std::int32_t member_id);
 
     [[nodiscard]] bool await_mark_file();
     [[nodiscard]] int refuse_without_mark_file();
+    [[nodiscard]] bool is_node_running() const;
+    [[nodiscard]] int refuse_while_running();
     [[nodiscard]] std::unique_ptr<client::Aeron> connect(const std::string& aeron_directory);
     /// Empty when the node has not answered in time: the tool's timeout, or `patience_ns` if
     /// longer.

@@ -34,6 +34,9 @@ int ClusterTool::backup_query(std::span<const std::string> arguments) {
     if (mark.component() != memory::ClusterComponent::backup) {
         return fail("not a cluster backup node");
     }
+    if (!is_node_running()) {
+        return fail(fmt::format("the backup in {} is not running", directory_.path()));
+    }
     const auto node = mark.fields();
     const auto path = platform::join_path(node.aeron_directory, memory::kCncFileName);
     if (!platform_.storage.exists(path)) {

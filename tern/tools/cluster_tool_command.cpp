@@ -60,22 +60,26 @@ int run(const ClusterToolArguments& line) {
 
 void add_cluster_tool_command(Command& tern) {
     auto line = std::make_shared<ClusterToolArguments>();
-    Command command = tern.add_command("cluster-tool", "Look at, and control, a node of a cluster");
-    command.add_option("DIR", line->directory, "Cluster directory of the node");
-    command.add_option("COMMAND", line->command, "What to do; see below");
+    Command command = tern.add_command("cluster-tool", "Inspect or control a cluster member");
+    command.add_option("DIR", line->directory, "The node's cluster directory");
+    command.add_option("COMMAND", line->command, "One of the commands below");
     command.add_option("ARGS", line->arguments, "Arguments of the command");
-    add_directory_options(command, line->named, "The same as DIR");
+    add_directory_options(command, line->named, "Same as DIR");
     command.add_seconds_flag(
         "--wait", line->is_waiting, line->wait_s, 0.0, 86'400.0,
-        fmt::format("With shutdown: wait until every member has acknowledged, at most so long "
-                    "(default {} s)",
+        fmt::format("With shutdown: wait up to SECONDS for every member to stop (default {})",
                     line->wait_s));
-    command.add_flag("--json", line->json, "One JSON object, for machines");
-    command.footer(ClusterTool::help() +
-                   "\nExamples:\n"
-                   "  tern cluster-tool /var/lib/aeron/cluster list-members\n"
-                   "  tern cluster-tool /var/lib/aeron/cluster shutdown --wait 30\n"
-                   "  tern cluster-tool /var/lib/aeron/cluster recovery-plan 1 --json");
+    command.add_flag("--json", line->json, "Print the result as one JSON object");
+    command.footer(
+        ClusterTool::command_list() +
+        "\nRun snapshot, suspend, resume, shutdown and abort on the leader. They succeed once\n"
+        "the leader has acted on the request. Without --wait, a successful shutdown has\n"
+        "begun but may not have finished.\n\n"
+        "Exit codes: 0 success, 255 refused or not confirmed, 1 other failure, 2 usage error.\n"
+        "\nExamples:\n"
+        "  tern cluster-tool /var/lib/aeron/cluster list-members\n"
+        "  tern cluster-tool /var/lib/aeron/cluster shutdown --wait 30\n"
+        "  tern cluster-tool /var/lib/aeron/cluster recovery-plan 1 --json");
     command.run_for_code([line] {
         take_named_directory(*line);
         return run(*line);

@@ -19,7 +19,7 @@ struct ClusterTool::Command {
 struct ClusterTool::ToggleCommand {
     std::variant<cluster::ControlToggle, cluster::NodeControlToggle> value;
     cluster::ModuleState expected_state;
-    std::int64_t wait_ns;  ///< until the toggle is neutral again; 0: does not wait
+    std::int64_t wait_ns;  ///< how long it may take to have an effect; 0: the default
 };
 
 [[nodiscard]] nlohmann::ordered_json rows_json(std::span<const cluster::RecordingLogEntry> rows);

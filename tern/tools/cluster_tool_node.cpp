@@ -11,7 +11,10 @@
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
+#include "tern/tools/cluster_tool_request.hpp"
 #include "tern/tools/command_line.hpp"
+#include "tern/tools/driver_files.hpp"
+#include "tern/tools/life.hpp"
 #include "tern/tools/module_snapshot_text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -24,6 +27,8 @@ using nlohmann::ordered_json;
 namespace {
 
 constexpr std::int64_t kMinQueryTimeoutNs = kNanosPerSecond;
+/// The least time that a node is given to act on a toggle.
+constexpr std::int64_t kMinEffectTimeoutNs = 10 * kNanosPerSecond;
 constexpr std::int32_t kArchiveResponseStreamId = 20;
 /// Where upstream's tool has snapshots replayed to.
 constexpr std::int32_t kToolStreamId = 103;
@@ -73,6 +78,32 @@ ordered_json to_json(const cluster::MemberReport& member) {
             {"archive_endpoint", member.archive_endpoint}};
 }
 
+std::string why_not_applied(RequestOutcome outcome, std::string_view request,
+                            const std::string& directory) {
+    switch (outcome) {
+        case RequestOutcome::snapshot_failed:
+            return fmt::format(
+                "{} failed: no snapshot was stored. For the cause, run: tern cluster-tool {} "
+                "errors",
+                request, directory);
+        case RequestOutcome::rejected:
+            return fmt::format(
+                "{} was withdrawn: the node logged an error instead of accepting it, as Aeron "
+                "1.47 does. For the cause, run: tern cluster-tool {} errors",
+                request, directory);
+        case RequestOutcome::leadership_lost:
+            return fmt::format(
+                "{} was not confirmed: this member lost the leadership. Repeat the command on the "
+                "new leader.",
+                request);
+        default:
+            return fmt::format(
+                "{} was not confirmed: the node exited. For the cause, run: tern cluster-tool {} "
+                "errors",
+                request, directory);
+    }
+}
+
 std::string component_name(std::int32_t service_id) {
     return service_id < 0 ? "consensus module" : fmt::format("service {}", service_id);
 }
@@ -107,7 +138,7 @@ std::optional<cluster::ClusterMembership> ClusterTool::query_members(
     std::optional<cluster::ClusterMembership> answer;
     (void)await(std::max({kMinQueryTimeoutNs, timeout_ns_, patience_ns}), [&] {
         aeron->do_work();
-        if (aeron->is_closed()) throw Error("the media driver of the node has ended");
+        if (aeron->is_closed()) throw Error("the node's media driver has exited");
         answer = query.poll();
         return answer.has_value();
     });
@@ -132,6 +163,12 @@ int ClusterTool::list_members() {
 int ClusterTool::is_leader() {
     if (!await_mark_file()) return kExitRefused;
     const auto node = directory_.open_module().fields();
+    // The counters of a dead node keep their last values.
+    json_["is_leader"] = false;
+    if (!is_node_running() || life_of(DriverFiles(platform_.storage, node.aeron_directory).cnc(),
+                                      platform_) != Life::alive) {
+        return fail(fmt::format("the node in {} is not running", directory_.path()), kExitFailure);
+    }
     const cluster::NodeControls controls(platform_.storage, node.aeron_directory, node.cluster_id);
     const bool leads = controls.role() == cluster::Role::leader &&
                        controls.election() == cluster::ElectionState::closed;
@@ -220,7 +257,7 @@ int ClusterTool::describe_latest_module_snapshot() {
         }
         return is_at_end;
     });
-    if (!is_complete) return fail("the end of the snapshot has not come", kExitFailure);
+    if (!is_complete) return fail("timed out replaying the snapshot", kExitFailure);
     print(fmt::format("Consensus Module Snapshot End: memberId={} recordingId={} length={}",
                       node.member_id, recording_id, length));
     return kExitSuccess;
@@ -259,28 +296,15 @@ int ClusterTool::toggle(const ToggleCommand& command) {
             "{}Unable to {} as the state of the consensus module is {}, but needs to be {}", prefix,
             name, cluster::to_string(*state), cluster::to_string(command.expected_state)));
     }
-    const auto current = [&] {
-        return cluster_toggle != nullptr ? controls.toggle() : controls.node_toggle();
-    };
-    if (!current()) return fail(prefix + "Failed to find control toggle");
+    // The end of an election resets the node's toggle, which would look like success.
+    if (cluster_toggle == nullptr && controls.election() != cluster::ElectionState::closed) {
+        return fail(fmt::format("{}Unable to {} during an election", prefix, name));
+    }
     // Before the toggle is set: it remembers who is alive.
     std::optional<cluster::ShutdownWatch> watch;
     if (options_.wait_ns) watch.emplace(directory_, platform_);
-    const bool is_applied =
-        std::visit([&](auto toggle) { return controls.try_apply(toggle); }, command.value);
-    if (!is_applied) {
-        return fail(fmt::format("{}Failed to apply {}, current toggle value = {}", prefix, name,
-                                toggle_name(current().value_or(-1))));
-    }
-    if (command.wait_ns > 0) {
-        const auto wait_ns = std::max(command.wait_ns, timeout_ns_);
-        const bool is_neutral = await(wait_ns, [&] {
-            return current() == static_cast<std::int64_t>(ControlToggle::neutral);
-        });
-        if (!is_neutral) {
-            return fail(fmt::format("{}Timed out after {}ms waiting for {} to complete.", prefix,
-                                    wait_ns / kNanosPerMilli, name));
-        }
+    if (const std::string failure = apply(command, controls); !failure.empty()) {
+        return fail(prefix + failure);
     }
     print(fmt::format("{}{} applied successfully", prefix, name));
     json_["is_applied"] = true;
@@ -289,12 +313,58 @@ int ClusterTool::toggle(const ToggleCommand& command) {
     return wait_for_end(*watch, controls, members->member_id, left_ns);
 }
 
+std::string ClusterTool::apply(const ToggleCommand& command, cluster::NodeControls& controls) {
+    const auto name =
+        std::visit([](auto toggle) { return cluster::to_string(toggle); }, command.value);
+    const auto current = [&] {
+        return std::holds_alternative<ControlToggle>(command.value) ? controls.toggle()
+                                                                    : controls.node_toggle();
+    };
+    if (!current()) return "Failed to find control toggle";
+    const auto mark = directory_.open_module();
+    const std::int64_t started_ms = mark.start_timestamp_ms();
+    const auto snapshots_before = controls.snapshot_count();
+    const auto errors_before = controls.error_count();
+    if (!std::visit([&](auto toggle) { return controls.try_apply(toggle); }, command.value)) {
+        return fmt::format("Failed to apply {}, current toggle value = {}", name,
+                           toggle_name(current().value_or(-1)));
+    }
+    if (options_.wait_ns) return {};  // wait_for_end() verifies the whole shutdown
+
+    RequestOutcome outcome = RequestOutcome::pending;
+    const auto wait_ns = std::max({kMinEffectTimeoutNs, command.wait_ns, timeout_ns_});
+    const bool is_decided = await(wait_ns, [&] {
+        // The order matters: an error counts only if the toggle is still set afterwards, and the
+        // module counts a snapshot before it resets the toggle.
+        const bool has_new_error = controls.error_count() > errors_before;
+        const RequestEvidence seen{.toggle = current(),
+                                   .state = controls.state(),
+                                   .has_new_snapshot = controls.snapshot_count() > snapshots_before,
+                                   .has_new_error = has_new_error,
+                                   .has_exited = life_of(mark, platform_) == Life::ended ||
+                                                 mark.start_timestamp_ms() != started_ms};
+        outcome = std::visit([&](auto toggle) { return outcome_of(toggle, seen); }, command.value);
+        return outcome != RequestOutcome::pending;
+    });
+    if (outcome == RequestOutcome::applied) return {};
+    // Left in place, a request that the module does not know would make every duty cycle fail.
+    if (const auto* request = std::get_if<cluster::NodeControlToggle>(&command.value)) {
+        controls.withdraw(*request);
+    }
+    if (!is_decided) {
+        return fmt::format("Timed out after {}ms waiting for {} to complete.",
+                           wait_ns / kNanosPerMilli, name);
+    }
+    return why_not_applied(outcome, name, directory_.path());
+}
+
 int ClusterTool::wait_for_end(const cluster::ShutdownWatch& watch,
                               const cluster::NodeControls& controls, std::int32_t member_id,
                               std::int64_t timeout_ns) {
     const auto prefix = fmt::format("Member [{}]: ", member_id);
     std::string shown;
     std::optional<std::string> dead;
+    bool is_dropped = false;
     const auto awaited = [&] {
         const auto state = controls.state();
         return fmt::format("{} (consensus module: {})", fmt::join(watch.missing(), ", "),
@@ -306,10 +376,18 @@ int ClusterTool::wait_for_end(const cluster::ShutdownWatch& watch,
         if (now != shown) print(fmt::format("{}waiting for {}", prefix, now));
         shown = std::move(now);
         dead = watch.dead();
-        return dead.has_value();
+        const RequestEvidence seen{.toggle = controls.toggle(), .state = controls.state()};
+        is_dropped = seen.state == ModuleState::active &&
+                     outcome_of(ControlToggle::shutdown, seen) == RequestOutcome::leadership_lost;
+        return dead.has_value() || is_dropped;
     });
-    json_["is_terminated"] = is_done && !dead;
+    json_["is_terminated"] = is_done && !dead && !is_dropped;
     json_["missing"] = watch.missing();
+    if (is_dropped) {
+        return fail(prefix + why_not_applied(RequestOutcome::leadership_lost, "SHUTDOWN",
+                                             directory_.path()),
+                    kExitFailure);
+    }
     if (dead) {
         return fail(fmt::format("{}{} has died before it acknowledged the shutdown; what was "
                                 "committed is in the log: start the node again, it will recover",

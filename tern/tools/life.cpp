@@ -1,6 +1,8 @@
 #include "tern/tools/life.hpp"
 
+#include "tern/base/duration.hpp"
 #include "tern/memory/owner.hpp"
+#include "tern/platform/idle_strategy.hpp"
 
 namespace tern::tools {
 namespace {
@@ -27,6 +29,24 @@ Life life_of(const memory::MarkFile& mark, const platform::Platform& platform) {
     if (activity_ms == memory::kMarkTerminated || mark.version() < 0) return Life::ended;
     if (activity_ms == memory::kMarkStarting || mark.version() == 0) return Life::starting;
     return by_age(activity_ms, mark.pid(), platform);
+}
+
+bool is_running(const memory::MarkFile& mark, const platform::Platform& platform) {
+    const auto seems_to_run = [&] {
+        const Life life = life_of(mark, platform);
+        if (life != Life::starting) return life == Life::alive;
+        return by_age(mark.start_timestamp_ms(), mark.pid(), platform) == Life::alive;
+    };
+    const std::int64_t heartbeat_ms = mark.activity_timestamp_ms();
+    const std::int64_t deadline_ns =
+        platform.clock.nano_time() + memory::kUnseenOwnerTimeoutMs * kNanosPerMilli;
+    const auto idle = platform::make_idle_strategy("backoff");
+    while (seems_to_run() && platform.clock.nano_time() < deadline_ns) {
+        if (platform.system.process_alive(mark.pid())) return true;
+        if (mark.activity_timestamp_ms() != heartbeat_ms) return seems_to_run();
+        idle->idle(0);
+    }
+    return false;
 }
 
 }  // namespace tern::tools

@@ -24,4 +24,9 @@ inline constexpr std::int64_t kLostAfterMs = 10'000;
 [[nodiscard]] Life life_of(const memory::CncFile& driver, const platform::Platform& platform);
 [[nodiscard]] Life life_of(const memory::MarkFile& mark, const platform::Platform& platform);
 
+/// Whether the component is running or starting, for decisions that must not rest on the last
+/// heartbeat of a process that has just died. If the process is not visible from here, this waits
+/// for its next heartbeat, for at most memory::kUnseenOwnerTimeoutMs.
+[[nodiscard]] bool is_running(const memory::MarkFile& mark, const platform::Platform& platform);
+
 }  // namespace tern::tools

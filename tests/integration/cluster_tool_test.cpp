@@ -13,6 +13,7 @@
 
 #include "tern/archive/client/archive_client.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tests/support/tern_process.hpp"
 #include "tests/support/test_node.hpp"
 
 namespace tern {
@@ -112,18 +113,86 @@ TEST_F(ClusterToolOnNode, RefusesWhatCannotBe) {
 TEST_F(ClusterToolOnNode, SuspendsResumesAndTakesASnapshot) {
     start();
     EXPECT_EQ(run("suspend").text(), "Member [0]: SUSPEND applied successfully\n");
-    node_.await([&] { return node_.counter(memory::counter_type::kConsensusModuleState) == 2; },
-                "state SUSPENDED");
+    EXPECT_EQ(node_.counter(memory::counter_type::kConsensusModuleState), 2) << "SUSPENDED";
     EXPECT_EQ(run("snapshot").text(),
               "Member [0]: Unable to SNAPSHOT as the state of the consensus module is SUSPENDED, "
               "but needs to be ACTIVE\n");
     EXPECT_EQ(run("resume").text(), "Member [0]: RESUME applied successfully\n");
     EXPECT_EQ(run("snapshot").text(), "Member [0]: SNAPSHOT applied successfully\n");
     EXPECT_EQ(node_.counter(memory::counter_type::kClusterSnapshotCount), 1);
-    EXPECT_EQ(run("invalidate-latest-snapshot").exit_code, 0);
     EXPECT_EQ(run("abort").text(), "Member [0]: ABORT applied successfully\n");
     node_.await([&] { return node_.node().ended(); }, "the abort");
     node_.close_and_expect_no_errors();
+}
+
+TEST_F(ClusterToolOnNode, ASnapshotThatFailsIsAFailure) {
+    node_.on_start = [](node::NodeContext& context) {
+        context.module.snapshot_channel = "aeron:ipc?term-length=100k";  // not a power of two
+    };
+    start();
+    const auto outcome = run("snapshot");
+    EXPECT_EQ(outcome.exit_code, 255);
+    EXPECT_THAT(outcome.text(), HasSubstr("SNAPSHOT failed: no snapshot was stored"));
+    EXPECT_EQ(run_json("snapshot")["is_applied"], false);
+    EXPECT_EQ(node_.counter(memory::counter_type::kClusterSnapshotCount), 0);
+    node_.close();
+}
+
+TEST_F(ClusterToolOnNode, EditsTheRecordingLogOnlyWhenTheNodeIsStopped) {
+    start();
+    node_.take_snapshot();
+    const auto before = run_json("recording-log");
+    for (const auto* command :
+         {"invalidate-latest-snapshot", "sort-recording-log", "seed-recording-log-from-snapshot"}) {
+        const auto outcome = run(command);
+        EXPECT_EQ(outcome.exit_code, 255) << command;
+        EXPECT_THAT(outcome.text(), HasSubstr("is running. Stop the node")) << command;
+    }
+    EXPECT_EQ(run_json("recording-log"), before);
+    node_.close_and_expect_no_errors();
+    EXPECT_EQ(run("invalidate-latest-snapshot").exit_code, 0);
+}
+
+TEST_F(ClusterToolOnNode, DoesNotDropALogThatHasNoSnapshot) {
+    start();
+    node_.close_and_expect_no_errors();
+    const auto before = run_json("recording-log");
+    const auto outcome = run("seed-recording-log-from-snapshot");
+    EXPECT_EQ(outcome.exit_code, 255);
+    EXPECT_THAT(outcome.text(), HasSubstr("no valid snapshot"));
+    EXPECT_EQ(run_json("recording-log"), before);
+}
+
+TEST(ClusterToolOnADeadNode, FindsNoLeaderAndMayEditItsFiles) {
+    const auto platform = platform::posix::make_platform();
+    for (const bool is_killed : {true, false}) {
+        const support::ScratchDirectory scratch(platform);
+        const support::MemberFiles member(platform, scratch.path());
+        const auto tool = [&](const std::string& command, int exit_code) {
+            return support::expect_exit(
+                *support::start_tern({"cluster-tool", member.cluster_directory(), command}),
+                exit_code);
+        };
+        auto words = support::as_defines(member.settings());
+        words.insert(words.begin(), {"node", "--service", "echo"});
+        const auto node = support::start_tern(words);
+        support::await_line(*node, "LEADER in leadership term");
+        member.await_counter(memory::counter_type::kClusterElectionState, 17);
+        tool("is-leader", 0);
+        tool("snapshot", 0);
+        is_killed ? node->kill() : node->terminate();
+        ASSERT_TRUE(node->wait(support::kPatienceNs));
+        EXPECT_THAT(tool("is-leader", 1), HasSubstr("is not running"));
+        tool("invalidate-latest-snapshot", 0);
+    }
+}
+
+TEST(ClusterToolHelp, HasOneUsageLine) {
+    for (const std::string tool : {"cluster-tool", "archive-tool"}) {
+        const std::string help = support::expect_exit(*support::start_tern({tool, "--help"}), 0);
+        EXPECT_THAT(help, HasSubstr("Usage: tern " + tool));
+        EXPECT_EQ(help.find("Usage:"), help.rfind("Usage:")) << help;
+    }
 }
 
 TEST_F(ClusterToolOnNode, DescribesTheLatestSnapshotOfTheModule) {

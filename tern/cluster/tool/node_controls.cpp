@@ -34,8 +34,13 @@ std::int32_t NodeControls::find(std::int32_t type_id) const {
     std::int32_t found = memory::kNullCounterId;
     counters_.for_each([&](std::int32_t id) {
         // The keys of all these begin with the cluster id.
-        if (found == memory::kNullCounterId && counters_.type_id(id) == type_id &&
-            load<std::int32_t>(counters_.key(id).data()) == cluster_id_) {
+        if (counters_.type_id(id) != type_id ||
+            load<std::int32_t>(counters_.key(id).data()) != cluster_id_) {
+            return;
+        }
+        // The counters of a killed module outlive it by some seconds, so take the newest.
+        if (found == memory::kNullCounterId ||
+            counters_.registration_id(id) > counters_.registration_id(found)) {
             found = id;
         }
     });
@@ -70,6 +75,14 @@ std::optional<std::int64_t> NodeControls::toggle() const {
     return value(counter_type::kClusterControlToggle);
 }
 
+std::optional<std::int64_t> NodeControls::snapshot_count() const {
+    return value(counter_type::kClusterSnapshotCount);
+}
+
+std::optional<std::int64_t> NodeControls::error_count() const {
+    return value(counter_type::kConsensusModuleErrorCount);
+}
+
 bool NodeControls::try_apply(ControlToggle wanted) {
     const auto id = find(counter_type::kClusterControlToggle);
     if (id == memory::kNullCounterId) return false;
@@ -92,6 +105,14 @@ bool NodeControls::try_apply(NodeControlToggle wanted) {
     return memory::Counter(cnc_.counters_values(), id)
         .compare_and_set(static_cast<std::int64_t>(NodeControlToggle::neutral),
                          static_cast<std::int64_t>(wanted));
+}
+
+void NodeControls::withdraw(NodeControlToggle request) {
+    const auto id = find(counter_type::kNodeControlToggle);
+    if (id == memory::kNullCounterId) return;
+    (void)memory::Counter(cnc_.counters_values(), id)
+        .compare_and_set(static_cast<std::int64_t>(request),
+                         static_cast<std::int64_t>(NodeControlToggle::neutral));
 }
 
 std::string_view to_string(NodeControlToggle toggle) noexcept {

@@ -29,6 +29,8 @@ class NodeControls {
     [[nodiscard]] std::optional<Role> role() const;
     [[nodiscard]] std::optional<ElectionState> election() const;
     [[nodiscard]] std::optional<std::int64_t> toggle() const;
+    [[nodiscard]] std::optional<std::int64_t> snapshot_count() const;
+    [[nodiscard]] std::optional<std::int64_t> error_count() const;
 
     /// Asks for it, unless something else is being asked for: NEUTRAL -> wanted, RESUME also from
     /// SUSPEND. False: the toggle is set to something else, or is not there.
@@ -37,6 +39,8 @@ class NodeControls {
     // The same for what a member does by itself, leader or not.
     [[nodiscard]] std::optional<std::int64_t> node_toggle() const;
     [[nodiscard]] bool try_apply(NodeControlToggle wanted);
+    /// Takes the request back, unless the module has already reset the toggle.
+    void withdraw(NodeControlToggle request);
 
   private:
     [[nodiscard]] std::int32_t find(std::int32_t type_id) const;
