@@ -30,6 +30,7 @@ using asio::ip::tcp;
 using Executor = asio::io_context::executor_type;
 using Socket = asio::basic_stream_socket<tcp, Executor>;
 using Acceptor = asio::basic_socket_acceptor<tcp, Executor>;
+using Parser = http::request_parser<http::empty_body>;
 
 constexpr std::chrono::seconds kGoodbye{1};  // for who still sends when all is said
 
@@ -52,9 +53,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
           deadline_(socket_.get_executor()),
           handler_(handler),
           host_names_(host_names),
-          on_end_(std::move(on_end)) {
-        parser_.header_limit(HttpServer::kMaxHeader);
-    }
+          on_end_(std::move(on_end)) {}
     ~Connection() { on_end_(); }
     Connection(const Connection&) = delete;
     Connection& operator=(const Connection&) = delete;
@@ -84,18 +83,21 @@ class Connection : public std::enable_shared_from_this<Connection> {
     void on_received(std::size_t length) {
         received_ += length;
         beast::error_code error;
-        parser_.put(asio::buffer(buffer_, received_), error);
+        // A parser keeps the lines that it has accepted, so each attempt needs a new one.
+        parser_ = std::make_unique<Parser>();
+        parser_->header_limit(HttpServer::kMaxHeader);
+        parser_->put(asio::buffer(buffer_, received_), error);
         const bool is_full = received_ == buffer_.size();
         if (error == http::error::need_more && !is_full) return read();
         if (error == http::error::need_more || error == http::error::header_limit) {
             return send({431, "text/plain", "the request is too long\n"});
         }
-        if (error) return send({400, "text/plain", "this is no HTTP request\n"});
+        if (error) return send({400, "text/plain", "malformed HTTP request\n"});
         on_request();
     }
 
     void on_request() {
-        const auto& request = parser_.get();
+        const auto& request = parser_->get();
         HttpAnswer refusal = refusal_of(request);
         if (refusal.status != 200) return send(refusal);
         const std::string_view target = to_view(request.target());
@@ -110,24 +112,24 @@ class Connection : public std::enable_shared_from_this<Connection> {
     /// Status 200: there is no reason to refuse it (OBS-10).
     [[nodiscard]] HttpAnswer refusal_of(const http::request<http::empty_body>& request) const {
         if (request.count(http::field::host) != 1) {
-            return {400, "text/plain", "a request has one header Host\n"};
+            return {400, "text/plain", "a request needs exactly one Host header\n"};
         }
         const std::string_view host = to_view(request[http::field::host]);
         if (!is_own_host(host, host_names_)) {
             return {403, "text/plain",
-                    "this name is not known to be this machine's: use its address, or have "
-                    "--allow-host name it\n"};
+                    "unknown host name: use this machine's address, or permit the name with "
+                    "--allow-host\n"};
         }
         const auto origin = request.find(http::field::origin);
         if (origin != request.end() &&
             !equal_names(to_view(origin->value()), fmt::format("http://{}", host))) {
-            return {403, "text/plain", "pages of others may not ask\n"};
+            return {403, "text/plain", "cross-origin requests are not allowed\n"};
         }
         if (request.method() != http::verb::get && request.method() != http::verb::head) {
-            return {405, "text/plain", "only GET and HEAD\n"};
+            return {405, "text/plain", "only GET and HEAD are allowed\n"};
         }
-        if (parser_.chunked() || parser_.content_length().value_or(0) > 0) {
-            return {413, "text/plain", "a request has no body here\n"};
+        if (parser_->chunked() || parser_->content_length().value_or(0) > 0) {
+            return {413, "text/plain", "a request must not have a body\n"};
         }
         return {};
     }
@@ -151,7 +153,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
                 http::obsolete_reason(http::int_to_status(static_cast<unsigned>(answer.status)))),
             answer.content_type, answer.body.size(),
             answer.status == 405 ? "Allow: GET, HEAD\r\n" : "");
-        if (parser_.get().method() != http::verb::head) answer_ += answer.body;
+        if (parser_->get().method() != http::verb::head) answer_ += answer.body;
         hang_up_after(std::chrono::seconds(HttpServer::kAnswerSeconds));
         asio::async_write(socket_, asio::buffer(answer_),
                           [self = shared_from_this()](beast::error_code error, std::size_t) {
@@ -180,7 +182,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::function<void()> on_end_;
     std::array<char, HttpServer::kMaxHeader> buffer_;
     std::size_t received_ = 0;
-    http::request_parser<http::empty_body> parser_;
+    std::unique_ptr<Parser> parser_;
     std::string answer_;
 };
 
