@@ -28,20 +28,19 @@ namespace type = memory::counter_type;
 struct Verdict {
     bool is_healthy;
     std::string meaning;
+    bool is_undecided = false;
 };
 
 Verdict verdict_of(Life life) {
     switch (life) {
         case Life::alive:
-            return {true, "runs"};
+            return {true, "running"};
         case Life::starting:
-            return {false, "has not finished its start: wait, or see why with `tern errors`"};
+            return {false, "still starting: wait, or run `tern errors`"};
         case Life::ended:
-            return {false, "has ended: start it again"};
+            return {false, "has exited: start it again"};
         default:
-            return {false,
-                    "shows no life: it was killed, or hangs; end what is left of it and start it "
-                    "again"};
+            return {false, "heartbeat is stale: the process was killed or hangs; restart it"};
     }
 }
 
@@ -63,49 +62,110 @@ class MemberCounters {
         return static_cast<State>(found->value);
     }
 
+    [[nodiscard]] std::optional<LogPositions> positions() const {
+        return log_positions(counters_, cluster_id_);
+    }
+
   private:
     std::vector<CounterSample> counters_;
     std::int32_t cluster_id_;
 };
+
+/// What a member is waiting for. Only some states of an election depend on the other members.
+std::string_view election_activity(ElectionState state) {
+    switch (state) {
+        case ElectionState::init:
+            return "preparing for the election; if this lasts, run `tern errors`";
+        case ElectionState::canvass:
+            return "looking for a leader, or for a majority of the members to elect one";
+        case ElectionState::nominate:
+        case ElectionState::candidate_ballot:
+        case ElectionState::follower_ballot:
+            return "waiting for the result of a vote";
+        case ElectionState::leader_log_replication:
+        case ElectionState::leader_ready:
+            return "elected, and waiting for the followers to catch up with its log";
+        case ElectionState::leader_replay:
+        case ElectionState::follower_replay:
+            return "replaying its log to its services";
+        case ElectionState::leader_init:
+            return "elected, and waiting for its archive and services to join the log";
+        case ElectionState::follower_log_replication:
+            return "copying the terms that it missed from the leader's archive";
+        case ElectionState::follower_catchup_init:
+        case ElectionState::follower_catchup_await:
+        case ElectionState::follower_catchup:
+            return "catching up with the leader through its catch-up endpoint";
+        default:
+            return "joining the leader's log through its log endpoint";
+    }
+}
 
 Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id) {
     const auto state = counters.get<ModuleState>(type::kConsensusModuleState);
     const auto election = counters.get<ElectionState>(type::kClusterElectionState);
     const auto role = counters.get<cluster::Role>(type::kClusterNodeRole);
     if (!state || !election || !role) {
-        return {false, "has no counters yet: it starts, or waits for its archive"};
+        return {false, "no counters yet: it is starting, or waiting for its archive"};
     }
     if (*state >= ModuleState::quitting) {
-        return {false, fmt::format("is ending ({})", cluster::to_string(*state))};
+        return {false, fmt::format("shutting down ({})", cluster::to_string(*state))};
+    }
+    // The election counter reads INIT until recovery is over and the first election begins.
+    if (*state == ModuleState::init &&
+        (*election == ElectionState::init || *election == ElectionState::closed)) {
+        return {false,
+                "recovering: it is waiting for its archive, or for its services to attach and "
+                "load their snapshots"};
     }
     if (*election != ElectionState::closed) {
-        return {false, fmt::format("takes no part yet: an election is under way ({}), which needs "
-                                   "a majority of the members",
-                                   cluster::to_string(*election))};
-    }
-    if (*state == ModuleState::init) {
-        return {false, "recovers its state: it waits for its services"};
+        return {false, fmt::format("in an election ({}): {}", cluster::to_string(*election),
+                                   election_activity(*election))};
     }
     std::string meaning = fmt::format("member {} is {} and {}", member_id,
                                       cluster::to_string(*role), cluster::to_string(*state));
-    if (*state == ModuleState::suspended) meaning += ": the log stands still until `resume`";
+    if (*state == ModuleState::suspended)
+        meaning += ": it accepts no commands until `cluster-tool resume`";
     return {true, std::move(meaning)};
+}
+
+/// The positions of a member that should be committing. A follower does not apply the log while it
+/// takes a snapshot.
+std::optional<LogPositions> expected_progress(const MemberCounters& counters) {
+    const auto positions = counters.positions();
+    const auto state = counters.get<ModuleState>(type::kConsensusModuleState);
+    if (positions && !positions->is_leader && state == ModuleState::snapshot) return std::nullopt;
+    return positions;
+}
+
+std::string stall_text(const LogPositions& positions) {
+    if (positions.is_leader) {
+        return fmt::format(
+            "commit is stalled at position {} with {} uncommitted; check the followers, the disks "
+            "and the network's MTU",
+            positions.commit, format_bytes(positions.backlog()));
+    }
+    return fmt::format(
+        "it receives no log and stays at position {}, {} behind the leader's commit position; "
+        "check its log endpoint, its disk and the network's MTU",
+        positions.commit, format_bytes(positions.backlog()));
 }
 
 Verdict verdict_of_backup(const MemberCounters& counters) {
     const auto state = counters.get<BackupState>(type::kClusterBackupState);
-    if (!state) return {false, "has no counters yet: it starts"};
+    if (!state) return {false, "no counters yet: it is starting"};
     const std::string text(cluster::to_string(*state));
-    if (*state == BackupState::closed) return {false, "is ending"};
+    if (*state == BackupState::closed) return {false, "shutting down"};
     if (*state == BackupState::reset_backup) {
-        return {false, text + ": begins again after a failure; `tern errors` tells which"};
+        return {false, text + ": restarting after a failure; run `tern errors` for the cause"};
     }
     return {true, text};
 }
 
 class Examination {
   public:
-    explicit Examination(const platform::Platform& platform) : platform_(platform) {}
+    Examination(const platform::Platform& platform, StallWatch& stalls)
+        : platform_(platform), stalls_(stalls) {}
 
     [[nodiscard]] ComponentHealth look_at(const ComponentFiles& files) {
         return std::visit([&](const auto& mark) { return look_at(files.directory, mark); },
@@ -116,9 +176,9 @@ class Examination {
     [[nodiscard]] static ComponentHealth health(std::string component, std::string directory,
                                                 Life life, Verdict verdict, std::int64_t pid,
                                                 ConstBytes error_log) {
-        return {std::move(component),   std::move(directory),       life == Life::alive,
-                verdict.is_healthy,     std::move(verdict.meaning), pid,
-                count_errors(error_log)};
+        return {std::move(component),    std::move(directory),       life == Life::alive,
+                verdict.is_healthy,      std::move(verdict.meaning), pid,
+                count_errors(error_log), verdict.is_undecided};
     }
 
     [[nodiscard]] ComponentHealth look_at(const std::string& directory, std::monostate /*driver*/) {
@@ -138,13 +198,27 @@ class Examination {
         return health("ARCHIVE", directory, life, verdict_of(life), mark.pid(), mark.error_log());
     }
 
+    [[nodiscard]] Verdict verdict_of_member(const std::string& directory,
+                                            const memory::ClusterMarkFields& fields) {
+        const MemberCounters counters(platform_.storage, fields);
+        Verdict verdict = verdict_of_module(counters, fields.member_id);
+        const auto positions = verdict.is_healthy ? expected_progress(counters) : std::nullopt;
+        const auto progress = stalls_.observe(directory, positions, platform_.clock.nano_time());
+        if (positions && progress == StallWatch::Result::stalled) {
+            return {false, fmt::format("{}, but {}", verdict.meaning, stall_text(*positions))};
+        }
+        verdict.is_undecided = progress == StallWatch::Result::undecided;
+        return verdict;
+    }
+
     /// Of one that is alive.
-    [[nodiscard]] Verdict verdict_of_work(memory::ClusterComponent component,
+    [[nodiscard]] Verdict verdict_of_work(const std::string& directory,
+                                          memory::ClusterComponent component,
                                           const memory::ClusterMarkFields& fields) {
         using memory::ClusterComponent;
         try {
             if (component == ClusterComponent::consensus_module) {
-                return verdict_of_module({platform_.storage, fields}, fields.member_id);
+                return verdict_of_member(directory, fields);
             }
             if (component == ClusterComponent::backup) {
                 return verdict_of_backup({platform_.storage, fields});
@@ -159,19 +233,21 @@ class Examination {
                                           const memory::ClusterMarkFile& mark) {
         const Life life = life_of(mark, platform_);
         return health(std::string(memory::to_string(mark.component())), directory, life,
-                      life == Life::alive ? verdict_of_work(mark.component(), mark.fields())
-                                          : verdict_of(life),
+                      life == Life::alive
+                          ? verdict_of_work(directory, mark.component(), mark.fields())
+                          : verdict_of(life),
                       mark.pid(), mark.error_log());
     }
 
     platform::Platform platform_;
+    StallWatch& stalls_;
 };
 
 }  // namespace
 
 std::vector<ComponentHealth> health_of(const std::vector<std::string>& directories,
-                                       const platform::Platform& platform) {
-    Examination examination(platform);
+                                       const platform::Platform& platform, StallWatch& stalls) {
+    Examination examination(platform, stalls);
     std::vector<ComponentHealth> found;
     for (const ComponentFiles& files : find_components(directories, platform.storage)) {
         found.push_back(examination.look_at(files));
@@ -183,8 +259,9 @@ bool is_alive(const std::vector<std::string>& directories,
               const platform::Platform& platform) noexcept {
     try {
         const std::int64_t pid = platform.system.process_id();
+        StallWatch stalls;
         return std::ranges::all_of(
-            health_of(directories, platform),
+            health_of(directories, platform, stalls),
             [&](const ComponentHealth& part) { return part.is_alive || part.pid != pid; });
     } catch (const std::exception&) {  // its files are gone
         return false;
@@ -206,7 +283,7 @@ std::string health_text(const std::vector<ComponentHealth>& components) {
                             part.component, part.directory);
         if (part.pid > 0) text += fmt::format(", pid {}", part.pid);
         text += fmt::format(": {}", part.meaning);
-        if (part.errors > 0) text += fmt::format("; {} different errors in its log", part.errors);
+        if (part.errors > 0) text += fmt::format("; distinct errors logged: {}", part.errors);
         text += "\n";
     }
     return text;

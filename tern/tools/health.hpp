@@ -4,7 +4,8 @@
 //     driver     shows life (cnc.dat)
 //     archive    shows life (archive-mark.dat), and so does its driver
 //     member     consensus module and services show life (cluster-mark*.dat), and so does their
-//                driver; the election is closed, the module neither recovers nor ends
+//                driver; the election is closed, the module neither recovers nor ends, and its
+//                commit position advances whenever entries are waiting
 //     backup     shows life, and does not begin again after a failure
 //
 // Nothing is sent, and nobody is held up. Errors that were logged make nobody ill; they are
@@ -16,6 +17,7 @@
 #include <vector>
 
 #include "tern/platform/platform.hpp"
+#include "tern/tools/stall_watch.hpp"
 
 namespace tern::tools {
 
@@ -27,12 +29,15 @@ struct ComponentHealth {
     std::string meaning;      ///< what it does; or what is wrong, and what to do
     std::int64_t pid = -1;
     std::int64_t errors = 0;  ///< different ones in its log
+    /// Entries are waiting, and only a later call can show whether they are being committed.
+    bool is_undecided = false;
 };
 
 /// Of all components that have files in these directories, and of the drivers that they use. Throws
-/// Error when one has none, or a file cannot be understood.
+/// Error when one has none, or a file cannot be understood. Pass the same `stalls` to each call.
 [[nodiscard]] std::vector<ComponentHealth> health_of(const std::vector<std::string>& directories,
-                                                     const platform::Platform& platform);
+                                                     const platform::Platform& platform,
+                                                     StallWatch& stalls);
 
 /// Whether all that this process runs there shows life.
 [[nodiscard]] bool is_alive(const std::vector<std::string>& directories,

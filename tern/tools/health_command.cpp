@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "tern/base/duration.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
@@ -16,6 +18,7 @@ namespace tern::tools {
 namespace {
 
 constexpr std::int64_t kNextLookNs = 100'000'000;
+constexpr std::int64_t kNextSampleNs = 10'000'000;  // of a commit position that should advance
 
 struct HealthOptions {
     DirectoryArgument where;
@@ -28,15 +31,18 @@ struct HealthOptions {
 struct Answer {
     bool is_healthy;
     std::string text;
+    bool is_undecided = false;
 };
 
 Answer examine(const HealthOptions& options, const std::vector<std::string>& directories,
-               const platform::Platform& platform) {
+               const platform::Platform& platform, StallWatch& stalls) {
     const bool json = options.json;
     try {
-        const auto components = health_of(directories, platform);
-        return {options.only_life ? are_alive(components) : are_healthy(components),
-                json ? to_line(health_json(components)) + "\n" : health_text(components)};
+        const auto components = health_of(directories, platform, stalls);
+        return {
+            options.only_life ? are_alive(components) : are_healthy(components),
+            json ? to_line(health_json(components)) + "\n" : health_text(components),
+            !options.only_life && std::ranges::any_of(components, &ComponentHealth::is_undecided)};
     } catch (const Error& error) {  // nothing is there, or nothing that can be understood
         return {false, json ? to_line({{"healthy", false}, {"error", error.what()}}) + "\n"
                             : fmt::format("NOT healthy: {}\n", one_line(error.what()))};
@@ -52,45 +58,49 @@ int run(const HealthOptions& options) {
         fmt::format("tern: no answer within {} s: the file system of {} does not respond",
                     options.timeout_s, fmt::join(directories, ", ")));
     const std::int64_t deadline_ns = platform.clock.nano_time() + timeout_ns;
-    Answer answer = examine(options, directories, platform);
-    while (options.is_waiting && !answer.is_healthy && platform.clock.nano_time() < deadline_ns) {
-        platform::posix::park_thread(kNextLookNs);
-        answer = examine(options, directories, platform);
+    StallWatch stalls(std::min(StallWatch::kDefaultWindowNs, timeout_ns / 2));
+    Answer answer = examine(options, directories, platform, stalls);
+    while ((answer.is_undecided || (options.is_waiting && !answer.is_healthy)) &&
+           platform.clock.nano_time() < deadline_ns) {
+        platform::posix::park_thread(answer.is_undecided ? kNextSampleNs : kNextLookNs);
+        answer = examine(options, directories, platform, stalls);
     }
     write_text(stdout, answer.text);
     return answer.is_healthy ? kExitSuccess : kExitFailure;
 }
 
 constexpr std::string_view kHealthHelp =
-    "Looks at the files of whatever DIR belongs to, and of the driver that it uses; it sends\n"
-    "nothing. Without DIR it looks at all that -D or the environment name of aeron.dir,\n"
-    "aeron.archive.dir and aeron.cluster.dir, as a node has them.\n\n"
-    "A driver is healthy when it shows life; an archive when its driver does, too; a cluster's\n"
-    "member when, besides, no election is under way and its services have the state. Errors that\n"
-    "were logged are counted; `tern errors` shows them.\n\n"
+    "Reads the files of the components in DIR and of their media driver, and sends nothing.\n"
+    "Without DIR it checks aeron.dir, aeron.archive.dir and aeron.cluster.dir, as far as they are\n"
+    "set with -D or in the environment.\n\n"
+    "A driver or archive is healthy if its heartbeat is fresh. A cluster member must also have\n"
+    "finished recovery and any election, and must be making progress: it is unhealthy if entries\n"
+    "are waiting and its commit position does not advance for 2 s (or half the timeout, if that\n"
+    "is less). Logged errors are counted but do not fail the check; `tern errors` shows them.\n\n"
     "Examples:\n"
     "  tern health\n"
     "  tern health /var/lib/aeron/cluster --json\n"
     "  tern health /var/lib/aeron/cluster --wait --timeout 60     # after a start\n\n"
-    "A member without a majority is alive, but not healthy: have it restarted by a probe with\n"
-    "--alive, and taken out of service by one without.\n\n"
-    "Exit codes: 0 healthy, 1 not, or not known in time, 2 a mistake in the command line.";
+    "A member without a quorum is alive but not healthy, and a restart would not help it. Use\n"
+    "--alive for a liveness probe, and leave it out for a readiness probe.\n\n"
+    "Exit codes: 0 healthy, 1 unhealthy or timed out, 2 usage error.";
 
 }  // namespace
 
 void add_health_command(Command& tern) {
     auto options = std::make_shared<HealthOptions>();
-    Command command = tern.add_command("health", "Tell whether driver, archive or member is well");
+    Command command =
+        tern.add_command("health", "Check the health of a driver, archive or cluster member");
     add_directory_argument(command, options->where,
-                           "Directory of a driver, an archive or a cluster's member");
-    command
-        .add_option("--timeout", options->timeout_s, "Seconds until there is an answer in any case")
+                           "Directory of a driver, archive or cluster member");
+    command.add_option("--timeout", options->timeout_s, "Maximum time to wait, in seconds")
         .in_range(0.1, 86'400.0)
         .show_default();
-    command.add_flag("--wait", options->is_waiting, "Wait for health, as long as --timeout says");
+    command.add_flag("--wait", options->is_waiting,
+                     "Keep checking until healthy or until the timeout");
     command.add_flag("--alive", options->only_life,
-                     "Exit 0 already when all show life: else a restart helps");
-    command.add_flag("--json", options->json, "One JSON object, for machines");
+                     "Liveness probe: succeed if every component has a fresh heartbeat");
+    command.add_flag("--json", options->json, "Print the result as one JSON object");
     command.footer(std::string(kHealthHelp));
     command.run_for_code([options] { return run(*options); });
 }

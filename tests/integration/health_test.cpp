@@ -5,10 +5,15 @@
 #include <gtest/gtest.h>
 #include <sys/stat.h>
 
+#include <array>
 #include <nlohmann/json.hpp>
 #include <string>
 #include <vector>
 
+#include "tern/client/aeron.hpp"
+#include "tern/memory/cluster_mark_file.hpp"
+#include "tern/memory/counter_keys.hpp"
+#include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tests/support/free_endpoint.hpp"
 #include "tests/support/scratch_directory.hpp"
@@ -53,7 +58,7 @@ TEST_F(Health, OfADriver) {
                 HasSubstr("healthy: MEDIA_DRIVER in " + directory));
     driver->terminate();
     expect_exit(*driver, 0);
-    EXPECT_THAT(ask(1, {directory}), HasSubstr("has ended: start it again"));
+    EXPECT_THAT(ask(1, {directory}), HasSubstr("has exited: start it again"));
 }
 
 TEST_F(Health, OfADriverThatWasKilled) {
@@ -62,7 +67,7 @@ TEST_F(Health, OfADriverThatWasKilled) {
     await_line(*driver, "ready");
     driver->kill();
     while (start_tern({"health", directory})->wait(support::kPatienceNs) == 0) continue;
-    EXPECT_THAT(ask(1, {directory, "--alive"}), HasSubstr("shows no life"));
+    EXPECT_THAT(ask(1, {directory, "--alive"}), HasSubstr("heartbeat is stale"));
 }
 
 TEST_F(Health, OfAMemberIsThatOfAllItsParts) {
@@ -116,11 +121,99 @@ TEST_F(Health, OfAMemberWithoutAMajorityIsNone) {
     const MemberFiles member(platform_, scratch_.path(), 0, members);
     auto node = start_node(member);
     await_line(*node, "node started");
+    member.await_counter(memory::counter_type::kClusterElectionState, 1);
     EXPECT_THAT(ask(0, {member.cluster_directory(), "--alive", "--wait", "--timeout", "60"}),
-                AllOf(HasSubstr("an election is under way"), HasSubstr("a majority")));
-    EXPECT_THAT(ask(1, {member.cluster_directory()}), HasSubstr("an election is under way"));
+                AllOf(HasSubstr("in an election"), HasSubstr("a majority")));
+    EXPECT_THAT(ask(1, {member.cluster_directory()}), HasSubstr("in an election"));
     node->terminate();
     expect_exit(*node, 0);
+}
+
+TEST_F(Health, OfAMemberWithoutItsServiceDoesNotBlameTheOtherMembers) {
+    const MemberFiles member(platform_, scratch_.path());
+    Words words = as_defines(member.settings());
+    words.insert(words.begin(), "node");
+    auto node = start_tern(words);
+    member.await_counter(memory::counter_type::kClusterRecoveryState, 0);
+    (void)ask(0, {member.cluster_directory(), "--alive", "--wait", "--timeout", "60"});
+    EXPECT_THAT(ask(1, {member.cluster_directory()}),
+                AllOf(HasSubstr("its services"), Not(HasSubstr("majority"))));
+    node->terminate();
+    expect_exit(*node, 0);
+}
+
+/// The test plays the consensus module: it has a mark file, and counters on a real driver.
+class HealthOfTheLog : public Health {
+  protected:
+    void SetUp() override {
+        await_line(*driver_, "ready");
+        client::Context context;
+        context.aeron_directory = aeron_directory_;
+        aeron_ = client::Aeron::connect(std::move(context), platform_);
+        mark_.signal_ready(platform_.clock.epoch_ms());
+        state_ = add(memory::counter_type::kConsensusModuleState, 1);
+        election_ = add(memory::counter_type::kClusterElectionState, 17);
+        role_ = add(memory::counter_type::kClusterNodeRole, 0);
+        commit_ = add(memory::counter_type::kClusterCommitPosition, 0);
+    }
+    std::unique_ptr<client::Counter> add(std::int32_t type_id, std::int64_t value) {
+        auto counter = aeron_->add_counter(type_id, memory::i32_key(0).bytes(), "- clusterId=0");
+        counter->set(value);
+        return counter;
+    }
+    std::unique_ptr<platform::posix::Process> start_check() {
+        mark_.update_activity(platform_.clock.epoch_ms());
+        return start_tern({"health", scratch_.path(), "--timeout", "60"});
+    }
+    std::string check(int exit_code) { return expect_exit(*start_check(), exit_code); }
+
+    std::string aeron_directory_ = scratch_.path() + "/aeron";
+    std::unique_ptr<platform::posix::Process> driver_ =
+        start_tern({"driver", "-Daeron.dir=" + aeron_directory_});
+    memory::ClusterMarkFile mark_ = memory::ClusterMarkFile::acquire(
+        platform_.storage, memory::ClusterComponent::consensus_module,
+        {.path = scratch_.path() + "/cluster-mark.dat",
+         .now_epoch_ms = platform_.clock.epoch_ms(),
+         .pid = platform_.system.process_id()},
+        {.member_id = 1, .aeron_directory = aeron_directory_});
+    std::unique_ptr<client::Aeron> aeron_;
+    std::unique_ptr<client::Counter> state_, election_, role_, commit_;
+};
+
+TEST_F(HealthOfTheLog, AFollowerThatReceivesNoLogIsUnhealthy) {
+    check(0);  // like Aeron's module, it does not publish its leader's position
+    const auto leader_commit = add(290, 0);
+    check(0);
+    leader_commit->set(4096);
+    EXPECT_THAT(check(1), AllOf(HasSubstr("receives no log"), HasSubstr("4.0 KiB behind")));
+    (void)ask(0, {scratch_.path(), "--alive"});
+    state_->set(3);  // it applies nothing during a snapshot
+    check(0);
+}
+
+TEST_F(HealthOfTheLog, AFollowerThatIsBehindButAdvancesIsHealthy) {
+    const auto leader_commit = add(290, INT64_MAX);
+    const auto health = start_check();
+    for (std::int64_t position = 0; !health->wait(kNanosPerMilli); ++position) {
+        commit_->set(position);
+    }
+    expect_exit(*health, 0);
+}
+
+TEST_F(HealthOfTheLog, ALeaderThatCannotCommitIsUnhealthy) {
+    role_->set(2);
+    const std::string channel = "aeron:ipc?term-length=64k|alias=log";
+    const auto log = aeron_->add_exclusive_publication(channel, 100);
+    const auto reader = aeron_->add_subscription(channel, 100);
+    check(0);
+    const std::array<std::byte, 32> entry{};
+    const MemberFiles files(platform_, scratch_.path());
+    const std::int64_t deadline_ns = platform_.clock.nano_time() + support::kPatienceNs;
+    while (log->offer(ConstBytes(entry)) < 0) ASSERT_LT(platform_.clock.nano_time(), deadline_ns);
+    files.await_counter(memory::counter_type::kPublisherPosition, 64);
+    EXPECT_THAT(check(1), HasSubstr("commit is stalled at position 0 with 64 B uncommitted"));
+    commit_->set(64);
+    check(0);
 }
 
 TEST_F(Health, IsAnsweredWhateverTheFileSystemDoes) {

@@ -8,6 +8,7 @@
 A node of ours and one of upstream's run on a machine of their own (unshare), with an exporter each:
   formats   promtool and the reference parser of OpenMetrics accept what both tell
   server    who may ask, and how much
+  alerts    the cluster alerts fire on the faults that they name (alert_rules.py)
   scrape    Prometheus reads both, knows every metric of the dashboard, and an alert fires for a
             node that is killed
 """
@@ -27,6 +28,7 @@ import urllib.parse
 import urllib.request
 from collections.abc import Iterator, Sequence
 
+from alert_rules import check_alert_rules
 from nodes import (
     PATIENCE_S,
     await_line,
@@ -74,6 +76,20 @@ def answer(port: int, request: bytes) -> bytes:
         while piece := client.recv(65536):
             said += piece
     return said
+
+
+def check_split_requests(port: int) -> None:
+    """TCP may deliver a request in pieces that end anywhere."""
+    request = b"GET /healthz HTTP/1.1\r\nHost: localhost\r\nAccept: */*\r\n\r\n"
+    for cut in range(1, len(request)):
+        with socket.create_connection(("127.0.0.1", port), timeout=PATIENCE_S) as client:
+            client.sendall(request[:cut])
+            # The server has one thread: once it has served this, it has read the first piece.
+            answer(port, request)
+            client.sendall(request[cut:])
+            response = client.recv(65536)
+        assert response.startswith(b"HTTP/1.1 200 "), (cut, response)
+    say("  a request may arrive in two pieces")
 
 
 def check_server(port: int) -> None:
@@ -185,6 +201,10 @@ def check_scrape(prometheus: Prometheus, dashboard: str, ours: subprocess.Popen[
     both = {"ours": 1.0, "upstreams": 1.0}
     await_that("both nodes to be read", lambda: prometheus.query("aeron_driver_up") == both)
     assert prometheus.query("up") == both
+    await_that(
+        "both leaders to have committed their logs",
+        lambda: prometheus.query("aeron_cluster_uncommitted_bytes") == dict.fromkeys(both, 0.0),
+    )
     asked = list(expressions(dashboard))  # those for rates need a few scrapes
 
     def all_answered() -> bool:
@@ -253,6 +273,7 @@ def run(tern: str, program: pathlib.Path, java: Sequence[str], scratch: pathlib.
         await_line(scratch / "upstream.log", "STARTED")
         for directory in [ours, theirs]:
             check_formats(tern, program, directory)
+        check_split_requests(int(places["ours"].split(":")[1]))
         check_server(int(places["ours"].split(":")[1]))
         request = f"GET /metrics HTTP/1.1\r\nHost: localhost:{own}\r\n\r\n"
         assert b"\naeron_archive_up{" in answer(int(own), request.encode())
@@ -265,6 +286,7 @@ def run(tern: str, program: pathlib.Path, java: Sequence[str], scratch: pathlib.
             for option in ["--print-alerts", "--print-dashboard"]
         ]
         check_manual(program, scratch, printed[0])
+        check_alert_rules(program / "usr/bin/promtool", scratch, printed[0])
         server = Prometheus(scratch, places, printed[0])
         start("prometheus", *server.command(program))
         check_scrape(server, printed[1], node)

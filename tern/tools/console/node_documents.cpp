@@ -207,7 +207,7 @@ ordered_json NodeDocuments::overview() const {
         findings.push_back({true, what, {}});
     });
     const auto components =
-        present.empty() ? std::vector<ComponentHealth>() : health_of(present, platform_);
+        present.empty() ? std::vector<ComponentHealth>() : health_of(present, platform_, stalls_);
     for (Finding& finding : findings_of(components, platform_)) {
         findings.push_back(std::move(finding));
     }

@@ -21,6 +21,7 @@
 #include "tern/platform/platform.hpp"
 #include "tern/tools/component_files.hpp"
 #include "tern/tools/driver_files.hpp"
+#include "tern/tools/stall_watch.hpp"
 
 namespace tern::tools::console {
 
@@ -51,6 +52,7 @@ class NodeDocuments {
 
     std::vector<std::string> directories_;
     platform::Platform platform_;
+    mutable StallWatch stalls_;  // compares each overview with the one before
 };
 
 }  // namespace tern::tools::console

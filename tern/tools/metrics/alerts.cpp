@@ -3,8 +3,9 @@
 namespace tern::tools::metrics {
 
 std::string_view alert_rules() noexcept {
-    return R"yaml(# Alerts on Aeron's drivers, archives and clusters, of Tern and of upstream: tern metrics --print-alerts
-# Numbers and `for` are values to start with. `job` of the scrape configuration is "aeron".
+    return R"yaml(# Alerts for the drivers, archives and clusters of Tern and Aeron, from: tern metrics --print-alerts
+# Thresholds and durations are starting points. The rules expect a job named "aeron" and a scrape
+# interval of at most one minute.
 groups:
 - name: aeron
   rules:
@@ -13,37 +14,37 @@ groups:
     for: 1m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }}: nobody tells the metrics"
-      description: "Start `tern metrics` there, or see why the scrape fails."
+      summary: "{{ $labels.instance }}: metrics exporter is down"
+      description: "Start `tern metrics` on that host, or find out why the scrape fails."
   - alert: AeronMetricsIncomplete
     expr: aeron_exporter_read_failures > 0
     for: 1m
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: {{ $value }} files cannot be read"
-      description: "What `tern metrics` writes to its log says which, and why."
+      description: "The log of `tern metrics` names the files and the cause."
 
   - alert: AeronDriverDown
     expr: aeron_driver_up == 0 or aeron_driver_heartbeat_age_seconds > 3
     for: 10s
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }}: the media driver shows no life"
-      description: "Clients give up after 10 s. `tern health` says what is wrong."
+      summary: "{{ $labels.instance }}: media driver heartbeat is stale"
+      description: "Its clients time out after 10 s. Run `tern health` for details."
   - alert: AeronArchiveDown
     expr: aeron_archive_up == 0 or aeron_archive_activity_age_seconds > 5
     for: 10s
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }}: archive {{ $labels.archive_id }} shows no life"
-      description: "Nothing is recorded. `tern health` says what is wrong."
+      summary: "{{ $labels.instance }}: archive {{ $labels.archive_id }} has a stale heartbeat"
+      description: "Nothing is being recorded. Run `tern health` for details."
   - alert: AeronClusterNodeDown
     expr: aeron_cluster_up == 0 or aeron_cluster_activity_age_seconds > 5
     for: 10s
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }}: {{ $labels.component }} of cluster {{ $labels.cluster_id }} shows no life"
-      description: "The others go on as long as they are a majority. `tern health` says what is wrong."
+      summary: "{{ $labels.instance }}: {{ $labels.component }} of cluster {{ $labels.cluster_id }} has a stale heartbeat"
+      description: "The cluster keeps serving while a quorum remains. Run `tern health` for details."
 
   - alert: AeronNoLeader
     expr: max by (job, cluster_id) (aeron_cluster_node_role) < 2
@@ -51,42 +52,68 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: "Cluster {{ $labels.cluster_id }} has no leader"
-      description: "It needs a majority of its members: are they up, and do they reach each other?"
+      description: "Check that a majority of the members are running and can reach each other."
   - alert: AeronTwoLeaders
     expr: count by (job, cluster_id) (aeron_cluster_node_role == 2) > 1
     for: 15s
     labels: {severity: critical}
     annotations:
-      summary: "Cluster {{ $labels.cluster_id }} has {{ $value }} members that lead"
-      description: "One of them is cut off from the others, and does not know it yet."
+      summary: "Cluster {{ $labels.cluster_id }} has {{ $value }} leaders"
+      description: "One of them is partitioned from the others and has not stepped down yet."
   - alert: AeronElections
     expr: increase(aeron_cluster_elections_total[5m]) >= 3
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: {{ $value | humanize }} elections in 5 minutes"
-      description: "Members lose each other: look for stalled threads, a busy disk, a lossy network."
+      description: "Members are missing heartbeats. Look for stalled threads, a busy disk or packet loss."
+  - alert: AeronCommitStalled
+    expr: >-
+      aeron_cluster_uncommitted_bytes > 0
+      and aeron_cluster_commit_position_bytes == aeron_cluster_commit_position_bytes offset 1m
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }}: the leader of cluster {{ $labels.cluster_id }} is not committing"
+      description: "No quorum is storing its log. Check the followers, the disks and the network's MTU."
+  # A follower does not apply the log while it takes a snapshot (module state 3) or copies old
+  # terms (election state 9). Aeron's consensus module does not export its leader's position.
+  - alert: AeronFollowerReceivesNoLog
+    expr: >-
+      aeron_cluster_leader_commit_position_bytes > aeron_cluster_commit_position_bytes
+      and aeron_cluster_commit_position_bytes == aeron_cluster_commit_position_bytes offset 1m
+      and aeron_cluster_consensus_module_state != 3
+      and aeron_cluster_election_state != 9
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }}: a follower of cluster {{ $labels.cluster_id }} receives no log"
+      description: "It hears the leader but makes no progress. Check its log endpoint, its disk and the network's MTU."
+  # Members are scraped at different moments, so their current positions cannot be compared. The
+  # first half uses one scrape. The second also covers Aeron's members, and compares each with
+  # where the cluster was a minute ago.
   - alert: AeronMemberBehind
     expr: >-
-      max by (job, cluster_id) (aeron_cluster_commit_position_bytes)
+      aeron_cluster_leader_commit_position_bytes - aeron_cluster_commit_position_bytes > 67108864
+      or max by (job, cluster_id) (aeron_cluster_commit_position_bytes offset 1m)
       - on (job, cluster_id) group_right () aeron_cluster_commit_position_bytes > 67108864
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }} is {{ $value | humanize1024 }}B behind its cluster"
-      description: "It cannot take over at once. Is its disk, network or service too slow?"
+      summary: "{{ $labels.instance }} is at least {{ $value | humanize1024 }}B behind its cluster"
+      description: "It could not take over promptly. Check whether its disk, network or service is too slow."
   - alert: AeronSnapshotOld
     expr: time() - aeron_cluster_snapshot_timestamp_seconds > 90000
     labels: {severity: warning}
     annotations:
       summary: "{{ $labels.instance }}: the last snapshot was taken {{ $value | humanizeDuration }} ago"
-      description: "A restart replays all since then. `tern cluster-tool DIR snapshot` takes one."
+      description: "A restart replays the whole log since then. Run `tern cluster-tool DIR snapshot` on the leader."
   - alert: AeronBackupStopped
     expr: time() - aeron_cluster_backup_next_query_timestamp_seconds > 60 or aeron_cluster_backup_state == 6
     for: 1m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: the backup does not get on"
-      description: "`tern errors` of its directory says why."
+      summary: "{{ $labels.instance }}: the backup is making no progress"
+      description: "Run `tern errors` on its directory for the cause."
 
   - alert: AeronErrors
     expr: increase({__name__=~"aeron_(driver|archive|cluster)_errors_total"}[5m]) > 0
@@ -98,50 +125,50 @@ groups:
     expr: increase({__name__=~"aeron_(driver|cluster)_client_timeouts_total"}[5m]) > 0
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: clients gave no sign of life"
-      description: "They were killed, paused, or got no CPU."
+      summary: "{{ $labels.instance }}: clients timed out"
+      description: "They were killed, paused or starved of CPU."
   - alert: AeronStalls
     expr: increase(aeron_driver_slow_cycles_total[5m]) > 0
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: the driver's {{ $labels.agent }} stood still for more than 100 ms"
-      description: "It got no CPU, or waited for a disk, a name server or memory."
+      summary: "{{ $labels.instance }}: the driver's {{ $labels.agent }} stalled for more than 100 ms"
+      description: "It was starved of CPU, or waited for a disk, a name server or memory."
   - alert: AeronSubscriberStuck
     expr: aeron_subscriber_lag_bytes > 65536 and deriv(aeron_subscriber_position_bytes[1m]) == 0
     for: 30s
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: a subscriber of stream {{ $labels.stream_id }} does not read"
-      description: "It holds up the others of this stream. `tern backlog` shows who waits for whom."
+      summary: "{{ $labels.instance }}: a subscriber of stream {{ $labels.stream_id }} has stopped reading"
+      description: "It applies back pressure to the whole stream. Run `tern backlog` for details."
 
   - alert: AeronResends
     expr: rate(aeron_driver_retransmitted_bytes_total[5m]) / rate(aeron_driver_sent_bytes_total[5m]) > 0.001
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of what it sends is sent again"
-      description: "Packets are lost on the way, or in a receive buffer that is too small."
+      summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of sent bytes are retransmissions"
+      description: "Packets are being lost in the network, or a receive buffer is too small."
   - alert: AeronDataLost
     expr: increase(aeron_driver_loss_gap_fills_total[5m]) > 0
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: data was lost for good"
-      description: "Streams with reliable=false do not ask for it again."
+      summary: "{{ $labels.instance }}: unrecoverable data loss"
+      description: "Streams with reliable=false do not request retransmission."
 
   - alert: AeronArchiveDiskBusy
     expr: rate(aeron_archive_write_seconds_total[1m]) > 0.8
     for: 5m
     labels: {severity: warning}
     annotations:
-      summary: "{{ $labels.instance }}: the archive's disk is the limit"
+      summary: "{{ $labels.instance }}: the archive's disk is saturated"
       description: "The recorder spends {{ $value | humanizePercentage }} of its time on writes."
   - alert: AeronArchiveDiskFull
     expr: predict_linear(aeron_archive_directory_free_bytes[1h], 4 * 3600) < 134217728
     for: 10m
     labels: {severity: critical}
     annotations:
-      summary: "{{ $labels.instance }}: the archive's disk is full within 4 hours"
-      description: "Below 128 MiB no recording begins. Purge segments, or move recordings."
+      summary: "{{ $labels.instance }}: the archive's disk will be full within 4 hours"
+      description: "The archive refuses new recordings below 128 MiB. Add space, or purge recordings that are no longer needed. Never delete segment files by hand: a cluster member needs its log and snapshots to restart."
 )yaml";
 }
 

@@ -15,6 +15,7 @@
 #include "tern/tools/metrics/counter_names.hpp"
 #include "tern/tools/metrics/text_values.hpp"
 #include "tern/tools/stat/difference.hpp"
+#include "tern/tools/stat/log_positions.hpp"
 #include "tern/tools/stat/stream_counters.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -30,22 +31,27 @@ constexpr Metric kClientInfo{"aeron_client", MetricType::info,
                              "Version of a client, and its name (counter type 11)"};
 constexpr Metric kSessions{"aeron_cluster_sessions", MetricType::gauge,
                            "Clients of the cluster (counter type 241)"};
+constexpr Metric kUncommitted{"aeron_cluster_uncommitted_bytes", MetricType::gauge,
+                              "Bytes in the leader's log beyond its commit position"};
 constexpr Metric kOther{"aeron_other_value", MetricType::unknown,
                         "Counters that have no name of their own, such as those of applications"};
 constexpr Metric kPublisherWindow{
     "aeron_publisher_window_bytes", MetricType::gauge,
-    "What the publisher may still write; about 0: it is held up (pub-lmt - pub-pos)", true};
+    "Bytes that the publisher may still write; about 0 means back pressure (pub-lmt - pub-pos)",
+    true};
 constexpr Metric kSenderUnsent{"aeron_sender_unsent_bytes", MetricType::gauge,
-                               "What waits for the sender (pub-pos - snd-pos)", true};
+                               "Bytes waiting to be sent (pub-pos - snd-pos)", true};
 constexpr Metric kSenderWindow{
     "aeron_sender_window_bytes", MetricType::gauge,
-    "What the receivers let the sender send; 0: they hold the stream (snd-lmt - snd-pos)", true};
+    "Bytes that flow control lets the sender send; 0 means blocked (snd-lmt - snd-pos)", true};
 constexpr Metric kReceiverGap{
     "aeron_receiver_gap_bytes", MetricType::gauge,
-    "What follows a gap; stays above 0 while a loss is repaired (rcv-hwm - rcv-pos)", true};
+    "Bytes received beyond a gap; stays above 0 while a loss is repaired (rcv-hwm - rcv-pos)",
+    true};
 constexpr Metric kSubscriberLag{
     "aeron_subscriber_lag_bytes", MetricType::gauge,
-    "What a subscriber has still to read (rcv-hwm, or pub-pos on this machine, - sub-pos)", true};
+    "Bytes that a subscriber has yet to read (rcv-hwm, or pub-pos on this machine, - sub-pos)",
+    true};
 
 constexpr double kSecondsPerNano = 1e-9;
 
@@ -77,6 +83,9 @@ class CounterMetrics {
         add_driver_info();
         for (const auto& [cluster_id, count] : sessions_) {
             metrics_.add(kSessions, {{"cluster_id", decimal(cluster_id)}}, count);
+            if (const auto log = log_positions(counters_, cluster_id); log && log->is_leader) {
+                metrics_.add(kUncommitted, {{"cluster_id", decimal(cluster_id)}}, log->backlog());
+            }
         }
         add_streams();
     }

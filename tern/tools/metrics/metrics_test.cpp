@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/testing/golden.hpp"
@@ -286,10 +287,40 @@ TEST(Metrics, AStrangersNameForThisMachineIsNotItsOwn) {
     }
 }
 
+/// A member of cluster 3 whose commit position is 1000, on a driver with two log publications.
+std::string text_of_member(cluster::Role role) {
+    using namespace memory::counter_type;
+    const auto key = memory::i32_key(3);
+    const auto log = [](std::int32_t type_id, std::int64_t client_id, std::int64_t value) {
+        const std::string channel = fmt::format("aeron:udp?alias=log|tags={}", client_id);
+        CounterSample sample = counter(type_id, value, "pub: 1 2 100 " + channel,
+                                       memory::stream_key({client_id, 2, 100, channel}));
+        sample.registration_id = client_id;
+        sample.owner_id = client_id;
+        return sample;
+    };
+    return text_of({counter(kConsensusModuleState, 1, "state", key),
+                    counter(kClusterNodeRole, static_cast<std::int64_t>(role), "role", key),
+                    counter(kClusterCommitPosition, 1000, "commit-pos", key),
+                    counter(290, 1200, "Cluster leader commit position - clusterId=3", key),
+                    log(kPublisherLimit, 9, 9000), log(kPublisherPosition, 9, 7000),
+                    log(kPublisherLimit, 0, 9000), log(kPublisherPosition, 0, 1064)});
+}
+
+TEST(Metrics, ShowWhatAMemberHasYetToCommit) {
+    EXPECT_THAT(text_of_member(cluster::Role::leader),
+                HasSubstr("aeron_cluster_uncommitted_bytes{cluster_id=\"3\"} 64\n"));
+    EXPECT_THAT(
+        text_of_member(cluster::Role::follower),
+        AllOf(HasSubstr("aeron_cluster_leader_commit_position_bytes{cluster_id=\"3\"} 1200\n"),
+              Not(HasSubstr("aeron_cluster_uncommitted_bytes"))));
+}
+
 // A rule on a name that nobody tells never fires.
 TEST(Metrics, AlertsAndDashboardAskForMetricsThatThereAre) {
     const std::string chapter = file_text("docs/protocol/70-observability.md");
-    const auto known = found_in(chapter.substr(chapter.find("## OBS-6 ")), R"(`(aeron_[a-z_]+))");
+    auto known = found_in(chapter.substr(chapter.find("## OBS-6 ")), R"(`(aeron_[a-z_]+))");
+    known.merge(found_in(text_of_member(cluster::Role::leader), R"(# TYPE (aeron_[a-z_]+))"));
     const auto used =
         found_in(std::string(alert_rules()) + dashboard().dump(), R"((aeron_[a-z_]+)(?![a-z_(]))");
     ASSERT_GT(used.size(), 30U);

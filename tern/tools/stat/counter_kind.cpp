@@ -2,6 +2,7 @@
 
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/tools/stat/log_positions.hpp"
 
 namespace tern::tools {
 namespace {
@@ -57,6 +58,7 @@ CounterKind kind_of(const CounterSample& counter) noexcept {
         case kArchiveReplayerTotalReadBytes:
         case kArchiveReplayerTotalReadTime:
         case kClusterCommitPosition:
+        case kLeaderCommitPositionType:
         case kClusterSnapshotCount:
         case kClusterBackupLiveLogPosition:
         case kClusterStandbySnapshotCount:

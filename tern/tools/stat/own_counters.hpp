@@ -3,7 +3,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <vector>
+#include <span>
 
 #include "tern/base/bytes.hpp"
 #include "tern/tools/stat/counter_samples.hpp"
@@ -15,7 +15,7 @@ template <typename Id>
 class OwnCounters {
   public:
     /// `counters` have to outlive this.
-    OwnCounters(const std::vector<CounterSample>& counters, Id id) : counters_(counters), id_(id) {}
+    OwnCounters(std::span<const CounterSample> counters, Id id) : counters_(counters), id_(id) {}
 
     [[nodiscard]] bool owns(const CounterSample& counter, std::int32_t type_id) const {
         return counter.type_id == type_id && load<Id>(counter.key.data()) == id_;
@@ -38,7 +38,7 @@ class OwnCounters {
     }
 
   private:
-    const std::vector<CounterSample>& counters_;
+    std::span<const CounterSample> counters_;
     Id id_;
 };
 
