@@ -12,8 +12,10 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_network.hpp"
+#include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
+#include "tern/tools/own_hosts.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/tools/thread_room.hpp"
@@ -84,16 +86,19 @@ void run(const ArchiveCommandOptions& options) {
     ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_configuration(options.configuration, platform);
-    choose_archive_threads(properties, platform::posix::usable_cpus());
+    const int cpus = platform::posix::usable_cpus();
+    const std::string profile = apply_driver_profile(properties, cpus);
+    choose_archive_threads(properties, cpus);
     if (!options.is_driver_elsewhere) {
         tell_of_short_buffers(
             choose_driver_buffers(properties, room_for_driver(properties, platform)));
     }
     complete_channels(properties);
     auto context = node::ArchivingDriverContext::from_properties(properties, platform);
-    ErrorLines errors(fallback_logger(properties));
+    ErrorLines errors(platform.clock, fallback_logger(properties));
     DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
+    OwnHosts hosts(properties);
     refuse_unknown_settings(properties);
     warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
     context.driver.termination_hook = [&stop] { stop.raise(); };
@@ -102,6 +107,10 @@ void run(const ArchiveCommandOptions& options) {
     context.archive.event_sink = [](std::string_view line) { say("{}", printable(line)); };
 
     const platform::Platform drivers = network.start(platform);
+    hosts.add(context.driver);
+    hosts.add(context.archive);
+    hosts.add_endpoint(own_metrics.listen());
+    if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.archive.archive_directory}, platform);
     const Launched launched = launch_once_free(
         platform, stop, [&] { return launch(context, options.is_driver_elsewhere, drivers); });
@@ -112,6 +121,7 @@ void run(const ArchiveCommandOptions& options) {
         archive::to_string(archive.threading_mode));
     say("  control       {}",
         archive.control_channel_enabled ? archive.control_channel : "aeron:ipc");
+    if (!profile.empty() && !options.is_driver_elsewhere) say("profile: {}", profile);
     process.ready({archive.archive_directory});
     serve(launched, process);
     process.closing();
@@ -126,27 +136,28 @@ void run(const ArchiveCommandOptions& options) {
 std::string archive_help() {
     return fmt::format(
         "{}\n\n"
-        "It keeps its files in aeron.archive.dir, by default ./aeron-archive, and serves clients\n"
-        "on this machine. For those on others, and for their archives, it needs a name that they\n"
-        "know in place of localhost:\n"
-        "  aeron.archive.control.channel=aeron:udp?endpoint=localhost:8010   where requests come "
-        "in\n"
-        "  aeron.archive.replication.channel=aeron:udp?endpoint=localhost:0  recordings of "
-        "others\n\n"
-        "Threads: aeron.threading.mode and aeron.archive.threading.mode, by default DEDICATED,\n"
-        "or SHARED on less than {} CPUs;\n"
-        "with INVOKER for both all is done on one thread, with aeron.archive.idle.strategy.\n\n"
-        "Settings of Tern's own:\n"
-        "  tern.archive.auth.file=PATH   users, secrets and rights; the file must be yours and\n"
-        "        unreadable to others (docs/archive.md)\n\n"
-        "aeron.event.archive.log=all writes what the archive is asked, answers and does into the\n"
-        "event log, as upstream's agent does; a list of names, such as\n"
-        "RECORDING_SIGNAL,CONTROL_SESSION_STATE_CHANGE, only that. aeron.event.log is the "
-        "driver's\n"
-        "part of the log, aeron.event.log.filename where it is written, if not to stdout.\n\n"
-        "With --no-driver the archive uses the driver that runs in aeron.dir, whoever started it, "
+        "The archive stores its files in aeron.archive.dir (default ./aeron-archive) and serves\n"
+        "clients on this machine. For remote clients and replication, replace localhost in these\n"
+        "settings with a name that other machines can reach:\n"
+        "  aeron.archive.control.channel=aeron:udp?endpoint=localhost:8010    requests\n"
+        "  aeron.archive.replication.channel=aeron:udp?endpoint=localhost:0   replicated "
+        "recordings\n\n"
+        "Threads: aeron.threading.mode and aeron.archive.threading.mode default to DEDICATED, or\n"
+        "SHARED with fewer than {} CPUs. If both are INVOKER, everything runs on one thread, "
+        "which\n"
+        "idles with aeron.archive.idle.strategy.\n\n"
+        "Tern's own settings:\n"
+        "  tern.archive.auth.file=PATH   Users, secrets and permissions. You must own the file, "
         "and\n"
-        "ends when that does.\n\n"
+        "        others must not be able to read it. See docs/archive.md.\n\n"
+        "aeron.event.archive.log=all logs requests, responses and state changes in Aeron's "
+        "format.\n"
+        "A list of names, such as RECORDING_SIGNAL,CONTROL_SESSION_STATE_CHANGE, selects events.\n"
+        "aeron.event.log selects the driver's events, and aeron.event.log.filename sends the log "
+        "to\n"
+        "a file instead of stdout.\n\n"
+        "With --no-driver, the archive uses the driver that is already running in aeron.dir, and\n"
+        "exits when that driver does.\n\n"
         "Examples:\n"
         "  tern archive\n"
         "  tern archive -Daeron.archive.control.channel=aeron:udp?endpoint=alpha:8010 \\\n"

@@ -9,11 +9,18 @@
 #include "tern/node/backup_node.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/platform/posix/thread.hpp"
+#include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
+#include "tern/tools/driver_network.hpp"
+#include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
+#include "tern/tools/metrics/metrics_service.hpp"
+#include "tern/tools/own_hosts.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/thread_room.hpp"
 
 namespace tern::tools {
 namespace {
@@ -55,22 +62,38 @@ void run_backup(const ConfigurationArguments& configuration) {
     const platform::Platform platform = platform::posix::make_platform();
     ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
-    const Properties properties = read_configuration(configuration, platform);
+    Properties properties = read_configuration(configuration, platform);
+    const int cpus = platform::posix::usable_cpus();
+    const std::string profile = apply_driver_profile(properties, cpus);
+    choose_archive_threads(properties, cpus);
+    tell_of_short_buffers(choose_driver_buffers(properties, room_for_driver(properties, platform)));
+    DriverNetwork network(properties);
+    metrics::OwnMetrics own_metrics(properties);
+    ErrorLines errors(platform.clock, fallback_logger(properties));
+    OwnHosts hosts(properties);
     auto context = make_backup_context(properties, platform);
-    ErrorLines errors;
     context.error_handler = [&errors](const std::exception& error) { errors(error); };
     context.on_end = [&stop] { stop.raise(); };
     context.driver.termination_hook = [&stop] { stop.raise(); };
     context.archive.event_sink = [](std::string_view line) { say("archive: {}", printable(line)); };
     context.backup.listener = say_progress();
 
+    const platform::Platform drivers = network.start(platform);
+    hosts.add(context.driver);
+    hosts.add(context.archive);
+    hosts.add(context.backup);
+    hosts.add_endpoint(own_metrics.listen());
+    if (!hosts.await(platform, stop)) return;
+    own_metrics.start({context.backup.cluster_directory, context.archive.archive_directory},
+                      platform);
     const auto node = launch_once_free(platform, stop,
-                                       [&] { return node::BackupNode::launch(context, platform); });
+                                       [&] { return node::BackupNode::launch(context, drivers); });
     say("backup started, pid {}", platform.system.process_id());
     say("  media driver  {}", node->driver().aeron_directory());
     say("  archive       {}", node->archive().context().archive_directory);
     say("  backup        {}, of the cluster at {}", context.backup.cluster_directory,
         context.backup.consensus_endpoints);
+    if (!profile.empty()) say("profile: {}", profile);
     const auto idle = platform::make_idle_strategy(context.backup.idle_strategy);
     process.ready({context.backup.cluster_directory, node->archive().context().archive_directory});
     while (node->is_invoked() && process.goes_on()) idle->idle(node->invoke());
@@ -87,19 +110,21 @@ void run_backup(const ConfigurationArguments& configuration) {
 std::string backup_help() {
     return fmt::format(
         "{}\n\n"
-        "A backup needs five settings, as upstream's does:\n"
-        "  aeron.cluster.consensus.endpoints        of the members: host:port,host:port,host:port\n"
-        "  aeron.cluster.consensus.channel          where they answer, on this machine (UDP)\n"
-        "  aeron.cluster.backup.catchup.endpoint    where log and snapshots come in; port 0 is "
-        "any\n"
-        "  aeron.archive.control.channel            of the archive here, as for `tern archive`\n"
-        "  aeron.archive.replication.channel        the same\n"
-        "The copy is in aeron.cluster.dir and aeron.archive.dir. A `tern node` that is started on\n"
-        "both goes on from there.\n\n"
-        "Others: aeron.cluster.backup.interval=1h, between looks for new snapshots; the log comes\n"
-        "as it grows. aeron.cluster.backup.cool.down.interval=30s, before the next attempt when a\n"
-        "member is lost. aeron.cluster.backup.source.type=ANY, LEADER or FOLLOWER.\n\n"
-        "Example: from backup.properties\n"
+        "A backup needs five settings, as in Aeron:\n"
+        "  aeron.cluster.consensus.endpoints       The members: host:port,host:port,host:port\n"
+        "  aeron.cluster.consensus.channel         The local UDP channel for their responses\n"
+        "  aeron.cluster.backup.catchup.endpoint   The local endpoint for the log and snapshots\n"
+        "  aeron.archive.control.channel           For the local archive, as in `tern archive`\n"
+        "  aeron.archive.replication.channel       Likewise\n\n"
+        "The copy is stored in aeron.cluster.dir and aeron.archive.dir. To restore it, start "
+        "`tern\n"
+        "node` on those directories. The log is copied continuously.\n\n"
+        "Optional settings:\n"
+        "  aeron.cluster.backup.interval=1h              How often to check for new snapshots\n"
+        "  aeron.cluster.backup.cool.down.interval=30s   Delay before retrying after a failure\n"
+        "  aeron.cluster.backup.source.type=ANY          Copy from ANY member, the LEADER or a "
+        "FOLLOWER\n\n"
+        "Example. In backup.properties:\n"
         "  aeron.cluster.consensus.endpoints=alpha:9003,beta:9003,gamma:9003\n"
         "  aeron.cluster.consensus.channel=aeron:udp?endpoint=delta:9003\n"
         "  aeron.cluster.backup.catchup.endpoint=delta:0\n"
@@ -113,7 +138,7 @@ std::string backup_help() {
 
 void add_backup_command(Command& tern) {
     auto configuration = std::make_shared<ConfigurationArguments>();
-    Command command = tern.add_command("backup", "Keep a copy of a running cluster");
+    Command command = tern.add_command("backup", "Continuously back up a running cluster");
     add_configuration_arguments(command, *configuration);
     command.footer(backup_help());
     command.run([configuration] { run_backup(*configuration); });

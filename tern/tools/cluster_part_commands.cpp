@@ -9,6 +9,7 @@
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/builtin_services.hpp"
+#include "tern/node/shared_event_log.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
@@ -16,6 +17,7 @@
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/member_log.hpp"
+#include "tern/tools/own_hosts.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 
@@ -30,7 +32,8 @@ struct PartOptions {
 /// One part: what it tells of errors, and what ends it.
 class PartProcess {
   public:
-    explicit PartProcess(const platform::Platform& platform) : process_(platform) {}
+    explicit PartProcess(const platform::Platform& platform)
+        : process_(platform), errors_(platform.clock) {}
 
     [[nodiscard]] ErrorHandler error_handler() {
         return [this](const std::exception& error) { errors_(error); };
@@ -68,19 +71,23 @@ class PartProcess {
 };
 
 struct ClusterParts {
+    driver::DriverContext driver;
+    OwnHosts hosts;
     cluster::ConsensusModuleContext module;
     cluster::ServiceContainerContext container;
 };
 
 ClusterParts read_parts(const Properties& properties, const platform::Platform& platform) {
     // All parts of a node may share one file: what is for the others is no mistake.
-    static_cast<void>(driver::driver_context_from(properties, platform));
     static_cast<void>(archive::ArchiveContext::from_properties(properties));
-    for (const char* name : {"tern.node.threading", "tern.node.idle.strategy",
-                             "tern.metrics.listen", "tern.metrics.host.names"}) {
+    for (const char* name :
+         {"tern.node.threading", "tern.node.idle.strategy", "tern.metrics.listen",
+          "tern.metrics.host.names", "tern.driver.profile", "tern.driver.xdp.interfaces",
+          "tern.driver.socket.busy.poll"}) {
         static_cast<void>(properties.find(name));
     }
-    ClusterParts parts{cluster::ConsensusModuleContext::from_properties(properties),
+    ClusterParts parts{driver::driver_context_from(properties, platform), OwnHosts(properties),
+                       cluster::ConsensusModuleContext::from_properties(properties),
                        cluster::ServiceContainerContext::from_properties(properties)};
     refuse_unknown_settings(properties);
     warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
@@ -92,11 +99,17 @@ void run_module(const PartOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     PartProcess process(platform);
     const Properties properties = read_configuration(options.configuration, platform);
-    cluster::ConsensusModuleContext context = read_parts(properties, platform).module;
+    ClusterParts parts = read_parts(properties, platform);
+    cluster::ConsensusModuleContext& context = parts.module;
     context.validate();
     context.error_handler = process.error_handler();
     context.termination_hook = process.termination_hook();
     log_elections(context);
+    parts.hosts.add(parts.driver);
+    parts.hosts.add(context);
+    if (!parts.hosts.await(platform, process.stop())) return;
+    const node::OwnEventLog event_log(context.event_log, "CLUSTER", parts.driver.event_log,
+                                      platform);
     const auto module = launch_once_free(platform, process.stop(), [&] {
         return std::make_unique<cluster::ConsensusModule>(context, platform);
     });
@@ -128,19 +141,19 @@ void run_service(const PartOptions& options) {
 }
 
 constexpr std::string_view kPartHelp =
-    "A node in several processes, all with the settings of one file; each ends by itself after\n"
-    "SHUTDOWN or ABORT of the cluster, but for the archive:\n"
+    "A node can run as several processes that share one property file. The module and the\n"
+    "service exit when the cluster is shut down or aborted; the archive keeps running:\n"
     "  tern archive node.properties\n"
     "  tern module node.properties\n"
     "  tern service counter node.properties\n"
-    "`tern node` has them all in one.\n";
+    "`tern node` runs all three in one process.\n";
 
 }  // namespace
 
 void add_module_command(Command& tern) {
     auto options = std::make_shared<PartOptions>();
     Command command =
-        tern.add_command("module", "Run a consensus module beside an archive that runs already");
+        tern.add_command("module", "Run a consensus module that uses a running archive");
     add_configuration_arguments(command, options->configuration);
     command.footer(fmt::format("{}\n\n{}", configuration_help(), kPartHelp));
     command.run([options] { run_module(*options); });
@@ -149,8 +162,8 @@ void add_module_command(Command& tern) {
 void add_service_command(Command& tern) {
     auto options = std::make_shared<PartOptions>();
     Command command =
-        tern.add_command("service", "Run a built-in service beside a node that runs already");
-    command.add_option("SERVICE", options->service, "Which: echo, counter or kv")
+        tern.add_command("service", "Run a built-in service that attaches to a running node");
+    command.add_option("SERVICE", options->service, "The service: echo, counter or kv")
         .one_of({"echo", "counter", "kv"})
         .required();
     add_configuration_arguments(command, options->configuration);

@@ -15,6 +15,7 @@
 #include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
+#include "tern/tools/own_hosts.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/tools/thread_room.hpp"
@@ -50,10 +51,14 @@ void run(const DriverOptions& options) {
     driver::DriverContext context = driver::driver_context_from(properties, platform);
     DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
+    OwnHosts hosts(properties);
     refuse_unknown_settings(properties);
     context.termination_hook = [&process] { process.stop().raise(); };
 
     const platform::Platform drivers = network.start(platform);
+    hosts.add(context);
+    hosts.add_endpoint(own_metrics.listen());
+    if (!hosts.await(platform, process.stop())) return;
     own_metrics.start({context.aeron_directory}, platform);
     const auto media_driver = launch_once_free(
         platform, process.stop(), [&] { return driver::MediaDriver::launch(context, drivers); });
@@ -71,18 +76,20 @@ void run(const DriverOptions& options) {
 std::string driver_help() {
     return fmt::format(
         "{}\n\n"
-        "Profiles (also as {}=NAME):\n"
-        "  default      idle threads back off, up to parks of 1 ms\n"
-        "  low-jitter   nobody parks for long, whatever CPU that takes: agents spin on threads\n"
-        "               of their own, or on less than 4 CPUs share one that parks for 10 us at\n"
-        "               most; term buffers are reserved when they are made\n\n"
-        "Threads: aeron.threading.mode, by default DEDICATED, or SHARED on less than {} CPUs.\n\n"
-        "tern.driver.xdp.interfaces=eth0 takes the streams of that network card past the kernel,\n"
-        "for which it has to start as root: half the time for a message (docs/performance.md).\n\n"
-        "aeron.event.log=admin writes an event log as upstream's driver does, to stdout or to\n"
-        "aeron.event.log.filename; with all, or FRAME_IN,FRAME_OUT, also each datagram. A list of\n"
-        "names has only those events: NAK_SENT,NAK_RECEIVED,RESEND what is lost and sent again,\n"
-        "NAME_RESOLUTION_RESOLVE where names lead.\n\n"
+        "Profiles (also set with {}=NAME):\n"
+        "  default      Idle threads back off and park for up to 1 ms.\n"
+        "  low-jitter   Trades CPU for lower tail latency. Agents spin on dedicated threads; with\n"
+        "               fewer than 4 CPUs they share one thread that parks for at most 10 us.\n"
+        "               Term buffers are preallocated.\n\n"
+        "Threads: aeron.threading.mode defaults to DEDICATED, or SHARED with fewer than {} "
+        "CPUs.\n\n"
+        "tern.driver.xdp.interfaces=eth0 enables kernel bypass (AF_XDP) on that interface, which\n"
+        "lowers latency. The driver must then start as root. See docs/performance.md.\n\n"
+        "aeron.event.log=admin writes an event log in Aeron's format to stdout or to\n"
+        "aeron.event.log.filename. The values all and FRAME_IN,FRAME_OUT log every datagram. A "
+        "list\n"
+        "of names selects events: NAK_SENT,NAK_RECEIVED,RESEND shows loss and retransmission, and\n"
+        "NAME_RESOLUTION_RESOLVE shows host name look-ups.\n\n"
         "Examples:\n"
         "  tern driver\n"
         "  tern driver --profile low-jitter\n"
@@ -96,7 +103,7 @@ std::string driver_help() {
 void add_driver_command(Command& tern) {
     auto options = std::make_shared<DriverOptions>();
     Command command = tern.add_command("driver", "Run a media driver");
-    command.add_option("--profile", options->profile, "Settings for a purpose; see below")
+    command.add_option("--profile", options->profile, "A preset of settings; see below")
         .value_name("NAME");
     add_configuration_arguments(command, options->configuration);
     command.footer(driver_help());

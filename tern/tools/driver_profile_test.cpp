@@ -58,7 +58,7 @@ TEST(DriverProfile, WhatClashesOrIsUnknownIsRefused) {
     } catch (const ConfigurationError& error) {
         EXPECT_STREQ(error.what(),
                      "tern.driver.profile=low-jitter sets aeron.threading.mode=SHARED on 2 CPUs, "
-                     "and aeron.threading.mode=INVOKER is set as well: take one of them away");
+                     "and aeron.threading.mode=INVOKER is set as well: remove one of them");
     }
     Properties agreeing = with_profile("low-jitter");
     agreeing.set("aeron.threading.mode", "SHARED");

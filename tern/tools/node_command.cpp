@@ -13,9 +13,11 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_network.hpp"
+#include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/member_log.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
+#include "tern/tools/own_hosts.hpp"
 #include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/tools/thread_room.hpp"
@@ -61,28 +63,49 @@ void say_started(const NodeOptions& options, const node::ClusteredNode& node,
     }
 }
 
+/// Returns what apply_driver_profile() does.
+std::string choose_profile_and_threads(Properties& properties) {
+    const int cpus = platform::posix::usable_cpus();
+    std::string profile = apply_driver_profile(properties, cpus);
+    // A node takes the driver's threading mode from its own setting.
+    if (!profile.empty() && properties.find("aeron.threading.mode") == "DEDICATED" &&
+        !properties.find("tern.node.threading")) {
+        properties.set("tern.node.threading", "dedicated");
+    }
+    choose_node_threads(properties, cpus);
+    return profile;
+}
+
 void run(const NodeOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_configuration(options.configuration, platform);
-    choose_node_threads(properties, platform::posix::usable_cpus());
+    const std::string profile = choose_profile_and_threads(properties);
     tell_of_short_buffers(choose_node_buffers(properties, room_for_driver(properties, platform)));
     DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
+    ErrorLines errors(platform.clock, fallback_logger(properties));
+    OwnHosts hosts(properties);
     node::NodeContext context = make_context(options, properties, platform);
-    ErrorLines errors;
     context.error_handler = [&errors](const std::exception& error) { errors(error); };
     context.on_end = [&stop] { stop.raise(); };
+    context.driver.termination_hook = [&stop] { stop.raise(); };
     context.archive.event_sink = [](std::string_view line) { say("archive: {}", printable(line)); };
     log_elections(context.module);
 
     const platform::Platform drivers = network.start(platform);
+    hosts.add(context.driver);
+    hosts.add(context.archive);
+    hosts.add(context.module);
+    hosts.add_endpoint(own_metrics.listen());
+    if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.module.cluster_directory, context.archive.archive_directory},
                       platform);
     const auto node = launch_once_free(
         platform, stop, [&] { return node::ClusteredNode::launch(context, drivers); });
     say_started(options, *node, platform);
+    if (!profile.empty()) say("profile: {}", profile);
     process.ready(
         {node->context().module.cluster_directory, node->context().archive.archive_directory});
     process.wait();
@@ -98,28 +121,33 @@ void run(const NodeOptions& options) {
 std::string node_help() {
     return fmt::format(
         "{}\n\n"
-        "Settings of Tern's own:\n"
-        "  tern.node.threading=single|shared|dedicated   all on one thread; driver, archive,\n"
-        "        module and service on a thread each; or one for each of their agents. Default:\n"
-        "        shared; single on less than {} CPUs, unless aeron.archive.file.sync.level or\n"
-        "        upstream's threading modes are set\n"
-        "  tern.node.idle.strategy=backoff   of these threads: backoff, yield, spin, sleep-ns, "
-        "...;\n"
-        "        default: aeron.cluster.idle.strategy\n"
-        "  tern.cluster.close.timeout=10s    how long closing waits for acknowledgements\n"
-        "  tern.cluster.new.log=false        begin a new log although the archive has one that\n"
-        "        recording.log knows nothing of; else such a start is refused\n"
-        "  tern.cluster.service.slow.session.limit=1s    how long a client that does not read its\n"
-        "        answers may hold up the service; then its session is closed\n\n"
-        "Event logs, as upstream's agent writes them, to stdout or to aeron.event.log.filename:\n"
-        "  aeron.event.cluster.log=all   elections, roles, states, sessions, and what members "
-        "say;\n"
+        "Tern's own settings:\n"
+        "  tern.node.threading=single|shared|dedicated\n"
+        "        One thread in total, one per component, or one per agent. The default is\n"
+        "        shared, or single with fewer than {} CPUs unless a sync level or a threading\n"
+        "        mode is set.\n"
+        "  tern.node.idle.strategy=backoff\n"
+        "        Idle strategy of those threads: backoff, yield, spin, sleep-ns and others. The\n"
+        "        default is aeron.cluster.idle.strategy.\n"
+        "  tern.cluster.close.timeout=10s\n"
+        "        How long a stopping node waits for acknowledgements.\n"
+        "  tern.cluster.new.log=false\n"
+        "        Start a new log even if the archive holds one that recording.log does not list.\n"
+        "        By default such a start is refused.\n"
+        "  tern.cluster.service.slow.session.limit=1s\n"
+        "        How long a client that does not read its responses may block the service before\n"
+        "        its session is closed.\n"
+        "  tern.host.resolve.timeout=60s\n"
+        "        How long to wait at startup for this node's own host names to resolve.\n\n"
+        "Event logs are written in Aeron's format to stdout or to aeron.event.log.filename:\n"
+        "  aeron.event.cluster.log=all   Elections, roles, states, sessions and consensus "
+        "messages.\n"
         "        aeron.event.cluster.log.disable=CANVASS_POSITION,APPEND_POSITION,COMMIT_POSITION\n"
-        "        leaves out what they say all the time\n"
-        "  aeron.event.archive.log=all   requests, responses, and states of sessions\n"
-        "  aeron.event.log=admin         the driver's\n\n"
-        "A node ends by itself after SHUTDOWN or ABORT of the cluster.\n\n"
-        "Example: a cluster of one member with a counter, from node.properties:\n"
+        "        omits the periodic messages.\n"
+        "  aeron.event.archive.log=all   Archive requests, responses and session states.\n"
+        "  aeron.event.log=admin         Driver events.\n\n"
+        "A node exits when the cluster is shut down or aborted.\n\n"
+        "Example: a single-member cluster that runs a counter. In node.properties:\n"
         "  aeron.cluster.members=0,localhost:9002,localhost:9003,localhost:9004,localhost:9005,"
         "localhost:8010\n"
         "  aeron.cluster.ingress.channel=aeron:udp\n"
@@ -136,11 +164,11 @@ std::string node_help() {
 
 void add_node_command(Command& tern) {
     auto options = std::make_shared<NodeOptions>();
-    Command command =
-        tern.add_command("node", "Run media driver, archive and consensus module in one");
+    Command command = tern.add_command(
+        "node", "Run a cluster member: media driver, archive and consensus module");
     command
         .add_option("--service", options->service,
-                    "Built-in service, or none: any service container attaches")
+                    "Built-in service to run; none waits for an external service container")
         .one_of({"none", "echo", "counter", "kv"})
         .show_default();
     add_configuration_arguments(command, options->configuration);

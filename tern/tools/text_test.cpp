@@ -41,8 +41,9 @@ TEST(ErrorLines, OutliveAStreamThatTakesNothing) {
                                                                std::fclose);
     ASSERT_TRUE(full);
     std::setvbuf(full.get(), nullptr, _IONBF, 0);  // as stderr
-    ErrorLines errors(full.get());
-    for (int i = 0; i <= ErrorLines::kMaxLines; ++i) errors(Error("broken"));
+    const platform::Platform platform = platform::posix::make_platform();
+    ErrorLines errors(platform.clock, full.get());
+    errors(Error("broken"));
     EXPECT_FALSE(write_text(full.get(), "more\n"));
 }
 

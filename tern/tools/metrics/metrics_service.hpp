@@ -67,6 +67,9 @@ class OwnMetrics {
   public:
     explicit OwnMetrics(const Properties& properties);
     ~OwnMetrics();
+
+    /// The value of tern.metrics.listen; empty if it is not set.
+    [[nodiscard]] const std::string& listen() const noexcept { return options_.listen; }
     OwnMetrics(const OwnMetrics&) = delete;
     OwnMetrics& operator=(const OwnMetrics&) = delete;
 
