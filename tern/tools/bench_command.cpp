@@ -11,8 +11,7 @@ double bench::median(std::vector<double> values) {
 }
 
 void add_bench_command(Command& tern) {
-    Command command =
-        tern.add_command("bench", "Measure side by side with upstream (run ./dev bench)");
+    Command command = tern.add_command("bench", "Benchmark Tern against Aeron (run ./dev bench)");
     command.require_command();
     bench::add_archive_bench(command);
     bench::add_cluster_bench(command);

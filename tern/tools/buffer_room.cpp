@@ -72,7 +72,7 @@ std::string choose_node_buffers(Properties& properties, std::int64_t room) {
 }
 
 void tell_of_short_buffers(const std::string& chosen) {
-    if (!chosen.empty()) say("little room for the driver's files, so that {}", chosen);
+    if (!chosen.empty()) say("the driver's directory has little free space, so using {}", chosen);
 }
 
 }  // namespace tern::tools

@@ -217,7 +217,7 @@ void CommandLine::add_version(std::function<std::string(bool is_json)> tell) {
     const auto print = [this, tell = std::move(tell)] {
         throw CLI::CallForVersion(tell(is_json_), kExitSuccess);
     };
-    json->needs(app_->add_flag_callback("--version", print, "Tell the version and its commit"));
+    json->needs(app_->add_flag_callback("--version", print, "Print the version and commit"));
 }
 
 int CommandLine::run(int argc, char** argv) {

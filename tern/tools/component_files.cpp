@@ -23,7 +23,7 @@ class ComponentSearch {
         if (found_.size() > before || drivers_.contains(directory)) return;
         throw NoComponentError(fmt::format(
             "nothing to examine in {}: there is no {}, {} or {}. Start what should run there, or "
-            "name the directory of a driver, an archive or a cluster's member",
+            "name the directory of a driver, archive or cluster member",
             directory, memory::kCncFileName, memory::kArchiveMarkFileName,
             memory::kClusterMarkFileName));
     }

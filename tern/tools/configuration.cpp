@@ -130,14 +130,15 @@ void warn_of_unknown(const std::vector<std::string>& names, std::string_view com
 }
 
 std::string_view configuration_help() {
-    return "Configuration is upstream's: properties such as aeron.dir, set by the environment\n"
-           "(AERON_DIR), by -D, and by property files. Of several values for one name the last\n"
-           "counts, in this order: environment, -D from left to right, files from left to right.\n"
-           "An empty value unsets. Sizes take k, m, g; durations s, ms, us, ns.\n"
-           "low-latency.properties and the others that upstream's driver brings are known by "
-           "name.\n"
-           "SIGINT, SIGTERM and SIGHUP close gracefully. Exit codes: 0 closed, 1 failed, 2 a\n"
-           "mistake in command line or configuration.";
+    return "Settings are Aeron's properties, such as aeron.dir. Set them in the environment\n"
+           "(AERON_DIR), with -D, or in property files. The last value wins, in this order:\n"
+           "environment, -D from left to right, files from left to right. An empty value unsets. "
+           "Sizes\n"
+           "take the suffixes k, m and g; durations take s, ms, us and ns. Aeron's own files, such "
+           "as\n"
+           "low-latency.properties, are built in. `tern settings` lists every setting.\n\n"
+           "SIGINT, SIGTERM and SIGHUP stop the process gracefully. Exit codes: 0 clean stop, 1\n"
+           "failure, 2 usage or configuration error.";
 }
 
 }  // namespace tern::tools

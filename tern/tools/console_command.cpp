@@ -34,30 +34,31 @@ void run(ConsoleOptions options) {
 }
 
 constexpr std::string_view kConsoleHelp =
-    "Shows nodes in a browser: whether all is well, who leads, who waits for whom, what is being\n"
-    "recorded, and what went wrong. It only reads files, of Tern's processes and of upstream's\n"
-    "alike, and can be started before them. /metrics has what `tern metrics` serves.\n\n"
-    "DIR is the directory of an archive, a cluster's member or a driver; the driver that the\n"
-    "others use is found from there. Without DIR it is all that -D or the environment name of\n"
-    "aeron.dir, aeron.archive.dir and aeron.cluster.dir.\n\n"
-    "It has no password. From another machine, use a tunnel:\n"
+    "Serves a web page that shows health, leadership, stream backlogs, recordings and errors.\n"
+    "It only reads files, works with both Tern's and Aeron's processes, and can be started\n"
+    "before them. It also serves /metrics, like `tern metrics`.\n\n"
+    "DIR is the directory of an archive, a cluster member or a driver. The driver of an archive\n"
+    "or member is found automatically. Without DIR, the command uses aeron.dir,\n"
+    "aeron.archive.dir and aeron.cluster.dir, as far as they are set with -D or in the\n"
+    "environment.\n\n"
+    "The console has no authentication. To reach it from another machine, use a tunnel:\n"
     "  ssh -L 10041:localhost:10041 HOST, and open http://localhost:10041/\n\n"
     "Examples:\n"
     "  tern console\n"
     "  tern console /var/lib/aeron/cluster /var/lib/aeron/archive\n"
     "  tern console /var/lib/aeron/cluster --peer http://beta:10041 --peer http://gamma:10041\n\n"
-    "Exit codes: 0 ended by a signal, 1 failed, 2 a mistake in the command line.";
+    "Exit codes: 0 stopped by a signal, 1 failure, 2 usage error.";
 
 }  // namespace
 
 void add_console_command(Command& tern) {
     auto options = std::make_shared<ConsoleOptions>();
     options->nodes.service.listen = kListen;
-    Command command = tern.add_command("console", "Show nodes in a browser");
+    Command command = tern.add_command("console", "Serve a web console for one or more nodes");
     add_served_nodes(command, options->nodes);
     command
         .add_option("--peer", options->peers,
-                    "A console on another machine, whose nodes are shown as well; may be repeated")
+                    "Also show the nodes of this remote console; may be repeated")
         .value_name("URL")
         .one_at_a_time();
     command.footer(std::string(kConsoleHelp));

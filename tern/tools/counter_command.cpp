@@ -24,7 +24,8 @@ int add(const CounterOptions& options) {
     store(number.data(), options.number);
     const auto answer = options.number == 0 ? client.read(number) : client.change(number);
     if (answer.size() < sizeof(std::int64_t)) {
-        throw Error("the service answers with something else than a total: is it `counter`?");
+        throw Error(
+            "the response is not a total; check that the cluster runs the `counter` service");
     }
     const auto total = load<std::int64_t>(answer.data());
     say("{}", options.service.json ? to_line({{"total", total}}) : fmt::format("{}", total));
@@ -39,13 +40,13 @@ constexpr std::string_view kCounterHelp =
     "  tern counter read --endpoints alpha:9002,beta:9002,gamma:9002\n\n";
 
 constexpr std::string_view kCounterExitCodes =
-    "\n\nExit codes: 0 done, 1 not done, 2 a mistake in the command line, 4 unconfirmed: a number\n"
-    "was sent, and may have been added or not.";
+    "\n\nExit codes: 0 success, 1 failure, 2 usage error, 4 unconfirmed: the number\n"
+    "was sent and may or may not have been added.";
 
 }  // namespace
 
 void add_counter_command(Command& tern) {
-    Command counter = tern.add_command("counter", "Add to the total of the service `counter`");
+    Command counter = tern.add_command("counter", "Update or read the built-in `counter` service");
     counter.require_command();
     const std::string help =
         fmt::format("{}{}{}", kCounterHelp, kServiceClientHelp, kCounterExitCodes);
@@ -59,7 +60,7 @@ void add_counter_command(Command& tern) {
         return command;
     };
     add_one("add", "Add a number")
-        .add_option("NUMBER", options->number, "A whole number, of 64 bits")
+        .add_option("NUMBER", options->number, "A signed 64-bit integer")
         .required();
     add_one("read", "Print the total");
 }

@@ -73,7 +73,7 @@ void DemoClient::on_answer(const cluster::EgressMessage& message) {
     total_ = load<std::int64_t>(message.payload.data());
     if (std::exchange(is_asking_, false)) return;
     if (total_ != sum_up_to(++answered_)) {
-        throw Error(fmt::format("the service answers number {} with a total of {}; {} is right",
+        throw Error(fmt::format("the service replied to number {} with a total of {}; expected {}",
                                 group_thousands(answered_), group_thousands(total_),
                                 group_thousands(sum_up_to(answered_))));
     }

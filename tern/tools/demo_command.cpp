@@ -48,7 +48,7 @@ class Demo {
         bring_back();
         shut_down();
         restart();
-        say("\nDone in {}: nothing that was answered was lost.", since(begin_ns));
+        say("\nDone in {}: no acknowledged command was lost.", since(begin_ns));
     }
     [[nodiscard]] bool is_interrupted() const noexcept { return stop_.is_raised(); }
 
@@ -60,13 +60,9 @@ class Demo {
     [[nodiscard]] std::string total() const { return group_thousands(client_.total()); }
 
     void start() {
-        say("1. Starting three members. Each is a process of its own, as if on a machine of its "
-            "own,\n"
-            "   and runs the same small service, a counter: a command is a number, which the "
-            "service\n"
-            "   adds to its total and answers with the total. The members elect a leader, which "
-            "puts\n"
-            "   the commands in order for all.");
+        say("1. Starting three members as separate processes. Each runs the same service, a\n"
+            "   counter: a command is a number, which the service adds to its total before it\n"
+            "   replies with the total. The members elect a leader, which orders the commands.");
         start_and_connect();
         for (DemoMember& member : cluster_.members()) {
             say("      member {}: process {}{}", member.id(), member.pid(),
@@ -80,14 +76,13 @@ class Demo {
         client_.connect();
         await([&] { return std::ranges::all_of(cluster_.members(), &DemoMember::is_ready); },
               "all members to be ready");
-        say("   -> after {} member {} leads, and the others follow", since(begin_ns),
+        say("   -> after {} member {} is the leader, and the others are followers", since(begin_ns),
             client_.leader());
     }
 
     void send_first_commands() {
-        say("\n2. Sending {} commands, the numbers from 1 on. An answer comes when two of the "
-            "three\n"
-            "   members have the command in their archives.",
+        say("\n2. Sending the numbers 1 to {} as commands. A command is acknowledged once two\n"
+            "   of the three members have stored it.",
             group_thousands(kFirstCommands));
         send_up_to(kFirstCommands);
     }
@@ -96,14 +91,14 @@ class Demo {
         const std::int64_t begin_ns = now_ns();
         client_.send_up_to(last);
         client_.await_answers();
-        say("   -> all answered after {}; the total is {}, which is right", since(begin_ns),
+        say("   -> all acknowledged after {}; the total is {}, which is correct", since(begin_ns),
             total());
     }
 
     void kill_leader() {
         client_.send_up_to(kSentBeforeTheKill);
         killed_ = client_.leader();
-        say("\n3. Killing the leader with kill -9, while more commands are under way.");
+        say("\n3. Killing the leader with kill -9, while more commands are in flight.");
         const std::int64_t begin_ns = now_ns();
         cluster_.member(killed_).kill();
         client_.await_new_leader();
@@ -111,22 +106,22 @@ class Demo {
         const std::int64_t sent = client_.sent();
         const std::int64_t answered = client_.answered();
         client_.ask_for_total();
-        say("   -> after {} member {} leads. It has all {} commands that were answered, and {} of\n"
-            "      the {} that were not yet. The client sends the rest again.",
+        say("   -> after {} member {} is the leader. It has all {} acknowledged commands,\n"
+            "      and {} of the {} that were in flight. The client resends the rest.",
             duration, client_.leader(), group_thousands(answered), client_.answered() - answered,
             sent - answered);
         send_up_to(kSentInAll);
     }
 
     void bring_back() {
-        say("\n4. Starting member {} again, on what is left on its disk.", killed_);
+        say("\n4. Restarting member {} from the files on its disk.", killed_);
         const std::int64_t begin_ns = now_ns();
         DemoMember& member = cluster_.member(killed_);
         cluster_.start(member);
         const std::int64_t goal = cluster_.member(client_.leader()).commit_position();
         await([&] { return member.is_ready() && member.commit_position() >= goal; },
               "the member to catch up");
-        say("   -> after {} it follows, and has what it missed", since(begin_ns));
+        say("   -> after {} it has caught up and is a follower", since(begin_ns));
     }
 
     void shut_down() {
@@ -137,10 +132,10 @@ class Demo {
     void end_all() {
         const std::int64_t begin_ns = now_ns();
         client_.disconnect();
-        await([&] { return cluster_.shut_down(); }, "a leader to take the request to shut down");
+        await([&] { return cluster_.shut_down(); }, "a leader to accept the shutdown request");
         await([&] { return std::ranges::all_of(cluster_.members(), &DemoMember::has_ended); },
-              "all members to end");
-        say("   -> after {} all have ended by themselves, each with a snapshot of its service",
+              "all members to exit");
+        say("   -> after {} all members have exited, each with a snapshot of its service",
             since(begin_ns));
         for (const DemoMember& member : cluster_.members()) check_disk(member);
         say("   -> in each of the three snapshots the total is {}", total());
@@ -149,13 +144,13 @@ class Demo {
     void check_disk(const DemoMember& member) const {
         const std::int64_t found = member.total_on_disk();
         if (found == client_.total()) return;
-        throw Error(fmt::format("the total in the snapshot of member {} is {}; {} is right",
+        throw Error(fmt::format("the total in the snapshot of member {} is {}; expected {}",
                                 member.id(), group_thousands(found), total()));
     }
 
     void restart() {
         const std::int64_t before = client_.total();
-        say("\n6. Starting all three again, from their snapshots.");
+        say("\n6. Restarting all three from their snapshots.");
         start_and_connect();
         client_.ask_for_total();
         if (client_.total() != before) {
@@ -207,8 +202,7 @@ void run(bool keep) {
     if (keep) cluster.keep();
     say("Tern demo: a cluster of three members on this machine, one of which is killed.\n"
         "Directory: {}\n"
-        "Time-outs are short, so that you need not wait: a leader counts as lost after half a\n"
-        "second without a sign of life; the default is 10 s.\n",
+        "The demo shortens the leader heartbeat timeout from the default of 10 s to 0.5 s.\n",
         cluster.directory());
     Demo demo(platform, cluster);
     try {
@@ -226,11 +220,11 @@ void run(bool keep) {
 void add_demo_command(Command& tern) {
     auto keep = std::make_shared<bool>(false);
     Command command = tern.add_command(
-        "demo", "See a cluster of three work, and go on after its leader was killed");
-    command.add_flag("--keep", *keep, "Leave the demo's directory, to look at it afterwards");
+        "demo", "Run a three-member cluster, kill its leader and watch it recover");
+    command.add_flag("--keep", *keep, "Keep the demo's directory for inspection");
     command.footer(
-        "Runs in a temporary directory of its own, which is removed at the end unless the demo\n"
-        "fails; takes less than twenty seconds, and ports that are free.\n\n"
+        "Runs in a temporary directory, which is removed at the end unless the demo\n"
+        "fails. It uses free ports and takes less than twenty seconds.\n\n"
         "Examples:\n"
         "  tern demo\n"
         "  tern demo --keep    # then, with the directory that it names:\n"

@@ -171,10 +171,10 @@ bool DemoMember::has_missed_a_port() const {
 std::string DemoMember::last_words() const {
     std::string text = read_text(platform_.storage, log_path(starts_));
     while (text.ends_with('\n')) text.pop_back();
-    if (text.empty()) return "it said nothing";
+    if (text.empty()) return "it printed nothing";
     if (text.size() > kLastWordsLength) text.erase(0, text.size() - kLastWordsLength);
     std::ranges::replace(text, '\n', ' ');
-    return "it said: " + printable(text);
+    return "its output: " + printable(text);
 }
 
 }  // namespace tern::tools

@@ -21,7 +21,7 @@ void add_directory_options(Command& command, DirectoryArgument& argument, std::s
 }
 
 void add_directory_argument(Command& command, DirectoryArgument& argument, std::string_view help) {
-    command.add_option("DIR", argument.directory, "The same as --dir DIR");
+    command.add_option("DIR", argument.directory, "Same as --dir DIR");
     add_directory_options(command, argument, help);
 }
 

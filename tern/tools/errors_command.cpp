@@ -70,13 +70,12 @@ void run(const ErrorsOptions& options) {
 }
 
 constexpr std::string_view kErrorsHelp =
-    "Each different error once: how often it was seen, when first and last.\n\n"
+    "Lists each distinct error with its count and the times of its first and last occurrence.\n\n"
     "Examples:\n"
     "  tern errors\n"
     "  tern errors /var/lib/aeron/cluster --watch 5\n"
     "  tern errors /var/lib/aeron/archive/archive-mark.dat --json\n\n"
-    "Exit codes: 0 shown, 1 no log there, or its driver is not alive, 2 a mistake in the command "
-    "line.";
+    "Exit codes: 0 success, 1 no log was found or its driver is not running, 2 usage error.";
 
 }  // namespace
 

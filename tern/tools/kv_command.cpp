@@ -39,7 +39,7 @@ KvStatus status_of(const ServiceClient::Message& answer) {
     const auto status = answer.empty() ? KvStatus::malformed : static_cast<KvStatus>(answer[0]);
     if (status == KvStatus::full) throw Error("refused: the service is full");
     if (status != KvStatus::ok && status != KvStatus::not_found) {
-        throw Error("the service does not understand this: is it `kv`, and of this version?");
+        throw Error("the service rejected the request; check that it is `kv` of this version");
     }
     return status;
 }
@@ -85,7 +85,7 @@ int put(const KvOptions& options) {
 }
 
 std::int64_t position_of(const ServiceClient::Message& message) {
-    if (message.size() < 1 + kPositionLength) throw Error("the service told of no position");
+    if (message.size() < 1 + kPositionLength) throw Error("the service sent no log position");
     return load<std::int64_t>(message.data() + 1);
 }
 
@@ -93,7 +93,7 @@ std::int64_t position_of(const ServiceClient::Message& message) {
 bool tell_change(const KvOptions& options, const ServiceClient::Message& message) {
     const std::int64_t position = position_of(message);
     const auto change = node::decode_kv_command(ConstBytes(message).subspan(1 + kPositionLength));
-    if (!change) throw Error("the service told of a malformed change");
+    if (!change) throw Error("the service sent a malformed change");
     if (!options.is_prefix && !options.key.empty() && change->key != options.key) return true;
     return say("{}",
                options.service.json ? kv_change_json(*change, position) : kv_change_text(*change));
@@ -147,8 +147,8 @@ constexpr std::string_view kKvHelp =
     "  tern kv watch --prefix user/ --json\n\n";
 
 constexpr std::string_view kKvExitCodes =
-    "\n\nExit codes: 0 done, 1 not done, 2 a mistake in the command line, 3 there is no such key,\n"
-    "4 unconfirmed: a change was sent, and may have been applied or not.";
+    "\n\nExit codes: 0 success, 1 failure, 2 usage error, 3 key not found,\n"
+    "4 unconfirmed: the change was sent and may or may not have been applied.";
 
 Command add_kv_command(Command& kv, const std::string& name, const std::string& description,
                        const std::shared_ptr<KvOptions>& options,
@@ -162,7 +162,7 @@ Command add_kv_command(Command& kv, const std::string& name, const std::string& 
 }
 
 void add_key(Command& command, KvOptions& options) {
-    command.add_option("KEY", options.key, "Its name, any bytes but 0")
+    command.add_option("KEY", options.key, "The key; any bytes except NUL")
         .required()
         .check([](const std::string& key) {
             return key.size() <= KvState::kMaxKeyLength
@@ -174,7 +174,7 @@ void add_key(Command& command, KvOptions& options) {
 }  // namespace
 
 void add_kv_command(Command& tern) {
-    Command kv = tern.add_command("kv", "Read, change and watch the map of the service `kv`");
+    Command kv = tern.add_command("kv", "Read, write or watch the built-in `kv` store");
     kv.require_command();
     kv.footer(fmt::format("{}{}{}", kKvHelp, kServiceClientHelp, kKvExitCodes));
     auto options = std::make_shared<KvOptions>();
@@ -183,16 +183,16 @@ void add_kv_command(Command& tern) {
     };
     Command get_command = add("get", "Print the value of a key", get);
     add_key(get_command, *options);
-    Command put_command = add("put", "Give a key a value", put);
+    Command put_command = add("put", "Set the value of a key", put);
     add_key(put_command, *options);
-    put_command.add_option("VALUE", options->value, "Without it, what comes from standard input");
-    Command delete_command = add("delete", "Take a key away", [](const KvOptions& given) {
+    put_command.add_option("VALUE", options->value, "The value; default: read from standard input");
+    Command delete_command = add("delete", "Delete a key", [](const KvOptions& given) {
         return change(given, KvOperation::del);
     });
     add_key(delete_command, *options);
-    Command watch_command = add("watch", "Print changes as they happen, a line each", watch);
-    watch_command.add_option("KEY", options->key, "Of this key only");
-    watch_command.add_flag("--prefix", options->is_prefix, "Of all keys that begin with KEY");
+    Command watch_command = add("watch", "Print changes as they happen, one per line", watch);
+    watch_command.add_option("KEY", options->key, "Watch only this key");
+    watch_command.add_flag("--prefix", options->is_prefix, "Watch all keys that begin with KEY");
 }
 
 }  // namespace tern::tools

@@ -30,18 +30,18 @@ void write_manual(const Command& tern, std::string_view version, const std::stri
 }
 
 constexpr std::string_view kManualHelp =
-    "The Debian package has these files already. Where the binary alone was copied:\n"
+    "The Debian package includes these files. If you installed only the binary, run one of:\n"
     "  tern manual /usr/local/share\n"
     "  tern manual ~/.local/share\n"
-    "Then `man tern-driver` has the page of `tern driver`, and new shells complete commands,\n"
-    "options and the names of settings, given that the package bash-completion is there.";
+    "Then `man tern-driver` shows the page for `tern driver`, and new shells complete commands,\n"
+    "options and setting names, provided that bash-completion is installed.";
 
 }  // namespace
 
 void add_manual_command(Command& tern, const Build& build) {
     auto share = std::make_shared<std::string>();
     Command command = tern.add_command("manual", "Write man pages and shell completion");
-    command.add_option("DIR", *share, "A prefix's share: /usr/local/share").required();
+    command.add_option("DIR", *share, "Data directory, such as /usr/local/share").required();
     command.footer(std::string(kManualHelp));
     command.run([share, tern, version = build.version] { write_manual(tern, version, *share); });
 }

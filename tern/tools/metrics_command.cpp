@@ -44,54 +44,55 @@ void run(MetricsOptions options) {
 }
 
 constexpr std::string_view kMetricsHelp =
-    "Serves the metrics of a node over HTTP, in the formats of Prometheus and OpenMetrics, until\n"
-    "it is interrupted. It only reads files, of Tern's processes and of upstream's alike, and can\n"
-    "be started before them. Tern's own can serve them, too: -Dtern.metrics.listen=HOST:PORT.\n\n"
-    "DIR is the directory of an archive, a cluster's member or a driver; the driver that the\n"
-    "others use is found from there. Without DIR it is all that -D or the environment name of\n"
-    "aeron.dir, aeron.archive.dir and aeron.cluster.dir.\n\n"
-    "Scrapers name this machine by an address, as localhost or by its host name; other names are\n"
-    "refused unless --allow-host has them, so that no web page can read along.\n\n"
+    "Exports a node's metrics over HTTP in the Prometheus and OpenMetrics formats. It only\n"
+    "reads files, works with both Tern's and Aeron's processes, and can be started before them.\n"
+    "A Tern process can also export its own metrics: -Dtern.metrics.listen=HOST:PORT.\n\n"
+    "DIR is the directory of an archive, a cluster member or a driver. The driver of an archive\n"
+    "or member is found automatically. Without DIR, the command uses aeron.dir,\n"
+    "aeron.archive.dir and aeron.cluster.dir, as far as they are set with -D or in the\n"
+    "environment.\n\n"
+    "Scrapers must address this machine by IP address, as localhost or by its host name. To\n"
+    "prevent DNS rebinding, other names are refused unless they are given with --allow-host.\n\n"
     "Examples:\n"
     "  tern metrics\n"
     "  tern metrics --listen 0.0.0.0:10040 /var/lib/aeron/cluster /var/lib/aeron/archive\n"
     "  tern metrics --once /var/lib/aeron/archive >/var/lib/node_exporter/aeron.prom\n"
     "  tern metrics --print-alerts >/etc/prometheus/aeron.yml\n\n"
-    "Exit codes: 0 shown, or ended by a signal, 1 failed, 2 a mistake in the command line.";
+    "Exit codes: 0 success or stopped by a signal, 1 failure, 2 usage error.";
 
 void add_exporter_options(Command& command, MetricsOptions& options) {
-    command.add_option("--streams", options.streams, "off: no metrics of single streams")
+    command.add_option("--streams", options.streams, "off: omit per-stream metrics")
         .one_of({"on", "off"})
         .show_default();
     command
         .add_option("--max-series", options.exporter.max_series,
-                    "Where there are more, those of single streams are left out")
+                    "Above this number, per-stream metrics are omitted")
         .in_range(std::size_t{0}, std::size_t{1'000'000})
         .show_default();
     command
         .add_option("--counters", options.exporter.counter_names,
-                    "Names for counters of applications: lines of type id, name, counter or gauge, "
+                    "Names for application counters: lines of type id, name, counter or gauge, "
                     "help, and labels such as market=i32@0, an offset in the counter's key")
         .value_name("FILE");
     command.add_flag("--insights-names", options.exporter.with_insights_names,
-                     "Also the names that are known of Aeron Insights");
+                     "Also export the known Aeron Insights names");
 }
 
 }  // namespace
 
 void add_metrics_command(Command& tern) {
     auto options = std::make_shared<MetricsOptions>();
-    Command command = tern.add_command("metrics", "Serve metrics of a node, for Prometheus");
+    Command command = tern.add_command("metrics", "Export a node's metrics to Prometheus");
     add_served_nodes(command, options->nodes);
-    command.add_flag("--once", options->is_once, "Print the metrics, and end");
+    command.add_flag("--once", options->is_once, "Print the metrics and exit");
     command.add_option("--format", options->format, "With --once")
         .one_of({"text", "openmetrics"})
         .show_default();
     add_exporter_options(command, *options);
     command.add_flag("--print-alerts", options->prints_alerts,
-                     "Print alert rules for Prometheus, and end");
+                     "Print Prometheus alert rules and exit");
     command.add_flag("--print-dashboard", options->prints_dashboard,
-                     "Print a dashboard for Grafana, and end");
+                     "Print a Grafana dashboard and exit");
     command.footer(std::string(kMetricsHelp));
     command.run([options] { run(*options); });
 }

@@ -32,17 +32,18 @@ void run_ping(const PingOptions& options) {
 }
 
 constexpr std::string_view kPingHelp =
-    "Without --rate each message is sent when the one before is back. With --rate messages leave\n"
-    "by the clock, and a round trip counts from when its message was due: what held one up\n"
-    "shows in all that had to wait. SIGINT ends it with what was measured until then.\n\n"
-    "Examples (upstream's Pong will do as the peer, too):\n"
+    "Without --rate, each message is sent when the previous one has returned. With --rate,\n"
+    "messages are sent on a fixed schedule and latency is measured from the scheduled time,\n"
+    "which corrects for coordinated omission. SIGINT stops the run and prints the results so\n"
+    "far.\n\n"
+    "Examples (Aeron's Pong also works as the peer):\n"
     "  tern driver &\n"
     "  tern pong &\n"
     "  tern ping\n"
     "  tern ping --messages 100k --length 1k\n"
     "  tern ping --rate 10000 --messages 100k --json\n\n"
     "Over shared memory: tern pong -c aeron:ipc -C aeron:ipc, and the same for ping.\n"
-    "Exit codes: 0 measured, 1 no driver, or pong has gone, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 no driver or pong disconnected, 2 usage error.";
 
 void run_pong(const PongOptions& options) {
     warn_of_misspelt_parameters(options.ping_channel);
@@ -58,20 +59,20 @@ void run_pong(const PongOptions& options) {
 
 constexpr std::string_view kPongHelp =
     "Runs until SIGINT or SIGTERM.\n\n"
-    "Examples (upstream's Ping will do as the peer, too):\n"
+    "Examples (Aeron's Ping also works as the peer):\n"
     "  tern pong\n"
     "  tern pong --driver        # no `tern driver` needed\n"
     "  tern pong -c aeron:udp?endpoint=224.20.30.39:24326 -C aeron:udp?endpoint=10.1.1.2:20124\n\n"
-    "Exit codes: 0 closed, 1 no driver, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 no driver, 2 usage error.";
 
 }  // namespace
 
 void add_ping_command(Command& tern) {
     auto options = std::make_shared<PingOptions>();
-    Command command = tern.add_command("ping", "Measure round trips through a pong");
-    add_channel_option(command, "-c,--ping-channel", options->ping_channel, "Where pings go")
+    Command command = tern.add_command("ping", "Measure round-trip latency against `tern pong`");
+    add_channel_option(command, "-c,--ping-channel", options->ping_channel, "Channel for pings")
         .show_default();
-    add_channel_option(command, "-C,--pong-channel", options->pong_channel, "Where pongs come from")
+    add_channel_option(command, "-C,--pong-channel", options->pong_channel, "Channel for pongs")
         .show_default();
     command.add_option("-s,--ping-stream", options->ping_stream, "Stream id of pings")
         .show_default();
@@ -79,9 +80,9 @@ void add_ping_command(Command& tern) {
         .show_default();
     add_count_option(command, "-m,--messages", options->messages, "Round trips to measure");
     add_count_option(command, "-w,--warm-up", options->warm_up,
-                     "Round trips before those that count; with --rate at most a second's");
+                     "Warm-up round trips; with --rate, at most one second's worth");
     add_length_option(command, options->length);
-    command.add_option("--rate", options->rate, "Messages a second; 0: one at a time")
+    command.add_option("--rate", options->rate, "Messages per second; 0: one at a time")
         .in_range(0.0, 1e9)
         .show_default();
     add_sample_options(command, options->sample);
@@ -91,10 +92,10 @@ void add_ping_command(Command& tern) {
 
 void add_pong_command(Command& tern) {
     auto options = std::make_shared<PongOptions>();
-    Command command = tern.add_command("pong", "Send back what ping sends");
-    add_channel_option(command, "-c,--ping-channel", options->ping_channel, "Where pings come from")
+    Command command = tern.add_command("pong", "Echo the messages of `tern ping`");
+    add_channel_option(command, "-c,--ping-channel", options->ping_channel, "Channel for pings")
         .show_default();
-    add_channel_option(command, "-C,--pong-channel", options->pong_channel, "Where pongs go")
+    add_channel_option(command, "-C,--pong-channel", options->pong_channel, "Channel for pongs")
         .show_default();
     command.add_option("-s,--ping-stream", options->ping_stream, "Stream id of pings")
         .show_default();

@@ -29,16 +29,17 @@ void run_publish(PublishOptions& options) {
 }
 
 constexpr std::string_view kPublishHelp =
-    "Waits for a subscriber, and says once a second how much went out. SIGINT ends it with a\n"
-    "summary. A message begins with its number as an int64, where it has room for one.\n\n"
-    "Examples (upstream's subscribers will do as the peer, too):\n"
+    "Waits for a subscriber, then reports the throughput every second. SIGINT stops it and\n"
+    "prints a summary. Each message that is long enough begins with its sequence number as an\n"
+    "int64.\n\n"
+    "Examples (Aeron's subscribers also work as the peer):\n"
     "  tern driver &\n"
     "  tern subscribe &\n"
     "  tern publish\n"
     "  tern publish --messages 5 --rate 1 --text 'Hello World!'\n"
     "  tern publish --verify --length 1k --messages 0      # until interrupted\n"
     "  tern publish -c 'aeron:udp?endpoint=224.20.30.39:24326|interface=localhost'\n\n"
-    "Exit codes: 0 sent, 1 no driver, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 no driver, 2 usage error.";
 
 void run_subscribe(SubscribeOptions& options) {
     take_channel_of_place(options.sample, options.channel);
@@ -50,26 +51,27 @@ void run_subscribe(SubscribeOptions& options) {
 }
 
 constexpr std::string_view kSubscribeHelp =
-    "Says once a second how much came in. SIGINT ends it with a summary.\n\n"
-    "Examples (upstream's publishers will do as the peer, too):\n"
+    "Reports the throughput every second. SIGINT stops it and prints a summary.\n\n"
+    "Examples (Aeron's publishers also work as the peer):\n"
     "  tern subscribe\n"
     "  tern subscribe --print --messages 5\n"
-    "  tern subscribe --verify --until-end       # of a `tern publish --verify`\n"
+    "  tern subscribe --verify --until-end       # pairs with `tern publish --verify`\n"
     "  tern subscribe -c 'aeron:udp?endpoint=224.20.30.39:24326|interface=localhost' --json\n\n"
-    "Exit codes: 0 closed, 1 no driver, or a verification failed, 2 a mistake in the command "
-    "line.";
+    "Exit codes: 0 success, 1 no driver or verification failed, 2 usage error.";
 
 }  // namespace
 
 void add_publish_command(Command& tern) {
     auto options = std::make_shared<PublishOptions>();
     Command command = tern.add_command("publish", "Send a stream of messages");
-    add_channel_option(command, "-c,--channel", options->channel, "Where to").show_default();
+    add_channel_option(command, "-c,--channel", options->channel, "Channel to publish to")
+        .show_default();
     command.add_option("-s,--stream", options->stream, "Stream id").show_default();
-    add_count_option(command, "-m,--messages", options->messages, "How many; 0: until interrupted");
+    add_count_option(command, "-m,--messages", options->messages,
+                     "Number of messages; 0: until interrupted");
     add_length_option(command, options->length);
     command.add_option("--text", options->text, "Send this text instead of bytes");
-    command.add_option("--rate", options->rate, "Messages a second; 0: as fast as it goes")
+    command.add_option("--rate", options->rate, "Messages per second; 0: unlimited")
         .in_range(0.0, 1e9)
         .show_default();
     command
@@ -78,9 +80,8 @@ void add_publish_command(Command& tern) {
         .excludes("--text");
     command
         .add_option("-l,--linger", options->linger_s,
-                    "Seconds to stay after the last message, so that what was lost can be sent "
-                    "again, also after a signal, until another; default: 1 with --driver, else 0, "
-                    "since the driver goes on")
+                    "Seconds to linger after the last message or a first signal, to serve "
+                    "retransmissions; default: 1 with --driver, otherwise 0")
         .in_range(0.0, 86'400.0);
     add_sample_options(command, options->sample);
     command.footer(std::string(kPublishHelp));
@@ -90,15 +91,19 @@ void add_publish_command(Command& tern) {
 void add_subscribe_command(Command& tern) {
     auto options = std::make_shared<SubscribeOptions>();
     Command command = tern.add_command("subscribe", "Receive a stream of messages");
-    add_channel_option(command, "-c,--channel", options->channel, "Where from").show_default();
+    add_channel_option(command, "-c,--channel", options->channel, "Channel to subscribe to")
+        .show_default();
     command.add_option("-s,--stream", options->stream, "Stream id").show_default();
-    add_count_option(command, "-m,--messages", options->messages, "Stop after so many; 0: never");
+    add_count_option(command, "-m,--messages", options->messages,
+                     "Stop after this many messages; 0: never");
     command.add_flag("--until-end", options->until_end,
-                     "Stop when the first publisher that came has ended its stream");
+                     "Stop at the end of the first publisher's stream");
     command.add_flag("--verify", options->verify,
                      "Check numbers and checksums of what publish --verify sends");
     command.add_flag("--print", options->print, "Print each message");
-    command.add_option("-f,--fragment-limit", options->fragment_limit, "Most fragments in a poll")
+    command
+        .add_option("-f,--fragment-limit", options->fragment_limit,
+                    "Maximum number of fragments per poll")
         .in_range(1, 1'000'000)
         .show_default();
     add_sample_options(command, options->sample);

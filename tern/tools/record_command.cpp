@@ -24,23 +24,21 @@ void run_record(const RecordOptions& options) {
 }
 
 constexpr std::string_view kRecordHelp =
-    "Says once a second how far the recording is; SIGINT stops it with a summary. What was "
-    "recorded\n"
-    "stays in the archive: `tern replay --list` shows it.\n\n"
+    "Reports the recording's position every second. SIGINT stops the recording and prints a\n"
+    "summary. The recording stays in the archive, and `tern replay --list` shows it.\n\n"
     "Examples:\n"
     "  tern archive archive.properties &\n"
     "  tern record aeron:udp?endpoint=localhost:20121 &     # and `tern publish`\n"
     "  tern record aeron:ipc --stream 7 --until-end\n"
-    "  tern record aeron:ipc --stream 7 --extend 0          # go on with recording 0\n"
+    "  tern record aeron:ipc --stream 7 --extend 0          # append to recording 0\n"
     "  tern record aeron:ipc --control aeron:udp?endpoint=archive-host:8010 \\\n"
     "      --response aeron:udp?endpoint=THIS-HOST:0        # an archive on another host\n"
     "\n"
-    "A publisher can go on with a recording only from where it ends: its channel has to name\n"
-    "init-term-id, term-id, term-offset, term-length and mtu (see `tern replay --list --json`).\n"
-    "The source is the archive's own driver for IPC and spies, and the network for UDP; a UDP\n"
-    "stream that is published through the archive's driver can be recorded with --source local.\n"
-    "Exit codes: 0 stopped, 1 no driver or archive, or it refused, 2 a mistake in the command "
-    "line.";
+    "To extend a recording, the publisher must start where it ends: set init-term-id, term-id,\n"
+    "term-offset, term-length and mtu in its channel (see `tern replay --list --json`). The\n"
+    "default source is the archive's own driver for IPC and spy channels, and the network for\n"
+    "UDP. Use --source local for a UDP stream that is published through the archive's driver.\n\n"
+    "Exit codes: 0 success, 1 no driver or archive, or the request was refused, 2 usage error.";
 
 struct ReplayCommand {
     ReplayOptions replay;
@@ -71,34 +69,33 @@ constexpr std::string_view kReplayHelp =
     "  tern replay --list\n"
     "  tern replay 0                                   # count what is in it\n"
     "  tern replay 0 --print --from 4096 --length 1k\n"
-    "  tern replay 0 --verify                          # of a `tern publish --verify`\n"
+    "  tern replay 0 --verify                          # pairs with `tern publish --verify`\n"
     "  tern replay 0 --to aeron:udp?endpoint=localhost:20121 &    # and `tern subscribe`\n"
     "  tern replay 0 --control aeron:udp?endpoint=archive-host:8010 \\\n"
     "      --response aeron:udp?endpoint=THIS-HOST:0 --via aeron:udp?endpoint=THIS-HOST:0\n"
     "\n"
-    "With --to it ends when the replay does; when the archive has another driver, that cannot be\n"
-    "seen from here, and SIGINT ends it.\n"
-    "Positions and lengths are bytes of the stream, frame headers included; a position has to be "
-    "the\n"
-    "beginning of a frame, such as those that --print --json shows the ends of.\n"
-    "Exit codes: 0 replayed, 1 no driver or archive, it refused, or a verification failed, 2 a\n"
-    "mistake in the command line.";
+    "With --to, the command exits when the replay ends. If the archive uses another driver, the\n"
+    "end cannot be detected, so stop the command with SIGINT. Positions and lengths count\n"
+    "stream bytes, including frame headers. A position must be on a frame boundary, such as\n"
+    "those that --print --json shows.\n\n"
+    "Exit codes: 0 success, 1 no driver or archive, request refused or verification failed,\n"
+    "2 usage error.";
 
 void add_replay_options(Command& command, ReplayCommand& options) {
     ReplayOptions& replay = options.replay;
-    command.add_option("RECORDING-ID", replay.recording, "Which recording").not_negative();
-    command.add_flag("--list", options.list, "Show the recordings that there are");
-    command.add_option("--from", replay.from, "Position to begin at; default: where it starts")
+    command.add_option("RECORDING-ID", replay.recording, "The recording to replay").not_negative();
+    command.add_flag("--list", options.list, "List the recordings");
+    command.add_option("--from", replay.from, "Start position; default: the recording's start")
         .not_negative()
         .value_name("POSITION");
-    command.add_option("--length", replay.length, "How much of it; default: to the end")
+    command.add_option("--length", replay.length, "Bytes to replay; default: to the end")
         .as_size()
         .positive();
     add_channel_option(command, "--to", replay.to, "Replay to this channel, for other subscribers");
     command.add_option("-s,--stream", replay.stream, "Stream id of the replay").show_default();
     add_channel_option(
         command, "--via", replay.via,
-        "Channel on which the replay comes here; default: aeron:ipc if --control is, "
+        "Channel on which to receive the replay; default: aeron:ipc if --control is, "
         "else aeron:udp?endpoint=localhost:0")
         .excludes("--to");
     command.add_flag("--print", replay.print, "Print each message").excludes("--to");
@@ -113,7 +110,7 @@ void add_replay_options(Command& command, ReplayCommand& options) {
 
 void add_record_command(Command& tern) {
     auto options = std::make_shared<RecordOptions>();
-    Command command = tern.add_command("record", "Have an archive record a stream");
+    Command command = tern.add_command("record", "Record a stream in an archive");
     add_channel_option(command, "-c,--channel,CHANNEL", options->channel, "Channel of the stream")
         .required();
     command.add_option("-s,--stream", options->stream, "Stream id").show_default();
@@ -121,11 +118,11 @@ void add_record_command(Command& tern) {
         .add_option("--source", options->source,
                     "local: what the archive's driver publishes; remote: what it receives")
         .one_of({"local", "remote"});
-    command.add_option("--extend", options->extend, "Go on with this recording")
+    command.add_option("--extend", options->extend, "Append to this recording")
         .not_negative()
         .value_name("RECORDING-ID");
     command.add_flag("--until-end", options->until_end,
-                     "Stop when the first publisher that came has gone");
+                     "Stop when the first publisher disconnects");
     add_archive_options(command, options->archive);
     command.footer(std::string(kRecordHelp));
     command.run([options] { run_record(*options); });
@@ -133,7 +130,7 @@ void add_record_command(Command& tern) {
 
 void add_replay_command(Command& tern) {
     auto options = std::make_shared<ReplayCommand>();
-    Command command = tern.add_command("replay", "Have an archive replay a recording");
+    Command command = tern.add_command("replay", "Replay a recording from an archive");
     add_replay_options(command, *options);
     command.footer(std::string(kReplayHelp));
     command.run([options] { run_replay(*options); });

@@ -42,17 +42,17 @@ bool is_for_screen(const ReportOptions& options) {
 
 void add_report_options(Command& command, ReportOptions& options) {
     command.add_seconds_flag("--watch", options.watch, options.interval_s, 0.01, 86'400.0,
-                             "Repeat every so many seconds (default 1) until interrupted; on a "
-                             "terminal with keys to sort, filter and scroll");
-    command.add_option("--sort", options.view.sort, "With --watch: by this column, as key s does")
+                             "Refresh every SECONDS (default 1) until interrupted; on a terminal, "
+                             "keys sort, filter and scroll");
+    command.add_option("--sort", options.view.sort, "With --watch: sort by this column (key s)")
         .value_name("COLUMN");
     command.add_flag("--reverse", options.view.is_reversed,
-                     "With --watch: the other way round, as key r does");
+                     "With --watch: reverse the order (key r)");
     command
         .add_option("--filter", options.view.filter,
-                    "With --watch: only rows with this text, as key / does")
+                    "With --watch: show only rows with this text (key /)")
         .value_name("TEXT");
-    command.add_flag("--json", options.json, "One JSON object a line, for machines");
+    command.add_flag("--json", options.json, "Print one JSON object per line");
 }
 
 void print_reports(const ReportOptions& options, const std::function<std::string()>& make,

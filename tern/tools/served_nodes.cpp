@@ -14,15 +14,16 @@ constexpr std::int64_t kServingTurnNs = 100'000'000;  // between two looks at wh
 }  // namespace
 
 void add_served_nodes(Command& command, ServedNodes& nodes) {
-    command.add_option("DIR", nodes.directories, "Directories of one node, or of several");
-    add_directory_options(command, nodes.where, "The same as DIR");
+    command.add_option("DIR", nodes.directories, "Directories of one or more nodes");
+    add_directory_options(command, nodes.where, "Same as DIR");
     command
-        .add_option("--listen", nodes.service.listen, "Address to serve at; port 0: any free one")
+        .add_option("--listen", nodes.service.listen,
+                    "Address to listen on; port 0 picks a free port")
         .value_name("HOST:PORT")
         .show_default();
     command
         .add_option("--allow-host", nodes.service.host_names,
-                    "Another name that others use for this machine; may be repeated")
+                    "Also accept this name in the Host header; may be repeated")
         .value_name("NAME")
         .one_at_a_time();
 }

@@ -40,17 +40,17 @@ bool has_publications(const memory::CountersReader& counters) {
 void add_service_options(Command& command, ServiceOptions& options) {
     command
         .add_option("-e,--endpoints", options.endpoints,
-                    fmt::format("Of the cluster's members, for clients; default: {}, or {}",
+                    fmt::format("Ingress endpoints of the members; default: {}, or {}",
                                 "AERON_CLUSTER_INGRESS_ENDPOINTS", kDefaultEndpoints))
         .value_name("ENDPOINTS");
     command
-        .add_option("--timeout", options.timeout_s, "Seconds to wait for a leader and its answer")
+        .add_option("--timeout", options.timeout_s, "Seconds to wait for a leader and its response")
         .in_range(0.1, 86'400.0)
         .show_default();
-    command.add_flag("--json", options.json, "JSON lines, for machines");
-    add_directory_options(command, options.where,
-                          "Aeron directory of a driver to use; default: AERON_DIR, or a driver of "
-                          "its own");
+    command.add_flag("--json", options.json, "Print one JSON object per line");
+    add_directory_options(
+        command, options.where,
+        "Aeron directory of a driver to use; default: AERON_DIR, or an embedded driver");
 }
 
 std::string number_endpoints(const std::string& endpoints) {

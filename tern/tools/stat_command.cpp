@@ -68,21 +68,21 @@ void run(StatOptions options) {
 }
 
 constexpr std::string_view kStatHelp =
-    "FILTER is NAME=PATTERN, as upstream's AeronStat takes it. The pattern is a regular\n"
-    "expression, looked for anywhere in the text; a counter is shown when all filters match.\n"
-    "  type=      type id: 0 the driver's own, 1 pub-lmt, 2 snd-pos, 3 rcv-hwm, 4 sub-pos,\n"
+    "FILTER is NAME=PATTERN, as in Aeron's AeronStat. The pattern is an unanchored regular\n"
+    "expression. A counter is shown if all filters match.\n"
+    "  type=      type id: 0 system, 1 pub-lmt, 2 snd-pos, 3 rcv-hwm, 4 sub-pos,\n"
     "             5 rcv-pos, 6 snd-channel, 7 rcv-channel, 9 snd-lmt, 12 pub-pos, ...\n"
-    "  identity=  id of a counter of the driver's own, registration id of a stream's\n"
-    "  session=, stream=, channel=   of the counters of streams\n"
+    "  identity=  id of a system counter, or registration id of a stream counter\n"
+    "  session=, stream=, channel=   apply to stream counters\n"
     "  label=     text of any counter's label\n"
-    "As upstream's, it also takes watch=true|false and delay=SECONDS. A word without '=' is the\n"
+    "Like AeronStat, it also takes watch=true|false and delay=SECONDS. A word without '=' is the\n"
     "same as --dir.\n\n"
     "Examples:\n"
     "  tern stat\n"
     "  tern stat --watch\n"
     "  tern stat --watch 0.5 type='^(2|9)$' stream='^1001$'\n"
     "  tern stat /dev/shm/aeron-me --json label=Errors\n\n"
-    "Exit codes: 0 shown, 1 no driver is alive there, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 the driver is not running, 2 usage error.";
 
 }  // namespace
 
@@ -91,7 +91,7 @@ void add_stat_command(Command& tern) {
     Command command = tern.add_command("stat", "Show the counters of a running driver");
     add_directory_options(command, options->driver.where);
     add_report_options(command, options->driver.report);
-    command.add_option("FILTER", options->filters, "Only counters that match; see below");
+    command.add_option("FILTER", options->filters, "Show only matching counters; see below");
     command.footer(std::string(kStatHelp));
     command.run([options] { run(*options); });
 }

@@ -39,16 +39,15 @@ void show_streams(const DriverReportOptions& options) {
 }
 
 constexpr std::string_view kStreamsHelp =
-    "For each counter: its name, the registration id of what it belongs to, and its value.\n"
-    "Positions and limits are bytes of the stream: pub-pos (sampled once a second) up to\n"
-    "pub-lmt, snd-pos up to snd-lmt, rcv-pos (complete) up to rcv-hwm, sub-pos.\n"
-    "A publisher without subscribers is told from one that is silent, and so are subscribers\n"
-    "over UDP that no publisher reaches.\n\n"
+    "Shows each counter's name, the registration id of its owner, and its value. Positions and\n"
+    "limits count stream bytes: pub-pos (sampled once a second) is bounded by pub-lmt, snd-pos\n"
+    "by snd-lmt, and rcv-pos (contiguous data) by rcv-hwm. Publishers without subscribers, and\n"
+    "UDP subscribers that no publisher reaches, are marked.\n\n"
     "Examples:\n"
     "  tern streams\n"
     "  tern streams --watch 2\n"
     "  tern streams --json | jq '.streams[] | .channel'\n\n"
-    "Exit codes: 0 shown, 1 no driver is alive there, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 the driver is not running, 2 usage error.";
 
 void show_backlog(const DriverReportOptions& options) {
     const auto make = [&](const DriverFiles& files, std::int64_t now_ms) {
@@ -65,14 +64,14 @@ void show_backlog(const DriverReportOptions& options) {
 }
 
 constexpr std::string_view kBacklogHelp =
-    "How many bytes lie between publisher, sender, receiver and subscribers. A publisher's\n"
-    "position is sampled once a second. The two ends of a stream on one driver are shown apart\n"
-    "where they name the channel differently.\n\n"
+    "Shows the backlog in bytes between publisher, sender, receiver and subscribers. A\n"
+    "publisher's position is sampled once a second. Two ends of a stream on one driver are\n"
+    "listed separately if they spell the channel differently.\n\n"
     "Examples:\n"
     "  tern backlog\n"
     "  tern backlog --watch\n"
     "  tern backlog --json | jq '.streams[].subscribers[].backlog'\n\n"
-    "Exit codes: 0 shown, 1 no driver is alive there, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 the driver is not running, 2 usage error.";
 
 void show_losses(const DriverReportOptions& options) {
     const auto make = [&](const DriverFiles& files, std::int64_t now_ms) {
@@ -85,14 +84,14 @@ void show_losses(const DriverReportOptions& options) {
 }
 
 constexpr std::string_view kLossHelp =
-    "One line for each image that has lost something, since the driver started: how often a gap\n"
-    "was seen, how many bytes it had in all, when first and last, and whose stream it is. What\n"
-    "was lost is asked for again; `tern stat label=NAK` counts that.\n\n"
+    "Lists each image that has seen packet loss since the driver started: the number of gaps,\n"
+    "their total size, the first and last time, and the stream. Lost data is retransmitted on\n"
+    "request; `tern stat label=NAK` counts the requests.\n\n"
     "Examples:\n"
     "  tern loss\n"
     "  tern loss --watch 5\n"
     "  tern loss --json | jq '.losses[] | .total_bytes_lost'\n\n"
-    "Exit codes: 0 shown, 1 no driver is alive there, 2 a mistake in the command line.";
+    "Exit codes: 0 success, 1 the driver is not running, 2 usage error.";
 
 /// One that reads a driver, and has no options of its own.
 void add_report_command(Command& tern, const std::string& name, const std::string& description,
@@ -113,13 +112,13 @@ void add_streams_command(Command& tern) {
 }
 
 void add_backlog_command(Command& tern) {
-    add_report_command(tern, "backlog", "Show how far apart the two ends of each stream are",
-                       kBacklogHelp, show_backlog);
+    add_report_command(tern, "backlog", "Show the backlog of each stream", kBacklogHelp,
+                       show_backlog);
 }
 
 void add_loss_command(Command& tern) {
-    add_report_command(tern, "loss", "Show which streams of a running driver have lost data",
-                       kLossHelp, show_losses);
+    add_report_command(tern, "loss", "Show packet loss on a running driver's streams", kLossHelp,
+                       show_losses);
 }
 
 }  // namespace tern::tools

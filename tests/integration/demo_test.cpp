@@ -72,9 +72,9 @@ TEST_F(DemoCommand, goes_on_without_its_leader_and_leaves_nothing_behind) {
         start(program);
         const auto members = await_members();
         EXPECT_EQ(finish(), 0) << output_;
-        EXPECT_THAT(output_, HasSubstr("the total is 50,005,000, which is right"));
+        EXPECT_THAT(output_, HasSubstr("the total is 50,005,000, which is correct"));
         EXPECT_THAT(output_, HasSubstr("It has all 12,"));
-        EXPECT_THAT(output_, HasSubstr("it follows, and has what it missed"));
+        EXPECT_THAT(output_, HasSubstr("it has caught up and is a follower"));
         EXPECT_THAT(output_, HasSubstr("in each of the three snapshots the total is 112,507,500"));
         EXPECT_THAT(output_, HasSubstr("the total is 112,507,500, as before"));
         EXPECT_THAT(output_, HasSubstr("in each of the three snapshots the total is 128,008,000"));

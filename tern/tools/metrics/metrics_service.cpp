@@ -23,7 +23,7 @@ constexpr std::string_view kPage =
 
 HttpAnswer page_of_metrics(const HttpRequest& request) {
     if (request.path == "/") return {200, "text/html; charset=utf-8", std::string(kPage)};
-    return {.status = 404, .body = "there is /metrics and /healthz\n"};
+    return {.status = 404, .body = "not found; try /metrics or /healthz\n"};
 }
 
 /// "10040", "127.0.0.1:10040", "[::1]:10040" or "name:10040".
@@ -124,7 +124,7 @@ void OwnMetrics::start(std::vector<std::string> directories, const platform::Pla
 void tell_of(const MetricsService& service, std::string_view what, std::string_view path) {
     const std::string url = service.url() + std::string(path);
     say("{} at {}", what, url);
-    if (service.is_public()) warn("everybody who reaches {} can read the {}", url, what);
+    if (service.is_public()) warn("anyone who can reach {} can read the {}", url, what);
 }
 
 }  // namespace tern::tools::metrics

@@ -28,33 +28,30 @@ namespace {
 
 constexpr auto kGauge = MetricType::gauge;
 
-constexpr Metric kDriverUp{"aeron_driver_up", kGauge, "1 while the driver shows life"};
-constexpr Metric kArchiveUp{"aeron_archive_up", kGauge, "1 while the archive shows life"};
+constexpr Metric kDriverUp{"aeron_driver_up", kGauge, "1 while the driver's heartbeat is fresh"};
+constexpr Metric kArchiveUp{"aeron_archive_up", kGauge, "1 while the archive's heartbeat is fresh"};
 constexpr Metric kClusterUp{"aeron_cluster_up", kGauge,
-                            "1 while a component of the cluster's member shows life"};
+                            "1 while the heartbeat of a cluster member's component is fresh"};
 constexpr Metric kDriverAge{"aeron_driver_heartbeat_age_seconds", kGauge,
-                            "Time since the driver's last sign of life; it gives one each second"};
-constexpr Metric kArchiveAge{
-    "aeron_archive_activity_age_seconds", kGauge,
-    "Time since the archive's last sign of life; it gives one each second"};
+                            "Age of the driver's heartbeat, which it updates every second"};
+constexpr Metric kArchiveAge{"aeron_archive_activity_age_seconds", kGauge,
+                             "Age of the archive's heartbeat, which it updates every second"};
 constexpr Metric kClusterAge{
     "aeron_cluster_activity_age_seconds", kGauge,
-    "Time since the last sign of life of a component of the cluster's member; it gives one each "
-    "second"};
+    "Age of the heartbeat of a cluster member's component, which it updates every second"};
 constexpr Metric kDriverStart{"aeron_driver_start_time_seconds", kGauge,
                               "When the driver was started"};
 constexpr Metric kClusterInfo{"aeron_cluster", MetricType::info,
                               "Version of the consensus module, and which member it is"};
 constexpr Metric kErrorEntries{"aeron_error_log_entries", kGauge,
-                               "Different errors in a component's log: `tern errors` shows them"};
+                               "Distinct errors in a component's log: `tern errors` shows them"};
 constexpr Metric kErrorTime{"aeron_error_log_last_timestamp_seconds", kGauge,
                             "When the last error was logged"};
 constexpr Metric kErrorCount{"aeron_error_log_observations", MetricType::counter,
                              "Errors that are counted in a component's log"};
 constexpr Metric kLossBytes{"aeron_loss_bytes", MetricType::counter,
-                            "Bytes that did not arrive at first: `tern loss` shows when", true};
-constexpr Metric kLossCount{"aeron_loss_observations", MetricType::counter,
-                            "Times that something did not arrive at first", true};
+                            "Bytes in detected gaps: `tern loss` shows when", true};
+constexpr Metric kLossCount{"aeron_loss_observations", MetricType::counter, "Gaps detected", true};
 constexpr Metric kSocketDrops{"aeron_socket_dropped_datagrams", MetricType::counter,
                               "Datagrams that the system dropped here, since the socket's receive "
                               "buffer was full"};
@@ -63,9 +60,9 @@ constexpr Metric kRecordings{"aeron_archive_recordings", kGauge,
 constexpr Metric kRecordedBytes{"aeron_archive_recorded_bytes", kGauge,
                                 "Length of all recordings together"};
 constexpr Metric kDriverSpace{"aeron_driver_directory_free_bytes", kGauge,
-                              "Space for the files of streams"};
+                              "Free space for log buffers"};
 constexpr Metric kArchiveSpace{"aeron_archive_directory_free_bytes", kGauge,
-                               "Space for recordings"};
+                               "Free space for recordings"};
 constexpr Metric kSnapshotPosition{"aeron_cluster_snapshot_position_bytes", kGauge,
                                    "Position of the log at the newest snapshot that is complete"};
 constexpr Metric kSnapshotTime{"aeron_cluster_snapshot_timestamp_seconds", kGauge,

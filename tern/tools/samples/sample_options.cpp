@@ -16,18 +16,18 @@ constexpr std::size_t kLongestMessage = 16 << 20;  // on the longest terms there
 }  // namespace
 
 void add_sample_options(Command& command, SampleOptions& options) {
-    command.add_option("DIR", options.where.directory, "The same as --dir DIR");
+    command.add_option("DIR", options.where.directory, "Same as --dir DIR");
     add_client_options(command, options);
     command.add_flag("--driver", options.embed_driver,
-                     "Run a media driver in this process, which others can use too");
+                     "Run a media driver in this process, which other clients can also use");
 }
 
 void add_client_options(Command& command, SampleOptions& options) {
     add_directory_options(command, options.where);
-    command.add_flag("--json", options.json, "JSON lines, for machines");
+    command.add_flag("--json", options.json, "Print one JSON object per line");
     command
         .add_option("--idle", options.idle_strategy,
-                    "What to do when there is nothing to do: spin, yield, backoff, noop, ...")
+                    "Idle strategy: spin, yield, backoff, noop, ...")
         .show_default();
 }
 
@@ -58,7 +58,7 @@ void add_count_option(Command& command, const std::string& name, std::int64_t& c
 }
 
 void add_length_option(Command& command, std::size_t& length) {
-    command.add_option("-L,--length", length, "Bytes in a message, such as 32 or 4k")
+    command.add_option("-L,--length", length, "Message length in bytes, such as 32 or 4k")
         .as_size()
         .in_range(std::size_t{0}, kLongestMessage)
         .show_default();
