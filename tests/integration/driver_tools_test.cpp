@@ -436,7 +436,7 @@ TEST_F(DriverTools, ALowJitterDriverSaysWhatItSet) {
     EXPECT_THAT(expect_exit(*start_tern({"driver", "--profile", "low-jitter",
                                          "-Daeron.threading.mode=INVOKER"}),
                             2),
-                HasSubstr("take one of them away"));
+                HasSubstr("remove one of them"));
     EXPECT_THAT(expect_exit(*start_tern({"driver", "-Dtern.driver.profile=fast"}), 2),
                 HasSubstr("tern.driver.profile=fast: expected default or low-jitter"));
 }
