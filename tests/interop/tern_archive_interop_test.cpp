@@ -13,7 +13,7 @@ class TernArchive : public ArchiveFixture, public ::testing::WithParamInterface<
     void SetUp() override { start(GetParam()); }
 
     /// Runs the program of tests/interop/java on this archive.
-    void expect_java(const std::string& main_class) {
+    void expect_java(const std::string& main_class, const std::string& argument = {}) {
         ASSERT_NE(std::getenv("TERN_JAVA_CLASSES"), nullptr) << "run ./dev test interop";
         std::vector<std::string> arguments{"-Daeron.dir=" + aeron_directory_};
         const auto define = [&](const std::string& name, const std::string& channel) {
@@ -30,6 +30,7 @@ class TernArchive : public ArchiveFixture, public ::testing::WithParamInterface<
             define("response.channel", response());
         }
         arguments.push_back(main_class);
+        if (!argument.empty()) arguments.push_back(argument);
         int code = -1;
         const auto text = run_java(arguments, code);
         EXPECT_EQ(code, 0) << text;
@@ -47,6 +48,12 @@ TEST_P(TernArchive, ServesUpstreamsClient) {
 /// Every public method of upstream's client, and its answer.
 TEST_P(TernArchive, AnswersEveryCallOfUpstreamsClient) {
     expect_java("ArchiveClientCalls");
+    expect_proper_ends(2);
+}
+
+TEST_P(TernArchive, UpdatesAChannelForUpstreamsClient) {
+    TERN_SKIP_BEFORE_AERON(49, "AeronArchive.updateChannel");
+    expect_java("ArchiveClientCalls", "update-channel");
     expect_proper_ends(2);
 }
 

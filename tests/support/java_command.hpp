@@ -4,6 +4,7 @@
 // environment variables TERN_AERON_JAR and TERN_JAVA_CLASSES.
 
 #include <cstdlib>
+#include <cstring>
 #include <filesystem>
 #include <string>
 #include <vector>
@@ -18,6 +19,14 @@ namespace tern::support {
     return std::getenv("TERN_JAVA_CLASSES");  // NOLINT(concurrency-mt-unsafe)
 }
 [[nodiscard]] inline bool has_java() { return jar_path() != nullptr && classes_path() != nullptr; }
+
+/// The minor version of the Aeron release in the jar: 47 for 1.47.4. `./dev java` provides it in
+/// TERN_AERON_VERSION; without that variable the result is 0.
+[[nodiscard]] inline int aeron_minor_version() {
+    const char* version = std::getenv("TERN_AERON_VERSION");  // NOLINT(concurrency-mt-unsafe)
+    const char* dot = version == nullptr ? nullptr : std::strchr(version, '.');
+    return dot == nullptr ? 0 : std::stoi(dot + 1);
+}
 
 /// A command line: java, its options, and these arguments: properties as -Dname=value, the class to
 /// run, and what that is told. Needs has_java().
@@ -40,3 +49,9 @@ namespace tern::support {
 }
 
 }  // namespace tern::support
+
+/// Skips the current test if the jar is older than Aeron 1.`minor`, which introduced `feature`.
+#define TERN_SKIP_BEFORE_AERON(minor, feature)                                   \
+    if (::tern::support::aeron_minor_version() < (minor))                        \
+    GTEST_SKIP() << "needs Aeron 1." << (minor) << " or newer for " << (feature) \
+                 << "; set TERN_AERON_JAR to such a jar"

@@ -1,6 +1,7 @@
 // Every public method of upstream's archive client, called on the archive that serves the channel
 // tern.control.request at the driver of aeron.dir, and its answer checked; those that a user may get
 // wrong are asked for what is not there as well. Prints OK, or how it went wrong.
+// With the argument update-channel it checks only that method, which was added in 1.49.
 
 import io.aeron.Aeron;
 import io.aeron.ChannelUri;
@@ -26,6 +27,9 @@ public final class ArchiveClientCalls
     private static final int REPLAY_STREAM = 3002;
     private static final long NO_RECORDING = 98_765;
     private static final long NULL_POSITION = AeronArchive.NULL_POSITION;
+    // The client of 1.47.4 has no names for these values, but it passes them through.
+    private static final long REPLAY_ALL_AND_STOP = -2;
+    private static final int INVALID_POSITION = 16;
 
     private final Aeron aeron;
     private final AeronArchive archive;
@@ -272,7 +276,7 @@ public final class ArchiveClientCalls
             expect(s, 20, "a replay");
         }
         try (Subscription s = subscribe(archive.startReplay(recorded.id, replayChannel, REPLAY_STREAM,
-            new ReplayParams().position(0).length(AeronArchive.REPLAY_ALL_AND_STOP).fileIoMaxLength(4096))))
+            new ReplayParams().position(0).length(REPLAY_ALL_AND_STOP).fileIoMaxLength(4096))))
         {
             expect(s, 20, "a replay with parameters");
         }
@@ -308,7 +312,7 @@ public final class ArchiveClientCalls
         archive.stopAllReplays(NO_RECORDING);
         refused(ArchiveException.UNKNOWN_RECORDING,
             () -> archive.startReplay(NO_RECORDING, 0, 1, replayChannel, REPLAY_STREAM), "a replay of nothing");
-        refused(ArchiveException.INVALID_POSITION,
+        refused(INVALID_POSITION,
             () -> archive.startReplay(recorded.id, recorded.stop + 32, 1, replayChannel, REPLAY_STREAM), "a position");
     }
 
@@ -316,7 +320,7 @@ public final class ArchiveClientCalls
     {
         try (Counter counter = aeron.addCounter(10_001, "bound"))
         {
-            counter.setRelease(recorded.stop);
+            counter.set(recorded.stop);
             try (Subscription s = subscribe(archive.startBoundedReplay(
                 recorded.id, 0, recorded.stop, counter.id(), replayChannel, REPLAY_STREAM)))
             {
@@ -365,16 +369,20 @@ public final class ArchiveClientCalls
         refused(ArchiveException.UNKNOWN_RECORDING,
             () -> archive.findLastMatchingRecording(-1, "ipc", STREAM, 1), "a search from -1");
         Checks.equal(archive.findLastMatchingRecording(0, "ipc", STREAM, 0x7eadbeef), -1, "search for nothing");
+    }
 
+    private void updateChannel()
+    {
+        final Recorded second = record(3);
         final String renamed = "aeron:udp?endpoint=localhost:24325|alias=renamed";
-        archive.updateChannel(second.id, renamed);
+        Checks.check(Upstream.callIfPresent(archive, "updateChannel", second.id, renamed), "no updateChannel");
         final String[] channel = {""};
         archive.listRecording(second.id,
             (a, b, c, d, e, f, g, h, i, j, k, l, m, stripped, original, source) -> channel[0] = original);
         Checks.check(channel[0].equals(renamed), "channel " + channel[0]);
         try
         {
-            archive.updateChannel(NO_RECORDING, renamed);
+            Upstream.callIfPresent(archive, "updateChannel", NO_RECORDING, renamed);
             throw new IllegalStateException("renamed nothing");
         }
         catch (final ArchiveException expected)
@@ -468,7 +476,6 @@ public final class ArchiveClientCalls
     {
         return new AeronArchive.Context()
             .aeron(aeron)
-            .clientName("calls")
             .recordingSignalConsumer(
                 (controlSessionId, correlationId, recordingId, subscriptionId, position, signal) ->
                     signals.add(signal + " " + recordingId))
@@ -514,14 +521,21 @@ public final class ArchiveClientCalls
             try (AeronArchive archive = connectAsynchronously(context(aeron, signals)))
             {
                 final ArchiveClientCalls calls = new ArchiveClientCalls(aeron, archive, signals);
-                calls.session();
-                calls.recordingForms();
-                calls.extend();
-                calls.replays();
-                calls.listings();
-                calls.unknownRecordings();
-                calls.segments();
-                calls.replication();
+                if (List.of(args).contains("update-channel"))
+                {
+                    calls.updateChannel();
+                }
+                else
+                {
+                    calls.session();
+                    calls.recordingForms();
+                    calls.extend();
+                    calls.replays();
+                    calls.listings();
+                    calls.unknownRecordings();
+                    calls.segments();
+                    calls.replication();
+                }
                 Checks.equal(archive.pollForErrorResponse() == null ? 0 : 1, 0, "errors left over");
             }
         }

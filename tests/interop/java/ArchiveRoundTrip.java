@@ -310,7 +310,6 @@ public final class ArchiveRoundTrip
         try (Aeron aeron = Aeron.connect(new Aeron.Context());
             AeronArchive archive = AeronArchive.connect(new AeronArchive.Context()
                 .aeron(aeron)
-                .clientName("round-trip")
                 .recordingSignalConsumer(
                     (controlSessionId, correlationId, recordingId, subscriptionId, position, signal) ->
                         signals.add(signal + " " + recordingId))

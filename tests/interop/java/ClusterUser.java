@@ -60,13 +60,14 @@ public final class ClusterUser
 
         final UnsafeBuffer one = new UnsafeBuffer(ByteBuffer.allocateDirect(8));
         one.putLong(0, 1L << 32, ByteOrder.LITTLE_ENDIAN);
+        final AeronCluster.Context context = new AeronCluster.Context();
+        Upstream.callIfPresent(context, "newLeaderTimeoutNs", PATIENCE_NS);
         try (Aeron aeron = Aeron.connect(new Aeron.Context().aeronDirectoryName(args[0]));
-            AeronCluster cluster = AeronCluster.connect(new AeronCluster.Context()
+            AeronCluster cluster = AeronCluster.connect(context
                 .aeron(aeron)
                 .ownsAeronClient(false)
                 .egressListener(listener)
                 .messageTimeoutNs(PATIENCE_NS)
-                .newLeaderTimeoutNs(PATIENCE_NS)
                 .ingressChannel("aeron:udp?term-length=64k")
                 .ingressEndpoints(args[1])
                 .egressChannel("aeron:udp?term-length=64k|endpoint=localhost:0")))

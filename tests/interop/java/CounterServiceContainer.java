@@ -27,9 +27,8 @@ public final class CounterServiceContainer implements ClusteredService
 
     public static void main(final String[] args)
     {
-        // The barrier is closed last: the JVM waits for it.
-        try (ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
-            ClusteredServiceContainer container = ClusteredServiceContainer.launch(
+        final ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
+        try (ClusteredServiceContainer container = ClusteredServiceContainer.launch(
             new ClusteredServiceContainer.Context()
                 .aeronDirectoryName(args[0])
                 .clusterDirectoryName(args[1])
@@ -37,6 +36,10 @@ public final class CounterServiceContainer implements ClusteredService
                 .terminationHook(barrier::signal)))
         {
             barrier.await();
+        }
+        finally
+        {
+            Upstream.close(barrier);
         }
         System.out.println("CLOSED");
     }

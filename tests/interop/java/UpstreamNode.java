@@ -20,9 +20,8 @@ public final class UpstreamNode
     {
         final int memberId = args.length > 3 ? Integer.parseInt(args[3]) : 0;
         final String[] endpoints = args[2].split("\\|")[memberId].split(",");
-        // The barrier is closed last: the JVM waits for it.
-        try (ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
-            ClusteredMediaDriver node = ClusteredMediaDriver.launch(
+        final ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
+        try (ClusteredMediaDriver node = ClusteredMediaDriver.launch(
             new MediaDriver.Context()
                 .aeronDirectoryName(args[0])
                 .threadingMode(ThreadingMode.SHARED)
@@ -49,6 +48,10 @@ public final class UpstreamNode
         {
             System.out.println("STARTED");
             barrier.await();
+        }
+        finally
+        {
+            Upstream.close(barrier);
         }
         System.out.println("CLOSED");
     }
