@@ -133,7 +133,9 @@ class Shard:
                 result.failed += 1
                 begin = [f"\n    {line[:300].rstrip()}" for line in said[1 : 1 + FAILURE_LINES]]
                 result.failures.append(f"{self.name}: {name}{''.join(begin)}")
-            elif case.find("skipped") is not None:
+            elif (skipped := case.find("skipped")) is not None:
+                reason = skipped.get("message", "").strip().rpartition("\n")[2]
+                print(f"   skipped {name}: {reason}")
                 result.skipped += 1
             elif case.get("status") == "run":
                 result.passed += 1

@@ -56,6 +56,13 @@ class ArchiveClientCalls : public ArchiveFixture,
         return result;
     }
 
+    /// Aeron has had a code for an invalid position since 1.51.
+    [[nodiscard]] std::int32_t invalid_position_code() const {
+        const bool has_code =
+            GetParam().stack != Stack::java || support::aeron_minor_version() >= 51;
+        return has_code ? error_code::kInvalidPosition : error_code::kGeneric;
+    }
+
     /// With the media of the control channel, whose archive may be elsewhere.
     [[nodiscard]] std::string response_channel() {
         if (!GetParam().udp_control) return "aeron:ipc?control-mode=response";
@@ -151,7 +158,6 @@ TEST_P(ArchiveClientCalls, RefuseRecordingsThatAreNotThere) {
         [&] { c.purge_segments(kNoRecording, 0); },
         [&] { c.attach_segments(kNoRecording); },
         [&] { c.migrate_segments(kNoRecording, kNoRecording + 1); },
-        [&] { c.update_channel(kNoRecording, "aeron:ipc"); },
     };
     int number = 0;
     for (const auto& call : calls) {
@@ -166,10 +172,27 @@ TEST_P(ArchiveClientCalls, RefuseRecordingsThatAreNotThere) {
               error_code::kUnknownRecording);
 }
 
+TEST_P(ArchiveClientCalls, RefuseToUpdateTheChannelOfAnUnknownRecording) {
+    if (GetParam().stack == Stack::java) {
+        TERN_SKIP_BEFORE_AERON(49, "UpdateChannelRequest");
+    }
+    EXPECT_EQ(refusal([&] { client_->update_channel(kNoRecording, "aeron:ipc"); }),
+              error_code::kUnknownRecording);
+}
+
+TEST_P(ArchiveClientCalls, ReplayAllAndStop) {
+    if (GetParam().stack == Stack::java) {
+        TERN_SKIP_BEFORE_AERON(49, "the replay length -2");
+    }
+    const auto all =
+        client_->replay(record(40).id, "aeron:ipc", kReplayStream, {.position = 0, .length = -2});
+    expect_replay(*all, 40);
+}
+
 TEST_P(ArchiveClientCalls, ReplayBoundsAndPositions) {
     const auto recorded = record(40);
     const auto all = client_->replay(recorded.id, "aeron:ipc", kReplayStream,
-                                     {.position = 0, .length = -2, .file_io_max_length = 4096});
+                                     {.position = 0, .file_io_max_length = 4096});
     expect_replay(*all, 40);
     auto bound = aeron_->add_counter(10'001, {}, "bound");
     bound->set(recorded.stop);
@@ -180,7 +203,7 @@ TEST_P(ArchiveClientCalls, ReplayBoundsAndPositions) {
                   client_->start_replay(recorded.id, "aeron:ipc", kReplayStream,
                                         {.position = recorded.stop + 32});
               }),
-              error_code::kInvalidPosition);
+              invalid_position_code());
     EXPECT_EQ(refusal([&] {
                   client_->start_replay(recorded.id, "aeron:ipc", kReplayStream,
                                         {.position = 0, .file_io_max_length = 32});
@@ -196,16 +219,21 @@ TEST_P(ArchiveClientCalls, ReplayOverResponseChannels) {
                  client::InvalidArgument);
     const auto replayed = client_->replay(recorded.id, channel, kReplayStream);
     expect_replay(*replayed, 60);
+    // The driver of Aeron 1.47 treats an IPC response subscription as an ordinary one. If it stayed
+    // open, it would receive the next replay as well and block it.
+    const bool is_ordinary = is_archive_of_aeron_147() && !GetParam().udp_control;
+    if (is_ordinary) replayed->close();
     auto bound = aeron_->add_counter(10'001, {}, "bound");
     bound->set(recorded.stop);
     const auto bounded = client_->replay(recorded.id, response_channel(), kReplayStream,
                                          {.position = 0, .bounding_counter_id = bound->id()});
     expect_replay(*bounded, 60);
+    if (is_ordinary) bounded->close();
     EXPECT_EQ(refusal([&] {
                   (void)client_->replay(recorded.id, response_channel(), kReplayStream,
                                         {.position = recorded.stop + 32});
               }),
-              error_code::kInvalidPosition);
+              invalid_position_code());
     replay(recorded.id, 60);  // the session is as it was
 }
 

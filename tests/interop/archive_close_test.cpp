@@ -23,9 +23,17 @@ class ArchiveClientCloses : public ArchiveFixture,
         start(GetParam());
     }
 
+    /// The Java archive, and with it its error log, is shared by the tests of the suite.
+    void TearDown() override {
+        if (!has_left_warnings_) return;
+        stop();
+        java_archive_.reset();
+    }
+    bool has_left_warnings_ = false;
+
     /// The time-outs of all sessions and replays that came before have passed when the archive
     /// gives up a replay that nobody takes, which it tells its error log, too.
-    void expect_no_errors() {
+    std::vector<std::string> errors_after_timeouts() {
         const auto id = record(1).id;
         const auto nobody = "aeron:udp?endpoint=" + free_endpoint(platform_);
         client_->start_replay(id, nobody, kNobodysStream);
@@ -36,8 +44,9 @@ class ArchiveClientCloses : public ArchiveFixture,
         auto errors = archive_errors();
         const auto given_up = fmt::format("replayStreamId={}", kNobodysStream);
         std::erase_if(errors, [&](const auto& text) { return text.contains(given_up); });
-        EXPECT_THAT(errors, testing::IsEmpty());
+        return errors;
     }
+    void expect_no_errors() { EXPECT_THAT(errors_after_timeouts(), testing::IsEmpty()); }
 
     std::unique_ptr<AsyncArchiveClient> begin_connect() {
         return std::make_unique<AsyncArchiveClient>(client_context(), *aeron_, platform_);
@@ -228,7 +237,18 @@ TEST_P(ArchiveClientCloses, AfterItsAeronClient) {
         aeron->close();
         client->close();
     }
-    expect_no_errors();
+    auto errors = errors_after_timeouts();
+    if (is_archive_of_aeron_147()) {
+        has_left_warnings_ = true;
+        // It warns about every client that disappears, and these could not send a close request.
+        EXPECT_LE(std::erase_if(errors,
+                                [](const auto& text) {
+                                    return text.contains("WARN - controlSessionId=") &&
+                                           text.contains(" terminated: ");
+                                }),
+                  3U);
+    }
+    EXPECT_THAT(errors, testing::IsEmpty());
 }
 
 constexpr ArchiveSetup kCloseSetups[] = {

@@ -148,7 +148,8 @@ class ArchiveHandover : public ArchiveFixture, public ::testing::WithParamInterf
             },
             "the process to stop");
         const int code = process_->wait(kPatienceNs).value_or(-1);
-        EXPECT_EQ(code, is_tern ? 0 : 128 + SIGTERM);  // a JVM says how it was asked
+        // Aeron 1.47 handles the signal itself; later releases leave the exit code to the JVM.
+        EXPECT_EQ(code, is_tern || support::is_aeron_147() ? 0 : 128 + SIGTERM);
         for (Stream& stream : streams_) stream.publication.reset();
         client_.reset();
         aeron_.reset();

@@ -152,6 +152,10 @@ class ArchiveFixture : public ::testing::Test, protected testing_support::Record
         client_ = connect();
     }
 
+    [[nodiscard]] bool is_archive_of_aeron_147() const {
+        return setup_.stack == Stack::java && support::is_aeron_147();
+    }
+
     void launch_driver() {
         driver::DriverContext context;
         context.aeron_directory = aeron_directory_ = scratch_.path() + "/aeron";

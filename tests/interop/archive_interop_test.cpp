@@ -108,6 +108,9 @@ TEST_P(ArchiveClientInterop, ExtendsTruncatesAndPurges) {
 }
 
 TEST_P(ArchiveClientInterop, ChangesTheChannelOfARecording) {
+    if (GetParam().stack == Stack::java) {
+        TERN_SKIP_BEFORE_AERON(49, "UpdateChannelRequest");
+    }
     const auto recorded = record(10);
     const std::string channel = "aeron:udp?endpoint=localhost:24325|alias=renamed|mtu=1408";
     // A listing of its own is under way at the archive when the change is asked for.

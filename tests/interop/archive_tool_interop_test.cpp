@@ -44,6 +44,21 @@ std::string comparable(const std::string& text) {
     return result;
 }
 
+/// Tern's tool uses the wording of Aeron 1.52. This converts the output of Aeron 1.47 to it.
+std::string in_current_wording(std::string text) {
+    constexpr std::pair<std::string_view, std::string_view> kChanges[] = {
+        {"INFO: Mark file exists", "INFO: mark file exists"},
+        {"sbeSchemaId=101|sbeSchemaVersion=10|", "sbeSchemaId=101|sbeSchemaVersion=13|"},
+        {"All recordings in state `INVALID` will", "All non-ACTIVE recordings will"}};
+    if (!support::is_aeron_147()) return text;
+    for (const auto& [then, now] : kChanges) {
+        for (auto at = text.find(then); at != std::string::npos; at = text.find(then, at)) {
+            text.replace(at, then.size(), now);
+        }
+    }
+    return text;
+}
+
 const std::set<std::string> kAsking{"compact", "delete-orphaned-segments", "migrate"};
 
 class ArchiveToolInterop : public ArchiveFixture {
@@ -70,7 +85,7 @@ class ArchiveToolInterop : public ArchiveFixture {
             constexpr std::string_view kEnd = "exit code: ";
             if (line->starts_with(kEnd)) {
                 text.pop_back();  // the line feed before it
-                return {std::stoi(line->substr(kEnd.size())), comparable(text)};
+                return {std::stoi(line->substr(kEnd.size())), in_current_wording(comparable(text))};
             }
             text += *line + "\n";
         }

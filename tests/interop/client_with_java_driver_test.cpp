@@ -170,6 +170,7 @@ TEST_P(ClientWithJavaDriver, image_comes_and_goes_with_its_publication) {
 }
 
 TEST_P(ClientWithJavaDriver, revoked_publication_is_seen_as_revoked) {
+    TERN_SKIP_BEFORE_AERON(48, "revoking a publication");
     std::atomic<bool> revoked{false};
     auto subscription = aeron_->add_subscription(
         "aeron:ipc", kStream + 2,
@@ -262,6 +263,7 @@ TEST_P(ClientWithJavaDriver, multi_destination_subscription) {
 }
 
 TEST_P(ClientWithJavaDriver, rejected_image_goes_and_tells_the_publisher) {
+    TERN_SKIP_BEFORE_AERON(48, "rejecting an IPC image");
     std::atomic<int> frames{0};
     auto other_context = context();
     other_context.use_conductor_invoker = false;

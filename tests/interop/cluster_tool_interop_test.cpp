@@ -5,8 +5,6 @@
 
 #include <cstdlib>
 #include <regex>
-#include <set>
-#include <sstream>
 #include <string>
 #include <vector>
 
@@ -32,6 +30,22 @@ std::string without_times(const std::string& text) {
         "(currentTimeNs=|timeOfLastAppendPositionNs=|activityTimestamp=|(?:Type: [A-Z_]+ )|"
         "activity: )(?:[0-9-]+ )?[0-9:]+");
     return std::regex_replace(text, kTimes, "$1#");
+}
+
+/// Tern's tool prints what Aeron 1.52 prints. This converts its output to that of Aeron 1.47.
+std::string as_aeron_147_prints(std::string text, std::string_view command) {
+    const auto replace = [&](const char* pattern, const char* replacement) {
+        text = std::regex_replace(text, std::regex(pattern), replacement);
+    };
+    replace("INFO: mark file exists", "INFO: Mark file exists");
+    if (command == "list-members") replace("\n", ", passiveMembers=[]\n");
+    if (command == "recovery-plan") {
+        replace(R"(RecoveryPlan\[(.*)Log\[(.*)\]\])", "RecoveryPlan{$1Log{$2}}");
+    }
+    if (command == "describe-latest-cm-snapshot") {  // no hex dumps and no end marker
+        replace(R"((\d{6}:  [^\n]*\n)+\n|End Snapshot, [^\n]*\n)", "");
+    }
+    return text;
 }
 
 struct Outcome {
@@ -75,7 +89,9 @@ class ClusterToolInterop : public ::testing::Test {
     void expect_the_same(const std::string& directory, const std::string& aeron_directory,
                          const std::vector<std::string>& command) {
         SCOPED_TRACE(command.front());
-        EXPECT_EQ(tern_tool(directory, command), java_tool(directory, command, aeron_directory));
+        Outcome ours = tern_tool(directory, command);
+        if (support::is_aeron_147()) ours.text = as_aeron_147_prints(ours.text, command.front());
+        EXPECT_EQ(ours, java_tool(directory, command, aeron_directory));
     }
 
     /// Again and again while the node has not yet done what it was asked before.
@@ -107,13 +123,15 @@ TEST_F(ClusterToolInterop, upstreams_tools_on_our_node) {
     expect_the_same(node.cluster_directory(), node.aeron_directory(), {"recovery-plan", "1"});
     EXPECT_EQ(upstream("is-leader").exit_code, 0);
     EXPECT_EQ(upstream("suspend"), (Outcome{0, "Member [0]: SUSPEND applied successfully\n"}));
-    expect_the_same(node.cluster_directory(), node.aeron_directory(), {"snapshot"});
+    // Aeron 1.47 exits with 0 although it refuses.
+    const Outcome refused = tern_tool(node.cluster_directory(), {"snapshot"});
+    EXPECT_EQ(refused.exit_code, 255);
+    EXPECT_EQ(upstream("snapshot"), (Outcome{support::is_aeron_147() ? 0 : 255, refused.text}));
     EXPECT_EQ(upstream("resume"), (Outcome{0, "Member [0]: RESUME applied successfully\n"}));
     EXPECT_EQ(upstream("snapshot"), (Outcome{0, "Member [0]: SNAPSHOT applied successfully\n"}));
     expect_the_same(node.cluster_directory(), node.aeron_directory(), {"recording-log"});
-    for (const auto* command : {"describe-latest-cm-snapshot", "validate-recording-log"}) {
-        expect_the_same(node.cluster_directory(), node.aeron_directory(), {command});
-    }
+    expect_the_same(node.cluster_directory(), node.aeron_directory(),
+                    {"describe-latest-cm-snapshot"});
 
     const auto errors =
         java({"aeron.dir=" + node.aeron_directory()}, "io.aeron.samples.ErrorStat", {});
@@ -139,17 +157,24 @@ TEST_F(ClusterToolInterop, upstreams_tools_on_our_node) {
 
 TEST_F(ClusterToolInterop, has_upstreams_commands) {
     const ScratchDirectory scratch(platform_);
-    const auto commands = [](const std::string& help) {
-        std::set<std::string> lines;
-        std::istringstream text(help);
-        for (std::string line; std::getline(text, line);) lines.insert(line);
-        return lines;
-    };
-    const auto ours = commands(tools::ClusterTool::help());
-    for (const auto& line : commands(java_tool(scratch.path(), {}, scratch.path()).text)) {
-        if (line.contains("backup-query")) continue;  // there are no backups
-        EXPECT_TRUE(ours.contains(line)) << line;
+    const std::string help = java_tool(scratch.path(), {}, scratch.path()).text;
+    const std::regex command("\n *([a-z-]+): ");
+    int commands = 0;
+    for (std::sregex_iterator each(help.begin(), help.end(), command), end; each != end; ++each) {
+        EXPECT_TRUE(tools::ClusterTool::has_command(each->str(1))) << each->str(1);
+        ++commands;
     }
+    EXPECT_GE(commands, 17) << help;
+}
+
+TEST_F(ClusterToolInterop, upstreams_tool_validates_our_recording_log) {
+    TERN_SKIP_BEFORE_AERON(51, "ClusterTool validate-recording-log");
+    support::TestNode node(platform_, node::NodeThreading::shared);
+    node.start();
+    node.await_leader();
+    EXPECT_EQ(tern_tool_once_free(node.cluster_directory(), "snapshot").exit_code, 0);
+    expect_the_same(node.cluster_directory(), node.aeron_directory(), {"validate-recording-log"});
+    node.close_and_expect_no_errors();
 }
 
 TEST_F(ClusterToolInterop, our_tool_on_upstreams_node) {
@@ -189,8 +214,9 @@ TEST_F(ClusterToolInterop, our_tool_on_upstreams_node) {
               (Outcome{0, "Member [0]: RESUME applied successfully\n"}));
     EXPECT_EQ(tern_tool_once_free(directory, "snapshot"),
               (Outcome{0, "Member [0]: SNAPSHOT applied successfully\n"}));
-    for (const auto* command : {"describe-latest-cm-snapshot", "validate-recording-log"}) {
-        expect_the_same(directory, aeron, {command});
+    expect_the_same(directory, aeron, {"describe-latest-cm-snapshot"});
+    if (support::aeron_minor_version() >= 51) {
+        expect_the_same(directory, aeron, {"validate-recording-log"});
     }
     const auto shutdown = tern_tool_once_free(directory, "shutdown", kPatienceNs);
     EXPECT_EQ(shutdown.exit_code, 0) << shutdown;

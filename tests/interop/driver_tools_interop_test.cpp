@@ -135,6 +135,8 @@ Lines counter_lines(const std::string& output) {
         if (!std::regex_match(line, match, kCounter)) continue;
         const std::string label = match[3];
         lines.push_back(std::regex_search(label, kStill) ? line : match[1].str() + ": " + label);
+        // Aeron 1.47 pads the id to three characters, and Tern to four, as later releases do.
+        if (support::is_aeron_147()) lines.back().erase(0, line.find_first_not_of(' '));
     }
     return lines;
 }

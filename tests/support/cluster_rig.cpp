@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <csignal>
+#include <cstddef>
 #include <cstdlib>
 #include <deque>
 #include <filesystem>
@@ -87,6 +88,17 @@ bool is_snapshot_marker(ConstBytes message) {
     return header && header->schema_id == kMarker.schema.id && header->template_id == kMarker.id;
 }
 
+/// The message as text. Each release writes its own schema version, so that field is cleared.
+std::string without_schema_version(ConstBytes message) {
+    std::string text(as_text(message));
+    const auto header = wire::MessageHeader::read(message);
+    if (header && header->schema_id == wire::cluster::kSchema.id) {
+        constexpr std::size_t kLength = sizeof(header->version);
+        text.replace(offsetof(wire::MessageHeader, version), kLength, kLength, '\0');
+    }
+    return text;
+}
+
 /// Every message of a snapshot, without the marks.
 std::vector<std::string> messages_of(platform::Storage& storage, const std::string& archive,
                                      std::int64_t recording_id) {
@@ -103,8 +115,7 @@ std::vector<std::string> messages_of(platform::Storage& storage, const std::stri
         const auto frame = frames.next();
         if (!frame) break;
         if (frame->payload.empty() || is_snapshot_marker(frame->payload)) continue;
-        messages.emplace_back(reinterpret_cast<const char*>(frame->payload.data()),
-                              frame->payload.size());
+        messages.push_back(without_schema_version(frame->payload));
     }
     return messages;
 }

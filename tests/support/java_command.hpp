@@ -11,6 +11,8 @@
 
 namespace tern::support {
 
+inline constexpr int kPinnedAeronMinorVersion = 47;
+
 /// Null where `./dev java` was not asked.
 [[nodiscard]] inline const char* jar_path() {
     return std::getenv("TERN_AERON_JAR");  // NOLINT(concurrency-mt-unsafe)
@@ -21,11 +23,16 @@ namespace tern::support {
 [[nodiscard]] inline bool has_java() { return jar_path() != nullptr && classes_path() != nullptr; }
 
 /// The minor version of the Aeron release in the jar: 47 for 1.47.4. `./dev java` provides it in
-/// TERN_AERON_VERSION; without that variable the result is 0.
+/// TERN_AERON_VERSION; without that variable the jar counts as the pinned release.
 [[nodiscard]] inline int aeron_minor_version() {
     const char* version = std::getenv("TERN_AERON_VERSION");  // NOLINT(concurrency-mt-unsafe)
     const char* dot = version == nullptr ? nullptr : std::strchr(version, '.');
-    return dot == nullptr ? 0 : std::stoi(dot + 1);
+    return dot == nullptr ? kPinnedAeronMinorVersion : std::stoi(dot + 1);
+}
+
+/// Whether the jar is the pinned release, whose behaviour differs in places from later releases.
+[[nodiscard]] inline bool is_aeron_147() {
+    return aeron_minor_version() == kPinnedAeronMinorVersion;
 }
 
 /// A command line: java, its options, and these arguments: properties as -Dname=value, the class to
@@ -40,6 +47,8 @@ namespace tern::support {
         // Upstream's own needs; the second is for its CRC-32.
         "--add-opens", "java.base/jdk.internal.misc=ALL-UNNAMED", "--add-opens",
         "java.base/java.util.zip=ALL-UNNAMED",
+        // Aeron 1.47 refuses response channels without this.
+        "-Daeron.enable.experimental.features=true",
         // Most live for seconds: a quick start is worth more than fast code.
         "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:SharedArchiveFile=" + archive,
         "-Xlog:disable",  // without that archive it starts as well, and would say so

@@ -25,7 +25,7 @@ public final class CounterServiceContainer implements ClusteredService
     private Cluster cluster;
     private long total;
 
-    public static void main(final String[] args)
+    public static void main(final String[] args) throws InterruptedException
     {
         final ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
         try (ClusteredServiceContainer container = ClusteredServiceContainer.launch(
@@ -35,7 +35,7 @@ public final class CounterServiceContainer implements ClusteredService
                 .clusteredService(new CounterServiceContainer())
                 .terminationHook(barrier::signal)))
         {
-            barrier.await();
+            Upstream.await(barrier);
         }
         finally
         {

@@ -30,6 +30,13 @@ public final class Upstream
         return false;
     }
 
+    /** Waits for the signal to stop, and then for as many milliseconds as {@code tern.close.delay.ms} says. */
+    static void await(final ShutdownSignalBarrier barrier) throws InterruptedException
+    {
+        barrier.await();
+        Thread.sleep(Long.getLong("tern.close.delay.ms", 0));
+    }
+
     /** In later releases the JVM does not exit until the barrier is closed, so close it last. */
     static void close(final ShutdownSignalBarrier barrier)
     {

@@ -16,7 +16,7 @@ import org.agrona.concurrent.ShutdownSignalBarrier;
  */
 public final class UpstreamNode
 {
-    public static void main(final String[] args)
+    public static void main(final String[] args) throws InterruptedException
     {
         final int memberId = args.length > 3 ? Integer.parseInt(args[3]) : 0;
         final String[] endpoints = args[2].split("\\|")[memberId].split(",");
@@ -47,7 +47,7 @@ public final class UpstreamNode
                     .clusteredService("counter".equals(args[4]) ? new CounterServiceContainer() : new EchoService())))
         {
             System.out.println("STARTED");
-            barrier.await();
+            Upstream.await(barrier);
         }
         finally
         {
