@@ -187,6 +187,8 @@ def install(tier: Tier) -> None:
     steps = {"debian": ["tests/install/debian_test.py", "build/debug"]}
     for step in ["headers", "package", "source"]:
         steps[step] = ["tests/install/link_test.py", "build/debug", step]
+    steps["compatibility"] = ["tests/compatibility/check_headers.py"]
+    steps["compatibility rules"] = ["tests/compatibility/breaks_test.py"]
     tier.build_ahead()
     tier.steps(steps, JOBS)
 

@@ -1,0 +1,59 @@
+#!/usr/bin/env python3
+"""Checks that programs written against a release still compile: check_headers.py [COMMIT]
+
+It compares the public headers of the working tree, or of COMMIT, with those of each release. It
+reports removed headers, removed or changed types, functions, fields and constants, and new pure
+virtual functions. It does not compare macros, template constraints or the values of constants.
+"""
+
+import pathlib
+import subprocess
+import sys
+import tempfile
+
+from breaks import find_breaks
+from declarations import read_scopes
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+HEADER_LIST = "cmake/public_headers.txt"
+# Each release, and the commit that lists its public headers. The first release had no list.
+RELEASES = {"f184efb": "e7b4c9e", "e7b4c9e": "e7b4c9e"}
+
+
+def git(*arguments: str) -> bytes:
+    return subprocess.run(["git", *arguments], cwd=ROOT, check=True, stdout=subprocess.PIPE).stdout
+
+
+def export(commit: str, directory: pathlib.Path) -> pathlib.Path:
+    directory.mkdir()
+    subprocess.run(["tar", "-x"], cwd=directory, check=True, input=git("archive", commit))
+    return directory
+
+
+def check(tree: pathlib.Path, scratch: pathlib.Path) -> list[str]:
+    headers = (tree / HEADER_LIST).read_text().split()
+    current = read_scopes(tree, headers)
+    found: list[str] = []
+    for release, list_commit in RELEASES.items():
+        released = export(release, scratch / release)
+        listed = git("show", f"{list_commit}:{HEADER_LIST}").decode().split()
+        public = [header for header in listed if (released / "tern" / header).exists()]
+        scopes = read_scopes(released, public)
+        assert scopes, f"Clang found no declarations in {release}"
+        print(f"{release}: {len(public)} headers with {len(scopes)} namespaces and types")
+        breaks = [f"{header} is no longer installed" for header in public if header not in headers]
+        breaks += find_breaks(scopes, current)
+        found += [f"since {release}: {each}" for each in breaks]
+    return found
+
+
+def main(commit: str | None = None) -> int:
+    with tempfile.TemporaryDirectory(prefix="tern-headers-") as directory:
+        scratch = pathlib.Path(directory)
+        found = check(export(commit, scratch / "tree") if commit else ROOT, scratch)
+    print("\n".join(found) or "The public headers are compatible with every release.")
+    return 1 if found else 0
+
+
+if __name__ == "__main__":
+    sys.exit(main(*sys.argv[1:]))
