@@ -160,8 +160,12 @@ Lines stream_lines(const json& report) {
             fmt::format("sessionId={} streamId={} channel={} :", stream["session_id"].get<int>(),
                         stream["stream_id"].get<int>(), stream["channel"].get<std::string>()));
         for (const json& counter : stream["counters"]) {
-            line += fmt::format(" {}:{}:{}", counter["name"].get<std::string>(),
-                                counter["registration_id"].get<std::int64_t>(),
+            auto name = counter["name"].get<std::string>();
+            if (support::is_aeron_147()) {  // it lists only positions, and has its own names
+                if (name == "snd-bpe" || name.contains("-naks-")) continue;
+                if (name.starts_with("pub-pos")) name = "pub-pos (sampled)";
+            }
+            line += fmt::format(" {}:{}:{}", name, counter["registration_id"].get<std::int64_t>(),
                                 counter["value"].get<std::int64_t>());
         }
     }

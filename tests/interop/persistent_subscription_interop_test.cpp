@@ -167,8 +167,12 @@ TEST_P(LiveAndRecorded, PersistentSubscriptionFailsAtAPositionThatIsNotRecorded)
     poll_until(
         reader, [&] { return reader->has_failed(); }, "the failure");
     ASSERT_NE(reader->failure(), nullptr);
+    using Reason = archive::PersistentSubscriptionError::Reason;
+    // Before 1.51, Aeron's archive has no error code for an invalid position.
+    const bool has_code = setup_.stack != Stack::java || support::aeron_minor_version() >= 51;
     EXPECT_EQ(reader->failure()->reason(),
-              archive::PersistentSubscriptionError::Reason::invalid_start_position);
+              has_code ? Reason::invalid_start_position : Reason::generic);
+    EXPECT_THAT(reader->failure()->what(), testing::HasSubstr("position"));
 }
 
 TEST_P(LiveAndRecorded, ReplayMergeGoesLive) {
