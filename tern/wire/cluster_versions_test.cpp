@@ -93,6 +93,36 @@ TEST(ClusterVersions, SnapshotsHaveTheirTermsBaseInVersion18) {
     EXPECT_EQ(older->term_base_log_position, -1);
 }
 
+TEST(ClusterVersions, AnAdminRequestMayOmitItsLastLength) {
+    const std::string bytes =
+        "1c001a006f000c00"
+        "0100000000000000"  // leadershipTermId
+        "0200000000000000"  // clusterSessionId
+        "0300000000000000"  // correlationId
+        "00000000";         // SNAPSHOT
+    const auto request = decode<AdminRequest>(from_hex(bytes));
+    ASSERT_TRUE(request);
+    EXPECT_EQ(request->correlation_id, 3);
+    EXPECT_EQ(request->request_type, AdminRequestType::snapshot);
+    EXPECT_TRUE(request->payload.empty());
+    EXPECT_FALSE(decode<AdminRequest>(from_hex(bytes + "0000"))) << "half of a length";
+}
+
+TEST(ClusterVersions, ABackupQueryMayOmitOnlyItsLastLength) {
+    const std::string block =
+        "10004d006f000c00"
+        "0700000000000000"  // correlationId
+        "6c000000"          // responseStreamId
+        "00030000";         // version
+    const auto bytes = from_hex(block + "03000000" + "616263");
+    const auto query = decode<BackupQuery>(bytes);
+    ASSERT_TRUE(query);
+    EXPECT_EQ(query->correlation_id, 7);
+    EXPECT_EQ(query->response_channel, "abc");
+    EXPECT_TRUE(query->encoded_credentials.empty());
+    EXPECT_FALSE(decode<BackupQuery>(from_hex(block))) << "no response channel";
+}
+
 // Whoever reads version 17 believes that a block has the fields of version 17.
 TEST(ClusterVersions, OtherMessagesSayVersion16) {
     EXPECT_EQ(encoded(ScheduleTimer{.correlation_id = 1, .deadline = 2}).substr(0, 16),

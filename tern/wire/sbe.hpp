@@ -25,7 +25,9 @@
 // the message, or that its block is too short for whatever version the header names (VER-3 of
 // chapter 05), and what the encoder writes when it was not set. Texts, bytes and groups of a
 // decoded message point into the buffer that it was decoded from. Bytes behind a message are
-// ignored, as are fields, and var data at its end, that a newer writer added.
+// ignored, as are fields, and var data at its end, that a newer writer added. A message may end
+// before the length of its last var data, which is then empty: Aeron's decoders read the zeros
+// after such a message, so some senders omit that length.
 //
 // Everything is inline and allocates nothing. Thread safety: none needed; nothing keeps state.
 
@@ -224,6 +226,10 @@ class Reader {
 
     void data(std::string_view, ConstBytes& value, std::uint16_t since = 0) noexcept {
         if (since > version_) return;
+        if (tail_ == body_.size() && !is_length_omitted_) {
+            is_length_omitted_ = true;  // any further var data fails, so this has to be the last
+            return;
+        }
         if (body_.size() - tail_ < kDataLengthField) return fail(Malformed::too_short);
         const auto length = load<std::uint32_t>(body_.data() + tail_);
         if (length > body_.size() - tail_ - kDataLengthField) return fail(Malformed::bad_length);
@@ -270,6 +276,7 @@ class Reader {
     std::uint16_t version_;
     Malformed failure_ = Malformed::too_short;
     bool failed_ = false;
+    bool is_length_omitted_ = false;
 };
 
 }  // namespace sbe

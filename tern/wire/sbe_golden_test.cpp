@@ -308,18 +308,35 @@ TEST(SbeGolden, RefusesBlocksWithoutTheirFirstFields) {
     });
 }
 
-TEST(SbeGolden, RefusesEveryTruncation) {
+// A message without its last length word means the same as one in which that length is 0.
+TEST(SbeGolden, RefusesEveryTruncationExceptAnOmittedLastLength) {
     const auto runners = all_runners();
+    std::set<Id> shortened;
     for_each_vector([&](const Json& vector) {
         const Buffer bytes = from_hex(vector["hex"].get<std::string>());
         if (bytes.size() > 400) return;
+        const auto run = runners.at(id_of(vector));
+        int accepted = 0;
         for (std::size_t length = 0; length < bytes.size(); ++length) {
             // Exactly so long an allocation, for the address sanitizer.
             const Buffer cut(bytes.begin(), bytes.begin() + static_cast<std::ptrdiff_t>(length));
-            const Result result = runners.at(id_of(vector))(cut, vector["fields"]);
-            EXPECT_TRUE(result.fields.is_string()) << vector["message"] << " cut to " << length;
+            const Result result = run(cut, vector["fields"]);
+            if (result.fields.is_string()) continue;
+            ++accepted;
+            shortened.insert(id_of(vector));
+            Buffer complete = cut;
+            complete.resize(length + sbe::kDataLengthField);
+            EXPECT_EQ(run(complete, vector["fields"]).hex, result.hex)
+                << vector["message"] << " cut to " << length;
         }
+        EXPECT_LE(accepted, 1) << vector["message"];
     });
+    for (const Template id :
+         {cluster::BackupQuery::kId, cluster::AdminRequest::kId, cluster::HeartbeatRequest::kId,
+          cluster::SessionConnectRequest::kId, archive::AuthConnectRequest::kId}) {
+        EXPECT_TRUE(shortened.contains({id.schema.id, id.id})) << id.id;
+    }
+    EXPECT_FALSE(shortened.contains({cluster::kSchema.id, cluster::ScheduleTimer::kId.id}));
 }
 
 }  // namespace
