@@ -25,18 +25,21 @@ public final class CounterServiceContainer implements ClusteredService
     private Cluster cluster;
     private long total;
 
-    public static void main(final String[] args)
+    public static void main(final String[] args) throws InterruptedException
     {
-        // The barrier is closed last: the JVM waits for it.
-        try (ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
-            ClusteredServiceContainer container = ClusteredServiceContainer.launch(
+        final ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
+        try (ClusteredServiceContainer container = ClusteredServiceContainer.launch(
             new ClusteredServiceContainer.Context()
                 .aeronDirectoryName(args[0])
                 .clusterDirectoryName(args[1])
                 .clusteredService(new CounterServiceContainer())
                 .terminationHook(barrier::signal)))
         {
-            barrier.await();
+            Upstream.await(barrier);
+        }
+        finally
+        {
+            Upstream.close(barrier);
         }
         System.out.println("CLOSED");
     }

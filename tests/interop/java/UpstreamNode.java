@@ -16,13 +16,12 @@ import org.agrona.concurrent.ShutdownSignalBarrier;
  */
 public final class UpstreamNode
 {
-    public static void main(final String[] args)
+    public static void main(final String[] args) throws InterruptedException
     {
         final int memberId = args.length > 3 ? Integer.parseInt(args[3]) : 0;
         final String[] endpoints = args[2].split("\\|")[memberId].split(",");
-        // The barrier is closed last: the JVM waits for it.
-        try (ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
-            ClusteredMediaDriver node = ClusteredMediaDriver.launch(
+        final ShutdownSignalBarrier barrier = new ShutdownSignalBarrier();
+        try (ClusteredMediaDriver node = ClusteredMediaDriver.launch(
             new MediaDriver.Context()
                 .aeronDirectoryName(args[0])
                 .threadingMode(ThreadingMode.SHARED)
@@ -48,7 +47,11 @@ public final class UpstreamNode
                     .clusteredService("counter".equals(args[4]) ? new CounterServiceContainer() : new EchoService())))
         {
             System.out.println("STARTED");
-            barrier.await();
+            Upstream.await(barrier);
+        }
+        finally
+        {
+            Upstream.close(barrier);
         }
         System.out.println("CLOSED");
     }
