@@ -31,16 +31,19 @@ std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& 
     for (const auto name : interfaces_ | std::views::split(',')) {
         names.emplace_back(std::string_view(name));
     }
-    auto network = std::make_unique<platform::xdp::XdpNetwork>(names, sockets);
+    const auto notice = [](const std::string& interface, const std::string& text) {
+        warn("{}: {}", printable(interface), printable(text));
+    };
+    auto network = std::make_unique<platform::xdp::XdpNetwork>(names, sockets, notice);
     bool is_any_past = false;
-    for (const auto& [name, refusal] : network->report()) {
-        if (refusal.empty()) {
-            is_any_past = true;
-            say("{}: streams go past the kernel (AF_XDP)", printable(name));
-        } else {
-            warn("{}: streams go by sockets, since AF_XDP is not to be had: {}", printable(name),
-                 printable(refusal));
+    for (const auto& [name, refusal, warning] : network->report()) {
+        if (!refusal.empty()) {
+            notice(name, "AF_XDP is unavailable, so streams use sockets: " + refusal);
+            continue;
         }
+        is_any_past = true;
+        say("{}: AF_XDP kernel bypass enabled: streams go past the kernel", printable(name));
+        if (!warning.empty()) notice(name, warning);
     }
     platform::xdp::give_up_rights();
     return is_any_past ? std::move(network) : nullptr;

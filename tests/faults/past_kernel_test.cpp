@@ -199,10 +199,44 @@ TEST_F(PastKernel, TheRightsThatItTookAreGivenUp) {
         while (std::getline(status, line) && !line.starts_with("CapEff:")) {
         }
         const std::uint64_t rights = std::stoull(line.substr(7), nullptr, 16);
-        for (const int right : {CAP_NET_ADMIN, CAP_NET_RAW, CAP_BPF}) {
+        for (const int right : {CAP_NET_ADMIN, CAP_NET_RAW, CAP_BPF, CAP_PERFMON, CAP_IPC_LOCK}) {
             EXPECT_EQ(rights >> right & 1, 0U) << right;
         }
     }
+}
+
+// veth refuses native XDP while its peer's MTU is large, as ena and gve do with all queues in use.
+TEST_F(PastKernel, TheGenericHookStepsInWhereTheDriverRefuses) {
+    network_.emplace(kHosts, 4);
+    network_->run_on_hub("ip link set port1 mtu 9000");
+    start_driver(0, {kPastKernel});
+    drivers_[1] = start(1, {"driver", "-Daeron.dir.delete.on.shutdown=true", kPastKernel});
+    await_line(*drivers_[1], "generic hook, because the driver refused native XDP");
+    await_line(*drivers_[1], "media driver ready");
+    expect_stream_past_kernel();
+}
+
+// The hub is a router whose way to the receiver takes shorter packets than the sender's link.
+TEST_F(PastKernel, ThePathMtuIsLearnedFromARouter) {
+    const std::string receiver = PrivateNetwork::address(1);
+    network_->run_on_hub(
+        "cd /proc/sys/net/ipv4; echo 1 >ip_forward;"
+        "echo 0 | tee conf/all/send_redirects conf/hub/send_redirects;"
+        "ip route add " +
+        receiver + " dev hub mtu lock 1300");
+    network_->run_on_host(0, "ip route add " + receiver + " via " + PrivateNetwork::own_address());
+    start_drivers_past_kernel();
+    expect_stream(0, 1, "1376");
+}
+
+TEST_F(PastKernel, AFallbackToSocketsIsLoggedWithItsReason) {
+    network_->run_on_host(0,
+                          "nft 'add chain inet cuts out { type filter hook output priority 0; };"
+                          "add rule inet cuts out tcp dport 23 drop'");
+    start_drivers_past_kernel();
+    expect_stream(0, 1, "32");
+    await_line(*drivers_[0],
+               "eth0: a stream is sent by socket, not by AF_XDP, because the firewall");
 }
 
 TEST_F(PastKernel, OneSideMayUseSockets) {

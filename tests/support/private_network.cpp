@@ -112,6 +112,11 @@ void PrivateNetwork::run_on_host(int host, const std::string& script) const {
     on_host(host, [&] { run(script); });
 }
 
+void PrivateNetwork::run_on_hub(const std::string& script) const {
+    enter(hub_);
+    run(script);
+}
+
 void PrivateNetwork::drop(const std::string& from_address, int to_host) const {
     run_on_host(to_host, fmt::format("nft add rule inet cuts in ip saddr {} drop", from_address));
 }

@@ -37,6 +37,9 @@ class PrivateNetwork {
     /// A script of sh, run on that host. Its own interface is eth0.
     void run_on_host(int host, const std::string& script) const;
 
+    /// A script of sh, run beside the bridge `hub`, whose port to host N is portN.
+    void run_on_hub(const std::string& script) const;
+
     /// From here on all packets from one address to a host are lost.
     void drop(const std::string& from_address, int to_host) const;
     /// Of two hosts, both ways.

@@ -23,7 +23,11 @@ class Card {
     [[nodiscard]] static std::expected<std::unique_ptr<Card>, std::string> open(
         const std::string& interface);
 
+    [[nodiscard]] const std::string& name() const noexcept { return name_; }
+    /// Why it has fallen back from native XDP to the generic hook, or empty.
+    [[nodiscard]] const std::string& warning() const noexcept { return warning_; }
     [[nodiscard]] std::uint32_t interface_index() const noexcept { return interface_index_; }
+    /// The address that it had when it was opened.
     [[nodiscard]] const MacAddress& address() const noexcept { return address_; }
     /// Of an IP packet.
     [[nodiscard]] std::uint32_t mtu() const noexcept { return mtu_; }
@@ -34,7 +38,10 @@ class Card {
 
   private:
     Card() = default;
+    [[nodiscard]] std::expected<PortFilter::Hook, std::string> attach(PortFilter::Hook preferred);
 
+    std::string name_;
+    std::string warning_;
     std::uint32_t interface_index_ = 0;
     MacAddress address_{};
     std::uint32_t mtu_ = 0;

@@ -1,6 +1,7 @@
 #include "tern/platform/xdp/group_listeners.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <cstring>
 #include <fstream>

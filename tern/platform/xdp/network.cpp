@@ -10,17 +10,29 @@
 
 namespace tern::platform::xdp {
 
-XdpNetwork::XdpNetwork(const std::vector<std::string>& interfaces, Network& real)
+XdpNetwork::XdpNetwork(const std::vector<std::string>& interfaces, Network& real, Notice notice)
     : WrappedNetwork(real) {
     ::libbpf_set_print(nullptr);  // what they would tell is in what they return
     ::libxdp_set_print(nullptr);
-    auto hops = NextHops::open();
     for (const std::string& interface : interfaces) {
-        auto card = hops ? Card::open(interface) : std::unexpected(hops.error());
-        report_.push_back({interface, card ? std::string() : card.error()});
-        if (card) cards_.push_back(std::move(*card));
+        auto card = Card::open(interface);
+        if (!card) {
+            report_.push_back({.name = interface, .refusal = card.error(), .warning = {}});
+            continue;
+        }
+        report_.push_back({.name = interface, .refusal = {}, .warning = (*card)->warning()});
+        cards_.push_back(std::move(*card));
     }
-    if (hops) hops_ = std::move(*hops);
+    if (cards_.empty()) return;
+    auto hops = NextHops::open(cards_, std::move(notice));
+    if (hops) {
+        hops_ = std::move(*hops);
+        return;
+    }
+    cards_.clear();
+    for (Interface& interface : report_) {
+        if (interface.refusal.empty()) interface.refusal = hops.error();
+    }
 }
 
 XdpNetwork::~XdpNetwork() = default;
@@ -34,7 +46,7 @@ std::unique_ptr<WrappedSocket> XdpNetwork::wrap(std::unique_ptr<UdpSocket> socke
     const bool is_for_cards =
         !cards_.empty() && !options.bind_address.is_loopback() && !options.receive_timestamps;
     if (is_for_cards && options.stream == StreamWay::out) {
-        return std::make_unique<SendingSocket>(std::move(socket), options, cards_, *hops_);
+        return std::make_unique<SendingSocket>(std::move(socket), options, *hops_);
     }
     if (is_for_cards && options.stream == StreamWay::in) {
         auto group = options.multicast_group.empty()

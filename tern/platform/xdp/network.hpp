@@ -7,12 +7,14 @@
 //   - the way against the stream: flow control and requests for what was lost;
 //   - multicast that others on this host listen to (group_listeners.hpp);
 //   - long datagrams in fragments, what goes over other interfaces;
-//   - whatever comes while the card's way is not known yet, or gone.
-// Firewall rules do not see what goes past the kernel.
+//   - whatever comes while the card's way is not known yet, or gone;
+//   - every flow that AF_XDP cannot send exactly as the kernel would (next_hops.hpp).
+// Firewall rules for incoming packets do not see what AF_XDP receives.
 //
 // Thread safety: as of Network. All sockets whose streams go out (StreamWay::out) are used by one
 // thread, and all whose streams come in by one thread.
 
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -25,13 +27,17 @@ class NextHops;
 
 class XdpNetwork final : public WrappedNetwork {
   public:
+    /// Says why some traffic of an interface falls back to sockets. Any thread may call it.
+    using Notice = std::function<void(const std::string& interface, const std::string& text)>;
+
     /// `interfaces` by name. `real` outlives this.
-    XdpNetwork(const std::vector<std::string>& interfaces, Network& real);
+    XdpNetwork(const std::vector<std::string>& interfaces, Network& real, Notice notice = {});
     ~XdpNetwork() override;
 
     struct Interface {
         std::string name;
         std::string refusal;  ///< why its streams go by sockets; empty: they go past the kernel
+        std::string warning;  ///< why it uses the generic hook instead of native XDP, or empty
     };
     [[nodiscard]] const std::vector<Interface>& report() const noexcept { return report_; }
 
@@ -43,8 +49,8 @@ class XdpNetwork final : public WrappedNetwork {
 
   private:
     std::vector<Interface> report_;
-    std::unique_ptr<NextHops> hops_;
     std::vector<std::unique_ptr<Card>> cards_;
+    std::unique_ptr<NextHops> hops_;  // uses the cards; null if there are none
 };
 
 }  // namespace tern::platform::xdp

@@ -1,57 +1,65 @@
 #pragma once
-// Whom a packet to a destination is handed to: the kernel's own answer, from its routes and
-// neighbours.
+// Decides for each flow whether AF_XDP can send exactly what the kernel would, and with which
+// headers. Until it can, and whenever it cannot, the socket sends.
 //
-// A thread asks it again each second, and when something changes. Until there is an answer, and
-// whenever there is none for a card of ours, the kernel sends; that makes it look for the neighbour
-// as well. While it doubts a neighbour it gets a datagram to send now and then, so that it asks.
+// A thread consults routes and neighbours (kernel_routes.hpp), IPsec policies (ipsec_policies.hpp)
+// and the firewall (output_firewall.hpp) when the kernel announces a change. It also does so every
+// second, because path MTUs, sysctls and multicast listeners change without an announcement. While
+// a neighbour is stale, the socket sends a datagram now and then, so that the kernel probes it.
 //
-// A multicast group has no neighbour; of that the thread asks who on this host listens.
-//
-// Thread safety: any thread asks for hops and groups; a hop is used by one.
+// Thread safety: any thread may call find() and watch(); a hop is used by one thread.
 
 #include <atomic>
 #include <cstdint>
 #include <expected>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <thread>
-#include <unordered_map>
+#include <utility>
 #include <vector>
 
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/socket_address.hpp"
+#include "tern/platform/xdp/card.hpp"
 #include "tern/platform/xdp/group_listeners.hpp"
+#include "tern/platform/xdp/ipsec_policies.hpp"
+#include "tern/platform/xdp/kernel_routes.hpp"
+#include "tern/platform/xdp/output_firewall.hpp"
 #include "tern/platform/xdp/packet.hpp"
 
 namespace tern::platform::xdp {
 
-/// The way to one destination, as the thread that looks after it knows it.
+/// The path from one socket to one destination, as last looked up.
 class NextHop {
   public:
     struct Way {
-        std::uint32_t interface_index;
-        MacAddress neighbour;
+        Card* card;
+        PacketHeaders headers;
+        MacAddress from;
+        MacAddress to;
+        std::size_t max_payload;
     };
 
-    explicit NextHop(const SocketAddress& destination) noexcept : destination_(destination) {}
+    explicit NextHop(const RouteQuery& query) noexcept : query_(query) {}
 
-    /// Nullopt: the kernel shall send the next datagram.
-    [[nodiscard]] std::optional<Way> way() noexcept;
-    /// Where the kernel would send from. Known, and the same for good, once there has been a way.
-    [[nodiscard]] const SocketAddress& source() const noexcept { return source_; }
+    /// Null if the socket has to send the next datagram. Valid until the next call.
+    [[nodiscard]] const Way* way() noexcept;
 
   private:
     friend class NextHops;
-    void set(const std::optional<Way>& way, const SocketAddress& source, bool is_doubted) noexcept;
+    void set(const std::optional<Way>& way, bool is_neighbour_stale) noexcept;
 
-    SocketAddress destination_;
-    SocketAddress source_;
-    /// Interface and neighbour in one word; 0: no way.
-    std::atomic<std::uint64_t> way_{0};
-    std::atomic<bool> is_kernels_turn_{false};
+    const RouteQuery query_;
+    std::optional<Way> way_;  // the sender's copy
+    std::atomic<bool> has_update_{false};
+    std::mutex mutex_;  // guards the following
+    std::optional<Way> update_;
+    bool is_neighbour_stale_ = false;
 };
 
 /// A multicast group on one interface.
@@ -63,32 +71,53 @@ struct Group {
 
 class NextHops {
   public:
-    /// Or why not.
-    [[nodiscard]] static std::expected<std::unique_ptr<NextHops>, std::string> open();
+    /// Called once for each interface and each reason for which its traffic falls back to sockets.
+    using Notice = std::function<void(const std::string& interface, const std::string& text)>;
+
+    /// Needs CAP_NET_ADMIN. The cards outlive the result, and `notice` may be empty.
+    [[nodiscard]] static std::expected<std::unique_ptr<NextHops>, std::string> open(
+        std::span<const std::unique_ptr<Card>> cards, Notice notice);
     ~NextHops();
     NextHops(const NextHops&) = delete;
     NextHops& operator=(const NextHops&) = delete;
 
-    /// One for each host, whatever the port; looked after until all callers have let go of it.
-    [[nodiscard]] std::shared_ptr<NextHop> find(const SocketAddress& destination);
-    /// Looked after in the same way.
+    /// The hop is kept up to date until the caller releases it.
+    [[nodiscard]] std::shared_ptr<NextHop> find(const RouteQuery& query);
+    /// The group is kept up to date until the caller releases it.
     [[nodiscard]] std::shared_ptr<const Group> watch(const SocketAddress& group,
                                                      std::uint32_t interface_index);
 
   private:
+    using ListenerCount = std::function<int(std::uint32_t interface_index, const SocketAddress&)>;
+
     NextHops() = default;
     void run() noexcept;
-    void refresh(NextHop& hop) noexcept;
-    void count_listeners();
-    [[nodiscard]] std::vector<std::shared_ptr<NextHop>> wanted();
+    /// Returns whether the kernel has announced a change.
+    [[nodiscard]] bool await_work(int timeout_ms);
+    void refresh(bool includes_known_hops);
+    void refresh(NextHop& hop, const ListenerCount& count_listeners);
+    void enforce_inbound_policies();
+    void report(const Card& card, const std::string& text);
+    [[nodiscard]] Card* card_of(std::uint32_t interface_index) const noexcept;
 
-    posix::FileDescriptor questions_;  // to the kernel
-    posix::FileDescriptor changes_;    // that the kernel tells of
-    posix::FileDescriptor wake_;       // a new hop, or the end
-    std::mutex mutex_;
-    std::unordered_map<SocketAddress, std::weak_ptr<NextHop>> hops_;
-    std::vector<std::weak_ptr<Group>> groups_;
+    std::span<const std::unique_ptr<Card>> cards_;
+    Notice notice_;
+    posix::FileDescriptor wake_;  // signals a new hop or group, or closing
     std::atomic<bool> is_closing_{false};
+
+    std::mutex mutex_;  // guards the following
+    std::vector<std::weak_ptr<NextHop>> new_hops_;
+    std::vector<std::weak_ptr<Group>> groups_;
+
+    // Once the thread runs, only it uses these.
+    std::vector<std::weak_ptr<NextHop>> hops_;
+    NetlinkSocket changes_;
+    KernelRoutes routes_;
+    IpsecPolicies ipsec_;
+    OutputFirewall firewall_;
+    std::set<std::pair<const Card*, std::string>> reported_;
+    bool is_receiving_ = true;
+
     std::thread thread_;
 };
 

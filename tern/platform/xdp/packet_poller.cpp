@@ -28,6 +28,7 @@ void PacketPoller::add(UdpSocket& socket, std::uint64_t token) {
     entry = std::make_unique<Entry>(Entry{receiving, token, false, {}});
     kernel_->add(socket, std::bit_cast<std::uint64_t>(entry.get()));
     if (receiving == nullptr) return;
+    reads_queues_ = true;
     receiving->set_poller(this);
     if (receiving->group() != nullptr) return add_member(*entry, *receiving->group());
     by_address_[receiving->local()] = entry.get();
@@ -107,7 +108,7 @@ void PacketPoller::wake_this_thread() noexcept {
 
 std::size_t PacketPoller::poll(std::span<std::uint64_t> tokens) noexcept {
     std::size_t count = 0;
-    if (!by_address_.empty() || !members_.empty()) {
+    if (reads_queues_) {
         wake_this_thread();
         for (Member& member : members_) {
             set_alone(member, member.entry->receiving->group()->listeners == 1);

@@ -64,7 +64,10 @@ class PacketPoller final : public SocketPoller {
     std::unordered_map<SocketAddress, Entry*> by_address_;  // those that packets come for
     std::vector<Member> members_;
     std::vector<Entry*> busy_;  // have packets, or had them in the last poll
-    std::uint64_t woken_ = 0;   // WakeSet::number() of who is woken by cards
+    // Set by the first socket that receives a stream. The queues are still drained after the last
+    // one has left, because a zero-copy NIC needs their frames for the kernel's packets, too.
+    bool reads_queues_ = false;
+    std::uint64_t woken_ = 0;  // WakeSet::number() of who is woken by cards
 };
 
 }  // namespace tern::platform::xdp

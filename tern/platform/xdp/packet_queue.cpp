@@ -7,10 +7,11 @@
 #include <xdp/xsk.h>
 
 #include <cerrno>
-#include <system_error>
 #include <utility>
 
+#include "tern/base/assert.hpp"
 #include "tern/base/prefetch.hpp"
+#include "tern/platform/xdp/rights.hpp"
 
 namespace tern::platform::xdp {
 namespace {
@@ -20,9 +21,15 @@ constexpr std::uint32_t kLongFrame = 4096;           // no longer than a page
 constexpr std::uint32_t kEthernetOverhead = 14 + 4;  // and a VLAN tag
 constexpr std::uint32_t kKernelHeadroom = 256;       // XDP_PACKET_HEADROOM
 constexpr std::uint32_t kSentAtOnce = 32;            // by one system call, at most
+/// Entries of the rings in which frames are handed to the kernel. It may return a frame before it
+/// frees that frame's entry, so each frame can occupy two entries for a moment.
+constexpr std::uint32_t kProducerEntries = 2 * PacketQueue::kFrames;
 
-std::unexpected<std::string> failure(const char* what, int error) {
-    return std::unexpected(fmt::format("{}: {}", what, std::generic_category().message(error)));
+std::uint32_t reserve_entry(xsk_ring_prod& ring) noexcept {
+    std::uint32_t index = 0;
+    const std::uint32_t reserved = ::xsk_ring_prod__reserve(&ring, 1, &index);
+    TERN_ASSERT(reserved == 1, "a producer ring has an entry for every frame");
+    return index;
 }
 
 struct MemoryOwner {
@@ -54,19 +61,19 @@ std::uint32_t PacketQueue::frame_length(std::uint32_t mtu) noexcept {
 PacketQueue::PacketQueue() noexcept = default;
 
 std::expected<std::unique_ptr<PacketQueue>, std::string> PacketQueue::open(
-    const std::string& interface, std::uint32_t queue, std::uint32_t frame_length) {
+    const std::string& interface, std::uint32_t queue, std::uint32_t frame_length, Mode mode) {
     std::unique_ptr<PacketQueue> opened(new PacketQueue);
     const std::size_t size = std::size_t{2} * kFrames * frame_length;
     void* frames =
         ::mmap(nullptr, size, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-    if (frames == MAP_FAILED) return failure("memory for packets", errno);
+    if (frames == MAP_FAILED) return setup_failure("cannot allocate packet memory", errno);
     ::madvise(frames, size, MADV_HUGEPAGE);  // advice; the kernel brings the pages in to pin them
     opened->frames_ = static_cast<std::byte*>(frames);
     opened->frame_length_ = frame_length;
     opened->rings_ = std::make_unique<Rings>();
     Rings& rings = *opened->rings_;
 
-    const xsk_umem_config memory_options{.fill_size = kFrames,
+    const xsk_umem_config memory_options{.fill_size = kProducerEntries,
                                          .comp_size = kFrames,
                                          .frame_size = frame_length,
                                          .frame_headroom = 0,
@@ -74,33 +81,40 @@ std::expected<std::unique_ptr<PacketQueue>, std::string> PacketQueue::open(
     xsk_umem* memory = nullptr;
     int result =
         ::xsk_umem__create(&memory, frames, size, &rings.fill, &rings.completed, &memory_options);
-    if (result != 0) return failure("share memory for packets with the kernel", -result);
+    if (result == -ENOBUFS) {
+        return std::unexpected(fmt::format(
+            "each queue needs {} MiB of locked memory, which exceeds the limit; grant the process "
+            "CAP_IPC_LOCK or raise RLIMIT_MEMLOCK",
+            size >> 20));
+    }
+    if (result != 0) return setup_failure("cannot register packet memory", -result);
     rings.memory.reset(memory);
 
+    // A zero-copy driver takes its receive buffers from the fill ring as soon as a socket binds.
+    opened->free_.reserve(kFrames);
+    for (std::uint32_t i = 0; i < kFrames; ++i) {
+        opened->release(opened->frames_ + std::size_t{i} * frame_length);
+        opened->free_.push_back(std::uint64_t{kFrames + i} * frame_length);
+    }
+
     // Two sockets, so that sender and receiver need not be one thread.
+    const auto bind_flags =
+        static_cast<std::uint16_t>(XDP_USE_NEED_WAKEUP | (mode == Mode::copy ? XDP_COPY : 0));
     const xsk_socket_config options{.rx_size = kFrames,
-                                    .tx_size = kFrames,
+                                    .tx_size = kProducerEntries,
                                     .libxdp_flags = XSK_LIBXDP_FLAGS__INHIBIT_PROG_LOAD,
                                     .xdp_flags = 0,
-                                    .bind_flags = XDP_USE_NEED_WAKEUP};
+                                    .bind_flags = bind_flags};
     xsk_socket* socket = nullptr;
     result = ::xsk_socket__create(&socket, interface.c_str(), queue, memory, &rings.received,
                                   nullptr, &options);
-    if (result != 0) return failure("a socket that receives packets", -result);
+    if (result != 0) return setup_failure("cannot bind an AF_XDP socket for receiving", -result);
     rings.receiver.reset(socket);
     result = ::xsk_socket__create(&socket, interface.c_str(), queue, memory, nullptr, &rings.sent,
                                   &options);
-    if (result != 0) return failure("a socket that sends packets", -result);
+    if (result != 0) return setup_failure("cannot bind an AF_XDP socket for sending", -result);
     rings.sender.reset(socket);
-
-    std::uint32_t first = 0;
-    ::xsk_ring_prod__reserve(&rings.fill, kFrames, &first);
-    opened->free_.reserve(kFrames);
-    for (std::uint32_t i = 0; i < kFrames; ++i) {
-        *::xsk_ring_prod__fill_addr(&rings.fill, first + i) = std::uint64_t{i} * frame_length;
-        opened->free_.push_back(std::uint64_t{kFrames + i} * frame_length);
-    }
-    ::xsk_ring_prod__submit(&rings.fill, kFrames);
+    opened->wake_receiver();
     return opened;
 }
 
@@ -114,10 +128,7 @@ int PacketQueue::descriptor() const noexcept { return ::xsk_socket__fd(rings_->r
 Bytes PacketQueue::receive() noexcept {
     std::uint32_t index = 0;
     if (::xsk_ring_cons__peek(&rings_->received, 1, &index) == 0) {
-        // A card that has run out of frames looks for new ones when it is told to.
-        if (::xsk_ring_prod__needs_wakeup(&rings_->fill) != 0) {
-            ::recvfrom(descriptor(), nullptr, 0, MSG_DONTWAIT, nullptr, nullptr);
-        }
+        wake_receiver();
         return {};
     }
     // Frames mostly come round in order: the packet is fetched along with what tells its place.
@@ -128,11 +139,15 @@ Bytes PacketQueue::receive() noexcept {
     return {frames_ + packet.addr, packet.len};
 }
 
-/// The ring has room for all frames.
+void PacketQueue::wake_receiver() const noexcept {
+    if (::xsk_ring_prod__needs_wakeup(&rings_->fill) != 0) {
+        ::recvfrom(descriptor(), nullptr, 0, MSG_DONTWAIT, nullptr, nullptr);
+    }
+}
+
 void PacketQueue::release(const std::byte* packet) noexcept {
     const auto place = static_cast<std::uint64_t>(packet - frames_);
-    std::uint32_t index = 0;
-    ::xsk_ring_prod__reserve(&rings_->fill, 1, &index);
+    const std::uint32_t index = reserve_entry(rings_->fill);
     *::xsk_ring_prod__fill_addr(&rings_->fill, index) = place - place % frame_length_;
     ::xsk_ring_prod__submit(&rings_->fill, 1);
 }
@@ -152,8 +167,7 @@ std::byte* PacketQueue::reserve() noexcept {
 }
 
 void PacketQueue::commit(std::size_t length) noexcept {
-    std::uint32_t index = 0;
-    ::xsk_ring_prod__reserve(&rings_->sent, 1, &index);
+    const std::uint32_t index = reserve_entry(rings_->sent);
     *::xsk_ring_prod__tx_desc(&rings_->sent, index) = {
         .addr = free_.back(), .len = static_cast<std::uint32_t>(length), .options = 0};
     free_.pop_back();
@@ -163,7 +177,8 @@ void PacketQueue::commit(std::size_t length) noexcept {
 void PacketQueue::flush() noexcept {
     ::xsk_ring_prod__submit(&rings_->sent, std::exchange(committed_, 0));
     // Not only the new ones: what an interface did not take while it was down is still there.
-    const std::uint32_t waiting = kFrames - ::xsk_prod_nb_free(&rings_->sent, kFrames);
+    const std::uint32_t waiting =
+        kProducerEntries - ::xsk_prod_nb_free(&rings_->sent, kProducerEntries);
     const std::uint32_t calls = (waiting + kSentAtOnce - 1) / kSentAtOnce;
     const int sender = ::xsk_socket__fd(rings_->sender.get());
     for (std::uint32_t i = 0; i < calls && ::xsk_ring_prod__needs_wakeup(&rings_->sent) != 0; ++i) {

@@ -27,9 +27,11 @@ class PacketQueue {
     /// long.
     [[nodiscard]] static std::uint32_t frame_length(std::uint32_t mtu) noexcept;
 
+    enum class Mode : std::uint8_t { zero_copy_if_able, copy };
+
     /// `frame_length` as above. Or why not.
     [[nodiscard]] static std::expected<std::unique_ptr<PacketQueue>, std::string> open(
-        const std::string& interface, std::uint32_t queue, std::uint32_t frame_length);
+        const std::string& interface, std::uint32_t queue, std::uint32_t frame_length, Mode mode);
     ~PacketQueue();
     PacketQueue(const PacketQueue&) = delete;
     PacketQueue& operator=(const PacketQueue&) = delete;
@@ -41,6 +43,8 @@ class PacketQueue {
     /// release().
     [[nodiscard]] Bytes receive() noexcept;
     void release(const std::byte* packet) noexcept;
+    /// Makes a NIC that is waiting for free frames look for them. Any thread may call this.
+    void wake_receiver() const noexcept;
 
     /// Where to write the next packet, as long as frames are; null while all are on their way.
     [[nodiscard]] std::byte* reserve() noexcept;

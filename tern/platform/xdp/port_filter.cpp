@@ -2,17 +2,16 @@
 
 #include <arpa/inet.h>
 #include <bpf/bpf.h>
-#include <fmt/format.h>
 #include <linux/if_link.h>
 
 #include <array>
 #include <cerrno>
 #include <cstring>
 #include <span>
-#include <system_error>
 #include <vector>
 
 #include "tern/platform/xdp/packet.hpp"
+#include "tern/platform/xdp/rights.hpp"
 
 namespace tern::platform::xdp {
 namespace {
@@ -143,13 +142,17 @@ void write_key(Program& program, int address, int address_length, int port) {
 
 /// `max_length`: bytes of the longest packet that it takes, with the header of Ethernet.
 Program make_program(const posix::FileDescriptor& ports, const posix::FileDescriptor& queues,
-                     int max_length) {
+                     std::uint32_t interface_index, int max_length) {
     Program program;
     Label pass;
     Label fits;
     Label ipv6;
     Label ask;
     program.move(r6, r1);  // xdp_md: where the packet is
+    // A bond, or netvsc with a virtual function, runs its program on the devices beneath it. An
+    // AF_XDP socket drops packets from any device but its own, so the kernel has to take those.
+    program.load(u32, r2, r1, offsetof(xdp_md, ingress_ifindex));
+    program.jump_unless(r2, static_cast<std::int32_t>(interface_index), pass);
     program.load(u32, r2, r1, offsetof(xdp_md, data));
     program.load(u32, r3, r1, offsetof(xdp_md, data_end));
     require_length(program, max_length + 1, fits);
@@ -187,44 +190,52 @@ Program make_program(const posix::FileDescriptor& ports, const posix::FileDescri
     return program;
 }
 
-std::unexpected<std::string> failure(const char* what) {
-    return std::unexpected(fmt::format("{}: {}", what, std::generic_category().message(errno)));
-}
-
 }  // namespace
 
 std::expected<std::unique_ptr<PortFilter>, std::string> PortFilter::open(
-    std::uint32_t interface_index, std::uint32_t mtu, Hook hook) {
+    std::uint32_t interface_index, std::uint32_t mtu) {
     std::unique_ptr<PortFilter> filter(new PortFilter);
+    filter->interface_index_ = interface_index;
     bpf_map_create_opts map_options{};
     map_options.sz = sizeof(map_options);
     map_options.map_flags = BPF_F_NO_PREALLOC;
     filter->ports_ =
         posix::FileDescriptor(::bpf_map_create(BPF_MAP_TYPE_HASH, "tern_ports", kKeyLength,
                                                sizeof(std::uint8_t), kMaxPorts, &map_options));
-    if (!filter->ports_.valid()) return failure("a map of the kernel for its ports");
+    if (!filter->ports_.valid()) return setup_failure("cannot create a BPF map", errno);
     filter->queues_ = posix::FileDescriptor(::bpf_map_create(
         BPF_MAP_TYPE_XSKMAP, "tern_queues", sizeof(int), sizeof(int), kMaxQueues, nullptr));
-    if (!filter->queues_.valid()) return failure("a map of the kernel for its queues");
+    if (!filter->queues_.valid()) return setup_failure("cannot create a BPF map", errno);
 
-    const Program program = make_program(filter->ports_, filter->queues_,
+    const Program program = make_program(filter->ports_, filter->queues_, interface_index,
                                          static_cast<int>(kEthernetHeaderLength + mtu));
     const auto instructions = program.instructions();
-    const posix::FileDescriptor loaded(::bpf_prog_load(BPF_PROG_TYPE_XDP, "tern_filter",
-                                                       "Apache-2.0", instructions.data(),
-                                                       instructions.size(), nullptr));
-    if (!loaded.valid()) return failure("a program of the kernel that finds its datagrams");
-    bpf_link_create_opts link_options{};
-    link_options.sz = sizeof(link_options);
-    link_options.flags = hook == Hook::generic ? XDP_FLAGS_SKB_MODE : 0;
-    filter->attached_ = posix::FileDescriptor(
-        ::bpf_link_create(loaded.get(), static_cast<int>(interface_index), BPF_XDP, &link_options));
-    if (!filter->attached_.valid()) return failure("attach a program to the interface");
+    filter->program_ =
+        posix::FileDescriptor(::bpf_prog_load(BPF_PROG_TYPE_XDP, "tern_filter", "Apache-2.0",
+                                              instructions.data(), instructions.size(), nullptr));
+    if (!filter->program_.valid()) return setup_failure("cannot load the XDP program", errno);
     return filter;
+}
+
+int PortFilter::attach(Hook hook) noexcept {
+    bpf_link_create_opts options{};
+    options.sz = sizeof(options);
+    options.flags = hook == Hook::generic ? XDP_FLAGS_SKB_MODE : XDP_FLAGS_DRV_MODE;
+    const int link =
+        ::bpf_link_create(program_.get(), static_cast<int>(interface_index_), BPF_XDP, &options);
+    if (link < 0) return errno;
+    attached_ = posix::FileDescriptor(link);
+    return 0;
 }
 
 int PortFilter::give_queue(std::uint32_t queue, int packet_queue) noexcept {
     return ::bpf_map_update_elem(queues_.get(), &queue, &packet_queue, BPF_ANY) == 0 ? 0 : errno;
+}
+
+void PortFilter::pass_everything(std::uint32_t queues) noexcept {
+    for (std::uint32_t queue = 0; queue < queues; ++queue) {
+        (void)::bpf_map_delete_elem(queues_.get(), &queue);
+    }
 }
 
 void PortFilter::add(const SocketAddress& address) noexcept {

@@ -5,66 +5,53 @@
 namespace tern::platform::xdp {
 
 SendingSocket::SendingSocket(std::unique_ptr<UdpSocket> real, const UdpSocketOptions& options,
-                             std::span<const std::unique_ptr<Card>> cards, NextHops& hops)
+                             NextHops& hops)
     : WrappedSocket(std::move(real)),
       local_(WrappedSocket::local_address()),
       options_(options),
-      cards_(cards),
       hops_(hops) {}
 
-SendingSocket::Destination& SendingSocket::find(const SocketAddress& address) {
+/// Connecting may give the socket another source address, and with it other routes.
+bool SendingSocket::connect(const SocketAddress& peer) noexcept {
+    const bool is_connected = WrappedSocket::connect(peer);
+    local_ = WrappedSocket::local_address();
+    destinations_.clear();
+    last_ = nullptr;
+    return is_connected;
+}
+
+NextHop& SendingSocket::find(const SocketAddress& address) {
     if (last_ != nullptr && *last_address_ == address) return *last_;
     auto found = destinations_.find(address);
     if (found == destinations_.end()) {
         if (destinations_.size() == kMaxDestinations) destinations_.clear();
-        found = destinations_.try_emplace(address).first;
-        if (address.is_multicast()) {
-            found->second.group = hops_.watch(address, options_.multicast_interface_index);
-        } else {
-            found->second.hop = hops_.find(address);
-        }
+        found = destinations_.try_emplace(address, hops_.find(query_for(address))).first;
     }
     last_address_ = &found->first;
-    last_ = &found->second;
+    last_ = found->second.get();
     return *last_;
 }
 
-std::optional<NextHop::Way> SendingSocket::way_to(Destination& destination) noexcept {
-    if (destination.hop) return destination.hop->way();
-    const Group& group = *destination.group;
-    if (group.listeners != 0) return std::nullopt;
-    return NextHop::Way{group.interface_index, mac_address_of(group.address)};
+RouteQuery SendingSocket::query_for(const SocketAddress& destination) const noexcept {
+    // A link-local source address binds the socket to its interface.
+    RouteQuery query{{local_, destination, options_.traffic_class},
+                     destination.scope_id() != 0 ? destination.scope_id() : local_.scope_id()};
+    if (!destination.is_multicast()) return query;
+    query.flow.hops = options_.multicast_ttl;
+    if (query.interface_index == 0) query.interface_index = options_.multicast_interface_index;
+    // IP_MULTICAST_IF chooses the source address as well. IPV6_MULTICAST_IF does not.
+    if (local_.is_wildcard() &&
+        options_.multicast_interface.family() == SocketAddress::Family::ipv4) {
+        query.flow.source = options_.multicast_interface.with_port(local_.port());
+    }
+    return query;
 }
 
-DatagramFlow SendingSocket::flow_to(const Destination& destination,
-                                    const SocketAddress& address) const noexcept {
-    if (destination.hop) {
-        return {destination.hop->source().with_port(local_.port()), address,
-                options_.traffic_class};
-    }
-    const SocketAddress& source = local_.is_wildcard() ? options_.multicast_interface : local_;
-    return {source.with_port(local_.port()), address, options_.traffic_class,
-            options_.multicast_ttl};
-}
-
-/// Nullopt: the kernel's sockets shall carry it.
-std::optional<SendingSocket::Way> SendingSocket::way_of(const Train& train) noexcept {
-    Destination& destination = find(*train.destination);
-    const auto way = way_to(destination);
-    if (!way) return std::nullopt;
-    const auto card = std::ranges::find(cards_, way->interface_index,
-                                        [](const auto& c) { return c->interface_index(); });
-    if (card == cards_.end()) return std::nullopt;
-    if (!destination.headers) {
-        const DatagramFlow flow = flow_to(destination, *train.destination);
-        destination.is_from_here =
-            local_.is_wildcard() ? !flow.source.is_wildcard() : local_ == flow.source;
-        destination.headers.emplace(flow);
-    }
-    const std::size_t length =
-        destination.headers->length() - kEthernetHeaderLength + train.segment_length;
-    if (!destination.is_from_here || length > (*card)->mtu()) return std::nullopt;
-    return Way{card->get(), &*destination.headers, way->neighbour};
+/// Null: the kernel's sockets shall carry it.
+const NextHop::Way* SendingSocket::way_of(const Train& train) noexcept {
+    if (train.destination->family() != local_.family()) return nullptr;
+    const NextHop::Way* way = find(*train.destination).way();
+    return way != nullptr && train.segment_length <= way->max_payload ? way : nullptr;
 }
 
 SendResult SendingSocket::send(std::span<const Train> trains) noexcept {
@@ -72,7 +59,7 @@ SendResult SendingSocket::send(std::span<const Train> trains) noexcept {
     while (!trains.empty()) {
         std::size_t count = 1;
         SendResult part;
-        if (const auto way = way_of(trains.front())) {
+        if (const NextHop::Way* way = way_of(trains.front())) {
             part = send_packets(trains.front(), *way);
         } else {  // with those behind it that are the kernel's, too
             while (count < trains.size() && !way_of(trains[count])) ++count;
@@ -90,7 +77,7 @@ SendResult SendingSocket::send(std::span<const Train> trains) noexcept {
 
 /// What a card that has gone refuses is lost, as on a wire: the next datagrams are the kernel's
 /// again.
-SendResult SendingSocket::send_packets(const Train& train, const Way& way) noexcept {
+SendResult SendingSocket::send_packets(const Train& train, const NextHop::Way& way) noexcept {
     PacketQueue& queue = *way.card->queues().front();
     std::size_t sent = 0;
     while (sent < train.bytes.size()) {
@@ -98,8 +85,8 @@ SendResult SendingSocket::send_packets(const Train& train, const Way& way) noexc
         if (packet == nullptr) break;
         const std::size_t length =
             std::min<std::size_t>(train.segment_length, train.bytes.size() - sent);
-        queue.commit(way.headers->write(way.card->address(), way.neighbour,
-                                        train.bytes.subspan(sent, length), packet));
+        queue.commit(
+            way.headers.write(way.from, way.to, train.bytes.subspan(sent, length), packet));
         sent += length;
     }
     queue.flush();

@@ -4,7 +4,6 @@
 // Thread safety: as of UdpSocket.
 
 #include <memory>
-#include <optional>
 #include <span>
 #include <unordered_map>
 #include <vector>
@@ -22,38 +21,24 @@ class SendingSocket final : public WrappedSocket {
     /// Destinations that a socket remembers; with more it begins anew.
     static constexpr std::size_t kMaxDestinations = 4096;
 
-    /// Cards and hops outlive this.
-    SendingSocket(std::unique_ptr<UdpSocket> real, const UdpSocketOptions& options,
-                  std::span<const std::unique_ptr<Card>> cards, NextHops& hops);
+    /// `hops` outlives this.
+    SendingSocket(std::unique_ptr<UdpSocket> real, const UdpSocketOptions& options, NextHops& hops);
 
     SendResult send(std::span<const Train> trains) noexcept override;
+    [[nodiscard]] bool connect(const SocketAddress& peer) noexcept override;
 
   private:
-    struct Destination {
-        std::shared_ptr<NextHop> hop;          // of a host,
-        std::shared_ptr<const Group> group;    // or of a group
-        std::optional<PacketHeaders> headers;  // once there is a way
-        bool is_from_here = false;             // the kernel would send from this socket's address
-    };
-    struct Way {
-        Card* card;
-        const PacketHeaders* headers;
-        MacAddress neighbour;
-    };
-    [[nodiscard]] Destination& find(const SocketAddress& address);
-    [[nodiscard]] static std::optional<NextHop::Way> way_to(Destination& destination) noexcept;
-    [[nodiscard]] DatagramFlow flow_to(const Destination& destination,
-                                       const SocketAddress& address) const noexcept;
-    [[nodiscard]] std::optional<Way> way_of(const Train& train) noexcept;
-    static SendResult send_packets(const Train& train, const Way& way) noexcept;
+    [[nodiscard]] NextHop& find(const SocketAddress& address);
+    [[nodiscard]] RouteQuery query_for(const SocketAddress& destination) const noexcept;
+    [[nodiscard]] const NextHop::Way* way_of(const Train& train) noexcept;
+    static SendResult send_packets(const Train& train, const NextHop::Way& way) noexcept;
 
     SocketAddress local_;
     UdpSocketOptions options_;
-    std::span<const std::unique_ptr<Card>> cards_;
     NextHops& hops_;
-    std::unordered_map<SocketAddress, Destination> destinations_;
+    std::unordered_map<SocketAddress, std::shared_ptr<NextHop>> destinations_;
     const SocketAddress* last_address_ = nullptr;  // in there
-    Destination* last_ = nullptr;
+    NextHop* last_ = nullptr;
 };
 
 /// A stream comes in: by the packets that a poller gives it, and by the kernel.
