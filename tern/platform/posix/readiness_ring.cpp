@@ -18,8 +18,15 @@ namespace {
 
 constexpr unsigned kRequests = 4;    // on their way to the kernel; each is sent at once
 constexpr unsigned kEvents = 1'024;  // that were not asked for yet; the kernel keeps more of them
+// Headers before Linux 6.1 lack some of these. An older kernel rejects them in open().
+constexpr unsigned kSetupTaskRunFlag = 1U << 9;    // IORING_SETUP_TASKRUN_FLAG
+constexpr unsigned kSetupSingleIssuer = 1U << 12;  // IORING_SETUP_SINGLE_ISSUER
+constexpr unsigned kSetupDeferTaskRun = 1U << 13;  // IORING_SETUP_DEFER_TASKRUN
+constexpr unsigned kSqTaskRun = 1U << 2;           // IORING_SQ_TASKRUN
+constexpr unsigned kPollAddMulti = 1U << 0;        // IORING_POLL_ADD_MULTI
+constexpr unsigned kCqeMore = 1U << 1;             // IORING_CQE_F_MORE
 /// Work that waits for this thread, or events that found no room: they come on entering the kernel.
-constexpr unsigned kHasMore = IORING_SQ_TASKRUN | IORING_SQ_CQ_OVERFLOW;
+constexpr unsigned kHasMore = kSqTaskRun | IORING_SQ_CQ_OVERFLOW;
 
 /// Not the system's number or an address, which a later thread may get again.
 std::uint64_t number_of_this_thread() noexcept {
@@ -48,8 +55,8 @@ std::unique_ptr<ReadinessRing> ReadinessRing::open() noexcept {
     // What the kernel has to do for an event waits until the thread asks for it, when a flag in
     // memory says so. Done at the thread's next chance instead (IORING_SETUP_COOP_TASKRUN), it
     // looks like a signal to the thread's other system calls.
-    parameters.flags = IORING_SETUP_SINGLE_ISSUER | IORING_SETUP_DEFER_TASKRUN |
-                       IORING_SETUP_TASKRUN_FLAG | IORING_SETUP_CQSIZE;
+    parameters.flags =
+        kSetupSingleIssuer | kSetupDeferTaskRun | kSetupTaskRunFlag | IORING_SETUP_CQSIZE;
     parameters.cq_entries = kEvents;
     const long fd = ::syscall(__NR_io_uring_setup, kRequests, &parameters);
     if (fd < 0) return nullptr;
@@ -104,7 +111,7 @@ bool ReadinessRing::watch(int fd, std::uint64_t id) noexcept {
     io_uring_sqe request{};
     request.opcode = IORING_OP_POLL_ADD;
     request.fd = set.get();
-    request.len = IORING_POLL_ADD_MULTI;  // until it is forgotten
+    request.len = kPollAddMulti;  // until it is forgotten
     request.poll32_events = POLLIN;
     request.user_data = id;
     return send(request);
@@ -143,7 +150,7 @@ std::optional<ReadinessRing::Event> ReadinessRing::next() noexcept {
     const io_uring_cqe& event = events_.entries[head & events_.mask];
     // Where there is no room for an event the kernel ends the watch; some call that cancelled.
     const Event result{.id = event.user_data,
-                       .is_last = (event.flags & IORING_CQE_F_MORE) == 0,
+                       .is_last = (event.flags & kCqeMore) == 0,
                        .is_refusal = event.res < 0 && event.res != -ECANCELED};
     store_release(events_.head, head + 1);
     return result;
