@@ -250,14 +250,21 @@ function(tern_fuzz_target name)
     add_dependencies(fuzz_targets fuzz_${name})
 endfunction()
 
-# tern_examples(USES libs...): a program example_NAME of each examples/NAME.cpp.
+# tern_examples(USES libs...): a program example_NAME of each examples/NAME.cpp, and the target
+# `examples` for all of them. With link-time optimisation each would optimise the libraries again, so
+# there they are built only when they are named.
 function(tern_examples)
     cmake_parse_arguments(EXAMPLES "" "" "USES" ${ARGN})
     file(GLOB sources CONFIGURE_DEPENDS ${TERN_ROOT}/examples/*.cpp)
+    add_custom_target(examples)
     foreach(source ${sources})
         get_filename_component(name ${source} NAME_WE)
         add_executable(example_${name} ${source})
         target_link_libraries(example_${name} PRIVATE ${EXAMPLES_USES})
+        add_dependencies(examples example_${name})
+        if(TERN_LTO)
+            set_target_properties(example_${name} PROPERTIES EXCLUDE_FROM_ALL ON)
+        endif()
         if(CMAKE_BUILD_TYPE STREQUAL "Debug")
             tern_quick_to_build(example_${name})
         endif()
