@@ -18,6 +18,7 @@
 #include <thread>
 #include <vector>
 
+#include "tern/base/error.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/xdp/network.hpp"
 #include "tests/support/patience.hpp"
@@ -190,6 +191,10 @@ const std::vector<SendingCase> kPolicyCases{
      "nft 'add table netdev t;"
      "add chain netdev t out { type filter hook egress device eth0 priority 0; };"
      "add rule netdev t out udp dport 20121 drop'"},
+    // IPT_SO_GET_INFO creates the table, as any command of iptables-legacy does.
+    {"LegacyIptables", Carrier::socket,
+     "python3 -c 'from ctypes import *; libc = CDLL(None); exit(libc.getsockopt("
+     "libc.socket(2, 2, 0), 0, 64, create_string_buffer(b\"filter\", 84), byref(c_int(84))))'"},
     {"FirewallWithoutOutputRules", Carrier::xdp,
      "nft 'add chain inet cuts out { type filter hook output priority 0; };"
      "add rule inet cuts in tcp dport 23 drop'"},
@@ -246,7 +251,13 @@ class XdpSending : public ::testing::Test {
         return ::testing::AssertionSuccess();
     }
 
-    [[nodiscard]] const PrivateNetwork& hosts() const { return *hosts_; }
+    void change(const SendingCase& each) const {
+        try {
+            hosts_->run_on_host(0, each.change);
+        } catch (const Error& error) {
+            GTEST_SKIP() << "this kernel lacks the feature: " << error.what();
+        }
+    }
 
   private:
     /// Returns what has arrived. A veth pair delivers within the call that sends.
@@ -274,12 +285,14 @@ TEST_P(XdpSendingAfterChange, MatchesTheKernel) {
     open(GetParam());
     if (IsSkipped()) return;
     ASSERT_TRUE(is_sent_as_by_kernel(Carrier::xdp));
-    hosts().run_on_host(0, GetParam().change);
+    change(GetParam());
+    if (IsSkipped()) return;
     EXPECT_TRUE(is_sent_as_by_kernel(GetParam().carrier));
 }
 
 TEST_P(XdpSendingFromStart, MatchesTheKernel) {
-    hosts().run_on_host(0, GetParam().change);
+    change(GetParam());
+    if (IsSkipped()) return;
     open(GetParam());
     if (IsSkipped()) return;
     EXPECT_TRUE(is_sent_as_by_kernel(GetParam().carrier));

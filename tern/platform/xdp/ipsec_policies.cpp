@@ -8,7 +8,7 @@
 namespace tern::platform::xdp {
 namespace {
 
-// XFRM_MSG_GETDEFAULT, its payload and XFRM_USERPOLICY_BLOCK, which headers before Linux 5.16 lack.
+// XFRM_MSG_GETDEFAULT, its payload and XFRM_USERPOLICY_BLOCK, which older kernel headers lack.
 constexpr int kXfrmGetDefault = 0x28;
 struct XfrmDefaults {
     std::uint8_t in;
