@@ -63,6 +63,7 @@ class WireTap {
   public:
     explicit WireTap(const char* interface)
         : socket_(::socket(AF_PACKET, SOCK_RAW | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)) {
+        if (!socket_.valid()) throw Error("cannot open a packet socket");
         sockaddr_ll address{};
         address.sll_family = AF_PACKET;
         address.sll_protocol = htons(ETH_P_ALL);
