@@ -105,8 +105,8 @@ include(cmake/install.cmake)
 # The same to copy to another machine (x86-64). Static libraries come first and whole, so that the
 # shared ones are not needed; libstdc++, too, or GCC 12 crashes in link-time optimisation.
 # The C library stays shared: it looks up hosts and users as the machine says.
-add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp)
-set_source_files_properties(apps/static_libraries.cpp PROPERTIES
+add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp apps/older_glibc.cpp)
+set_source_files_properties(apps/static_libraries.cpp apps/older_glibc.cpp PROPERTIES
     COMPILE_OPTIONS -fno-lto SKIP_PRECOMPILE_HEADERS ON)
 target_link_libraries(tern_static PRIVATE tern_main)
 target_link_options(tern_static PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed
