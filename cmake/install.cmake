@@ -95,6 +95,7 @@ tern_pkg_config(node
     REQUIRES tern-cluster-service zlib libisal)
 
 # tern_service(NAME DESCRIPTION text COMMAND command... [AFTER unit]): a unit of systemd, in the package.
+# Once enabled, it stops and starts with the unit AFTER.
 function(tern_service name)
     cmake_parse_arguments(UNIT "" "DESCRIPTION;AFTER" "COMMAND" ${ARGN})
     list(GET UNIT_COMMAND 0 UNIT_PAGE)
@@ -117,6 +118,7 @@ tern_service(tern-service@
     DESCRIPTION "Tern clustered service %i"
     COMMAND service %i /etc/tern/node.properties
     AFTER tern-node.service)
+install(FILES packaging/xdp.conf DESTINATION /usr/share/tern COMPONENT services EXCLUDE_FROM_ALL)
 file(GLOB settings CONFIGURE_DEPENDS packaging/*.properties)
 install(FILES ${settings} DESTINATION /etc/tern COMPONENT services EXCLUDE_FROM_ALL)
 

@@ -31,6 +31,9 @@ FRESH = ROOT / "build" / "install" / "debian.tar"
 PACKAGING = ROOT / "packaging"
 INSTALL_S = 10 * PATIENCE_S  # where others, far away, send packages
 OWN_PROCESSES = ["unshare", "--mount", "--pid", "--fork", "--kill-child"]
+OLDEST_GLIBC = (2, 34)  # of RHEL 9 and Amazon Linux 2023
+ENABLED_SERVICES = ["tern-service@kv.service", "tern-service@echo.service"]
+VERIFY_CHECKSUMS = ["verify", "-a", "-checksum", "CRC-32C"]
 DEFAULT_SHM = "64m"  # of containers
 SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 HOSTS = {"localhost": "127.0.0.1", "alpha": "127.0.0.2", "beta": "127.0.0.3", "gamma": "127.0.0.4"}
@@ -151,7 +154,8 @@ def files_in(root: pathlib.Path) -> set[str]:
 
 
 def verify_units(root: pathlib.Path) -> None:
-    """By the systemd of this machine, with its targets; the root has none."""
+    """By the systemd of this machine, with its targets; the root has none. Starting the node has
+    to start the services that are enabled."""
     targets = root / "run" / "systemd"
     (targets / "system").mkdir(parents=True)
     for target in pathlib.Path("/usr/lib/systemd/system").glob("*.target"):
@@ -160,6 +164,12 @@ def verify_units(root: pathlib.Path) -> None:
     assert len(units) == 4
     verify = ["systemd-analyze", "verify", f"--root={root}", "--man=no"]
     run(*verify, *(f"/{unit.relative_to(root)}" for unit in units))
+    start = ["env", "SYSTEMD_LOG_LEVEL=debug", "SYSTEMD_LOG_TARGET=console", *verify]
+    log = subprocess.run(
+        [*start, "tern-node.service"], check=True, capture_output=True, text=True
+    ).stderr
+    jobs = set(re.findall(r"Installed new job (tern-\S+)/start", log))
+    assert jobs == {"tern-node.service", *ENABLED_SERVICES}, jobs
     shutil.rmtree(targets)
 
 
@@ -335,13 +345,21 @@ def install(root: pathlib.Path, packages: pathlib.Path, image: Image) -> None:
     run_inside(root, ["sh", "-ec", image.installing()], volumes=volumes)
     with (root / "etc/tern/node.properties").open("a") as settings:
         settings.write("# mine\n")
+    before, after = ENABLED_SERVICES  # the first as an earlier package enabled it
+    at_boot = root / "etc/systemd/system/multi-user.target.wants"
+    at_boot.mkdir(parents=True, exist_ok=True)
+    (at_boot / before).symlink_to("/usr/lib/systemd/system/tern-service@.service")
     run_inside(root, ["sh", "-ec", "dpkg --install /packages/tern_*.deb"], volumes=volumes)
     assert (root / "etc/tern/node.properties").read_text().endswith("# mine\n")
     (root / "packages").rmdir()
+    run("systemctl", f"--root={root}", "enable", after)
 
 
 def use(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None:
     verify_units(root)
+    run("systemctl", f"--root={root}", "disable", *ENABLED_SERVICES)
+    services = ROOT / "tests/install/package_services.py"
+    run(*OWN_PROCESSES, "--mount-proc", "--net", sys.executable, services, root)
     assert (root / "usr/share/man/man1/tern-driver.1.gz").exists()
     run_inside(root, ["bash", "-ec", COMPLETION])
     run_cluster(root, image, scratch)
@@ -358,14 +376,18 @@ def use_copy(root: pathlib.Path, build: pathlib.Path, scratch: pathlib.Path) -> 
     shutil.copy(build / "bin/tern_static", copy)
     needed = re.findall(r"NEEDED +(lib\w+)", run_quietly("objdump", "-p", str(copy)))
     assert set(needed) <= {"libc", "libm"}, needed
+    symbols = re.findall(r"GLIBC_(\d+)\.(\d+)\S* +(\S+)", run_quietly("objdump", "-T", str(copy)))
+    assert symbols
+    too_new = [name for major, minor, name in symbols if (int(major), int(minor)) > OLDEST_GLIBC]
+    assert not too_new, f"glibc {OLDEST_GLIBC} lacks {too_new}: see apps/older_glibc.cpp"
     (scratch / "recorded").mkdir()
     with Network() as network:
         said = run_inside(root, ["bash", "-ec", first_steps()], network=network)
         assert said.count("<<Hello World!>>") == 3
         volumes = {scratch / "recorded": "/tmp"}
         run_inside(root, ["bash", "-ec", RECORDING], network=network, volumes=volumes)
-    verify = ["verify", "-a", "-checksum", "CRC-32C"]
-    assert "OK" in run(build / "bin/tern", "archive-tool", scratch / "recorded/archive", *verify)
+    archive = scratch / "recorded/archive"
+    assert "OK" in run(build / "bin/tern", "archive-tool", archive, *VERIFY_CHECKSUMS)
     copy.unlink()
 
 
