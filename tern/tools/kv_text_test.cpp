@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include "tern/tools/service_client.hpp"
-
 namespace tern::tools {
 namespace {
 
@@ -23,12 +21,6 @@ TEST(KvText, AChangeIsOneLine) {
               R"({"operation":"put","key":"a","value":"\"1\"\n","position":96})");
     EXPECT_EQ(kv_change_json({KvOperation::del, "a", ""}, 128),
               R"({"operation":"delete","key":"a","position":128})");
-}
-
-TEST(ServiceClient, EndpointsNeedNoIds) {
-    EXPECT_EQ(number_endpoints("alpha:9002"), "0=alpha:9002");
-    EXPECT_EQ(number_endpoints("alpha:9002,beta:9002"), "0=alpha:9002,1=beta:9002");
-    EXPECT_EQ(number_endpoints("2=alpha:9002,7=beta:9002"), "2=alpha:9002,7=beta:9002");
 }
 
 }  // namespace

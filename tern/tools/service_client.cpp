@@ -53,19 +53,6 @@ void add_service_options(Command& command, ServiceOptions& options) {
         "Aeron directory of a driver to use; default: AERON_DIR, or an embedded driver");
 }
 
-std::string number_endpoints(const std::string& endpoints) {
-    if (endpoints.contains('=')) return endpoints;
-    std::string numbered;
-    std::size_t begin = 0;
-    for (int id = 0; begin <= endpoints.size(); ++id) {
-        const std::size_t end = std::min(endpoints.find(',', begin), endpoints.size());
-        numbered += fmt::format("{}{}={}", id == 0 ? "" : ",", id,
-                                std::string_view(endpoints).substr(begin, end - begin));
-        begin = end + 1;
-    }
-    return numbered;
-}
-
 int run_confirmed(const std::function<int()>& action) {
     try {
         return action();
@@ -86,8 +73,7 @@ ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answ
     properties.set_from_environment(platform_.system.environment());
     for (const std::string& define : options.where.defines) properties.set_from_define(define);
     if (!options.endpoints.empty()) properties.set(kEndpointsSetting, options.endpoints);
-    properties.set(kEndpointsSetting,
-                   number_endpoints(properties.get(kEndpointsSetting, kDefaultEndpoints)));
+    properties.set(kEndpointsSetting, properties.get(kEndpointsSetting, kDefaultEndpoints));
     if (!options.where.directory.empty()) properties.set("aeron.dir", options.where.directory);
 
     context_ = cluster::ClusterClientContext::from_properties(properties);
@@ -191,6 +177,7 @@ void ServiceClient::send(ConstBytes message) {
 
 std::optional<ServiceClient::Message> ServiceClient::next() {
     while (received_.empty()) {
+        if (auto refusal = session_->async().take_session_error()) throw *std::move(refusal);
         if (session_->is_closed() || session_->async().leadership_term_id() != term_id_) {
             return std::nullopt;
         }
@@ -255,6 +242,8 @@ ServiceClient::Message ServiceClient::change(ConstBytes command) {
             if (changes == changes_) continue;  // the cluster never had it, nor will it
             changes_ = changes;
             return answer;
+        } catch (const cluster::SessionError&) {
+            throw;  // the cluster refused the command, so it was not applied
         } catch (const Error& error) {
             throw Unconfirmed(fmt::format(
                 "unconfirmed: it was sent, and may have been applied or not: {}", error.what()));

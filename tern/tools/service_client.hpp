@@ -54,9 +54,6 @@ struct ServiceOptions {
 /// Gives the command --endpoints, --timeout, --json, --dir and -D.
 void add_service_options(Command& command, ServiceOptions& options);
 
-/// "alpha:9002,beta:9002" with the ids that cluster clients want: 0, 1, ...
-[[nodiscard]] std::string number_endpoints(const std::string& endpoints);
-
 /// Runs the action and returns the exit code: its own, or kExitUnconfirmed with a line on stderr.
 [[nodiscard]] int run_confirmed(const std::function<int()>& action);
 

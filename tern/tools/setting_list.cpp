@@ -21,6 +21,7 @@
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
+#include "tern/tools/own_hosts.hpp"
 
 namespace tern::tools {
 namespace {
@@ -120,6 +121,7 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
         (void)apply_driver_profile(p, kAnyCpus);
         const metrics::OwnMetrics own_metrics(p);
         const DriverNetwork network(p);
+        const OwnHosts hosts(p);
         (void)driver::driver_context_from(p, platform);  // has some that do nothing
     });
     add("archive", [](const Properties& p) {
@@ -127,8 +129,10 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
         (void)fallback_logger(p);
         const metrics::OwnMetrics own_metrics(p);
     });
-    add("module",
-        [](const Properties& p) { (void)cluster::ConsensusModuleContext::from_properties(p); });
+    add("module", [](const Properties& p) {
+        (void)cluster::ConsensusModuleContext::from_properties(p);
+        const OwnHosts hosts(p);
+    });
     add("service",
         [](const Properties& p) { (void)cluster::ServiceContainerContext::from_properties(p); });
     add("backup", [](Properties& p) {

@@ -32,6 +32,9 @@ constexpr SettingMeaning kWhere[] = {
     {"tern.metrics.host.names",
      "Lists, separated by commas, additional host names that the metrics server accepts in the "
      "HTTP Host header."},
+    {"tern.host.resolve.timeout",
+     "Sets how long a process waits at startup for its own host names to resolve. 0 disables the "
+     "wait."},
     {"aeron.fallback.logger",
      "Selects where errors are printed as they occur: stderr, stdout or no_op (nowhere)."},
     {"aeron.enable.experimental.features",
@@ -531,8 +534,8 @@ constexpr SettingMeaning kCluster[] = {
      "it."},
     {"aeron.cluster.max.sessions", "Limits the number of concurrent client sessions."},
     {"aeron.cluster.termination.timeout",
-     "Sets how long the leader waits for the other members to acknowledge a cluster shutdown or "
-     "abort."},
+     "Sets how long the leader waits for a silent member to acknowledge a cluster shutdown or "
+     "abort. It waits longer for a member that is still catching up."},
     {"tern.cluster.close.timeout",
      "Sets how long a consensus module or backup waits for its archive's acknowledgements while it "
      "closes."},
@@ -611,8 +614,8 @@ constexpr SettingMeaning kCluster[] = {
      "Sets the channel on which a member replays recordings from its own archive during recovery."},
     {"aeron.cluster.replay.stream.id", "Sets the stream id of the replay channel."},
     {"aeron.cluster.control.channel",
-     "Sets the channel between the consensus module and its services. Its term length must not "
-     "exceed that of the log channel."},
+     "Sets the channel between the consensus module and its services. If its term length exceeds "
+     "the log's, a service can offer a message that the log cannot take, which is then dropped."},
     {"aeron.cluster.service.stream.id",
      "Sets the stream id of messages from the consensus module to its services."},
     {"aeron.cluster.consensus.module.stream.id",

@@ -81,6 +81,23 @@ TEST(ClusterLiveness, AMemberFetchesAMissedTermOverArchiveResponseEndpoints) {
     rig.expect_same_snapshots();
 }
 
+TEST(ClusterLiveness, AMemberOfSeveralSaysAtStartupThatItDoesNotSync) {
+    const auto platform = platform::posix::make_platform();
+    for (const std::string level : {"0", "1"}) {
+        const ScratchDirectory scratch(platform);
+        const ClusterRig rig(1 * kNanosPerSecond);
+        MemberFiles member(platform, scratch.path(), 0, rig.member(0).members);
+        member.set("aeron.archive.file.sync.level", level);
+        member.set("aeron.archive.catalog.file.sync.level", level);
+        auto arguments = as_defines(member.settings());
+        arguments.insert(arguments.begin(), {"node", "--service", "counter"});
+        const auto node = start_tern(arguments);
+        member.await_counter(memory::counter_type::kClusterElectionCount, 1);
+        node->terminate();
+        EXPECT_EQ(expect_exit(*node, 0).contains("does not sync its log"), level == "0");
+    }
+}
+
 TEST(ClusterLiveness, ASessionSurvivesTheRestartOfTheOnlyMember) {
     const auto platform = platform::posix::make_platform();
     const ScratchDirectory scratch(platform);

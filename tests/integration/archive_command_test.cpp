@@ -316,8 +316,8 @@ TEST_F(ArchiveCommand, TellsWhatItIsAskedAndDoesInAnEventLog) {
 
 /// The process ends, and says why, when its archive cannot do its work.
 TEST_F(ArchiveCommand, EndsWithItsArchive) {
-    start(
-        settings({{"aeron.archive.control.channel", "aeron:udp?endpoint=no.such.host.invalid:1"}}));
+    start(settings({{"aeron.archive.control.channel", "aeron:udp?endpoint=no.such.host.invalid:1"},
+                    {"tern.host.resolve.timeout", "0"}}));
     EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive ended by a failure: "));
     EXPECT_THAT(support::driver_error_log(platform_, aeron_directory()),
                 HasSubstr("archive could not start"));

@@ -45,6 +45,12 @@ class ServiceCommands : public ::testing::Test {
     std::unique_ptr<platform::posix::Process> node_;
 };
 
+TEST_F(ServiceCommands, KvReportsAValueThatIsTooLongForTheLog) {
+    start("kv");
+    EXPECT_THAT(expect({"kv", "put", "key", std::string(20'000, 'x')}, 1),
+                HasSubstr("bytes that the cluster's log takes"));
+}
+
 TEST_F(ServiceCommands, KvReadsChangesAndWatches) {
     start("kv");
     auto watcher = run({"kv", "watch"});

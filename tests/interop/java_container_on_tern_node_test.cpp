@@ -102,6 +102,12 @@ TEST_P(JavaContainerOnTernNode, KeepsItsStateOverSnapshotShutdownAbortAndRestart
     expect_orderly_end();
 }
 
+TEST_P(JavaContainerOnTernNode, StopsWithoutAnErrorWhenTheNodeGetsSigterm) {
+    start(0);
+    node_->terminate();
+    expect_orderly_end();
+}
+
 INSTANTIATE_TEST_SUITE_P(Threading, JavaContainerOnTernNode,
                          ::testing::Values("single", "shared", "dedicated"),
                          [](const auto& threading) { return threading.param; });

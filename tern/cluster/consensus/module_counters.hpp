@@ -34,6 +34,7 @@ enum class ModuleCounter : std::uint8_t {
     leader_commit_position,  ///< Tern's own: as announced to a follower; on a leader, its own
 };
 inline constexpr std::size_t kModuleCounterCount = 16;
+/// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 
 class ModuleCounters {

@@ -486,7 +486,7 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_backup_snapshots", MetricType::counter,
       "Snapshots that the backup has fetched"},
      LabelSource::cluster},
-    {kLeaderCommitPositionType,
+    {cluster::kLeaderCommitPositionTypeId,
      {"aeron_cluster_leader_commit_position_bytes", MetricType::gauge,
       "Highest commit position that the member's leader has announced"},
      LabelSource::cluster},

@@ -58,7 +58,7 @@ CounterKind kind_of(const CounterSample& counter) noexcept {
         case kArchiveReplayerTotalReadBytes:
         case kArchiveReplayerTotalReadTime:
         case kClusterCommitPosition:
-        case kLeaderCommitPositionType:
+        case cluster::kLeaderCommitPositionTypeId:
         case kClusterSnapshotCount:
         case kClusterBackupLiveLogPosition:
         case kClusterStandbySnapshotCount:

@@ -9,16 +9,13 @@
 #include <span>
 
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/tools/stat/counter_samples.hpp"
 #include "tern/tools/stat/difference.hpp"
 #include "tern/tools/stat/own_counters.hpp"
 
 namespace tern::tools {
-
-/// The highest commit position that the member's leader has announced. Aeron's consensus module
-/// does not have this counter.
-inline constexpr std::int32_t kLeaderCommitPositionType = 290;
 
 struct LogPositions {
     bool is_leader = false;
@@ -58,7 +55,7 @@ struct LogPositions {
     if (role == nullptr || commit == nullptr) return std::nullopt;
     const bool is_leader = role->value == static_cast<std::int64_t>(cluster::Role::leader);
     const CounterSample* const goal = is_leader ? find_log_publication(counters, commit->owner_id)
-                                                : own.find(kLeaderCommitPositionType);
+                                                : own.find(cluster::kLeaderCommitPositionTypeId);
     if (goal == nullptr) return std::nullopt;
     return LogPositions{.is_leader = is_leader, .commit = commit->value, .goal = goal->value};
 }
