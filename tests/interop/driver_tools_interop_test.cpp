@@ -128,6 +128,7 @@ class DriverToolsInterop : public ::testing::TestWithParam<std::string> {
 /// Lines of counters; without the values of those that move by themselves.
 Lines counter_lines(const std::string& output) {
     static const std::regex kCounter(R"(^( *\d+): +([-\d,]+) - (.*)$)");
+    static const std::regex kPadding("(^|:) +");
     static const std::regex kStill("^(pub-|snd-pos|snd-lmt|snd-bpe|snd-channel|rcv-|sub-)");
     Lines lines;
     for (const std::string& line : lines_of(output)) {
@@ -135,8 +136,9 @@ Lines counter_lines(const std::string& output) {
         if (!std::regex_match(line, match, kCounter)) continue;
         const std::string label = match[3];
         lines.push_back(std::regex_search(label, kStill) ? line : match[1].str() + ": " + label);
-        // Aeron 1.47 pads the id to three characters, and Tern to four, as later releases do.
-        if (support::is_aeron_147()) lines.back().erase(0, line.find_first_not_of(' '));
+        // The columns of Aeron 1.47 are narrower than those of later releases, which Tern follows.
+        if (support::is_aeron_147())
+            lines.back() = std::regex_replace(lines.back(), kPadding, "$1");
     }
     return lines;
 }
