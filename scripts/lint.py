@@ -8,6 +8,7 @@ Prints one line per finding and exits 1 if there is any.
   hides   a constant of a .cpp named as one that a header declares: files behind it in one unit
           (cmake/rooms.cmake) would see the wrong one
   cites   a section of docs/protocol that is not there
+  join    fmt::join without <fmt/ranges.h>, where {fmt} 11 has it
 """
 
 import pathlib
@@ -90,6 +91,15 @@ def broken_citations(root: pathlib.Path) -> Iterator[str]:
                 yield f"{path.relative_to(root)}:{line}: cites: there is no {cited[1]}"
 
 
+def joins_without_header(root: pathlib.Path) -> Iterator[str]:
+    """Debian 12's {fmt} 9 also declares fmt::join in format.h, so the compiler accepts these."""
+    for folder in (*CITING, "apps"):
+        for path in sorted((root / folder).rglob("*.[ch]pp")):
+            text = path.read_text()
+            if "fmt::join" in text and "#include <fmt/ranges.h>" not in text:
+                yield f"{path.relative_to(root)}: join: fmt::join needs #include <fmt/ranges.h>"
+
+
 def findings(path: pathlib.Path):
     relative = path.relative_to(ROOT)
     room = relative.parts[1]
@@ -115,6 +125,7 @@ def main() -> int:
     found = [finding for path in files for finding in findings(path)]
     found += hidden_constants(files)
     found += broken_citations(ROOT)
+    found += joins_without_header(ROOT)
     print("\n".join(found) if found else "lint: clean")
     return 1 if found else 0
 
