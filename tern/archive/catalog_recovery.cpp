@@ -113,6 +113,9 @@ struct Witness {
 
 Proof examine(platform::File& file, const Frame& frame, std::int64_t end, const Witness& witness) {
     if (frame.padding) return Proof::whole;
+    // This comes before the checksum: a frame from before an extension may have been recorded
+    // without one, and its session id is then no longer the recording's.
+    if (witness.known_zeros && frame.end() <= *witness.known_zeros) return Proof::whole;
     const bool is_within_a_page = frame.offset / kPageLength == (frame.end() - 1) / kPageLength;
     if (is_within_a_page && witness.checksum == Checksum::none) return Proof::whole;
     const auto bytes = read_pages(file, frame, end);
@@ -124,8 +127,7 @@ Proof examine(platform::File& file, const Frame& frame, std::int64_t end, const 
         planted(Fault::lost_page_trusted)) {
         return Proof::whole;
     }
-    if (!witness.known_zeros) return Proof::none;
-    return frame.end() <= *witness.known_zeros ? Proof::whole : Proof::torn_by_zeros;
+    return witness.known_zeros ? Proof::torn_by_zeros : Proof::none;
 }
 
 /// The first frame of the tail that is not, or may not be, whole.

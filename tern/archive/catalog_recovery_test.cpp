@@ -156,6 +156,19 @@ TEST_F(RecoveryTest, ChecksumProvesALastFrameOfZeros) {
     EXPECT_EQ(recover({0}, Checksum::none).position, 4000);
 }
 
+/// The frame has the session id of an earlier extension where a checksum would be.
+TEST_F(RecoveryTest, FramesFromBeforeChecksumsWereTurnedOnAreKept) {
+    append(wire::kDataFrameType, 448);
+    append_zeros(96);
+    recording_.session_id = 10;
+    know_zeros(std::ssize(segment_));
+    append(wire::kDataFrameType, 96);
+    write_segment(segment_.size());
+    const auto recovered = recover({0}, Checksum::crc32c);
+    EXPECT_EQ(recovered.position, std::ssize(segment_));
+    EXPECT_EQ(recovered.note, "");
+}
+
 /// Whatever the file system says of the file: of 1,408 bytes 384 lie in the next page.
 TEST_F(RecoveryTest, ZerosThatWereAcknowledgedAreKept) {
     append(wire::kDataFrameType, 3072);

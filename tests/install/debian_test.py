@@ -335,6 +335,9 @@ def run_cluster(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None
             container.execute([*image.health_check(), "--wait", f"--timeout={PATIENCE_S}"])
         for name, container in containers.items():
             container.stop(float(members[name]["stop_grace_period"].removesuffix("s")))
+    for name in members:  # the settings have reached the archives
+        archive = scratch / name / "archive"
+        assert "OK" in run(root / "usr/bin/tern", "archive-tool", archive, *VERIFY_CHECKSUMS)
 
 
 def install(root: pathlib.Path, packages: pathlib.Path, image: Image) -> None:
