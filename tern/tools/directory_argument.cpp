@@ -1,6 +1,7 @@
 #include "tern/tools/directory_argument.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "tern/base/properties.hpp"
 #include "tern/tools/command_line.hpp"

@@ -1,6 +1,7 @@
 // tern health: an answer for the probe of a service manager, a container or a load balancer.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -31,8 +31,11 @@ constexpr std::int64_t kMinEpochMs = -62'167'132'800'000;
 constexpr std::int64_t kMaxEpochMs = 253'402'214'400'000;
 
 std::tm local(std::int64_t epoch_ms) {
-    return fmt::localtime(
-        static_cast<std::time_t>((epoch_ms - (epoch_ms % 1000 + 1000) % 1000) / 1000));
+    const auto seconds =
+        static_cast<std::time_t>((epoch_ms - (epoch_ms % 1000 + 1000) % 1000) / 1000);
+    std::tm time{};
+    ::localtime_r(&seconds, &time);
+    return time;
 }
 
 std::int64_t believable(std::int64_t epoch_ms) {
@@ -73,7 +76,8 @@ std::string one_line(std::string_view text) {
 std::string printable_lines(std::string_view text) {
     std::string safe(text);
     for (char& c : safe) {
-        const bool is_control = (c >= 0 && c < ' ' && c != '\n' && c != '\t') || c == 0x7f;
+        const bool is_control =
+            (static_cast<unsigned char>(c) < ' ' && c != '\n' && c != '\t') || c == 0x7f;
         if (is_control) c = '?';
     }
     return safe;

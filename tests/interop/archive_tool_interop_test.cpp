@@ -1,6 +1,8 @@
 // Upstream's ArchiveTool and ours on copies of the same directory, made by upstream's archive and
 // by ours: they print the same, and leave the same files behind.
 
+#include <fmt/ranges.h>
+
 #include <cstring>
 #include <filesystem>
 #include <map>

@@ -1,6 +1,7 @@
 #include "tern/tools/bench/cluster_processes.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>

@@ -4,6 +4,7 @@
 // takes two processors.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <array>
 #include <cstdio>

@@ -1,6 +1,7 @@
 #include "tern/tools/bench/node_process.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "tern/base/duration.hpp"
 #include "tern/memory/cnc_file.hpp"

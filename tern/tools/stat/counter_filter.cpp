@@ -1,6 +1,7 @@
 #include "tern/tools/stat/counter_filter.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
