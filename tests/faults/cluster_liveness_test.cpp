@@ -38,7 +38,7 @@ TEST(ClusterLiveness, AFollowerThatIsOneSnapshotBehindShutsDown) {
         return leader.counter(type::kClusterControlToggle) ==
                static_cast<std::int64_t>(cluster::ControlToggle::neutral);
     });
-    rig.begin_shutdown();
+    rig.begin_shutdown(leader_id);
     rig.await("the last snapshot",
               [&] { return leader.counter(type::kClusterSnapshotCount) == 2; });
     rig.signal(lagging_id, SIGCONT);

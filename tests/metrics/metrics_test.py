@@ -271,6 +271,11 @@ def run(tern: str, program: pathlib.Path, java: Sequence[str], scratch: pathlib.
             places[directory.name] = await_line(scratch / f"{name}.log", r"http://(\S+)/metrics")
         await_line(scratch / "node.log", "LEADER in leadership term 0: ready")
         await_line(scratch / "upstream.log", "STARTED")
+        is_leader = [tern, "cluster-tool", f"{theirs}/cluster", "is-leader"]
+        await_that(
+            "upstream's node to lead",
+            lambda: subprocess.run(is_leader, check=False, capture_output=True).returncode == 0,
+        )
         for directory in [ours, theirs]:
             check_formats(tern, program, directory)
         check_split_requests(int(places["ours"].split(":")[1]))

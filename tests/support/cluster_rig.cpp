@@ -393,8 +393,9 @@ void ClusterRig::expect_one_state() {
     }
 }
 
-void ClusterRig::begin_shutdown() {
-    const std::int32_t asked = await_all_in_office();
+void ClusterRig::begin_shutdown() { begin_shutdown(await_all_in_office()); }
+
+void ClusterRig::begin_shutdown(std::int32_t asked) {
     for (auto& life : lives_) life.is_to_end = true;
     member(asked).files.toggle(static_cast<std::int64_t>(cluster::ControlToggle::shutdown));
 }

@@ -67,6 +67,8 @@ class ClusterRig {
     void terminate(std::int32_t id);
     /// Asks the leader for SHUTDOWN; from here on members may end.
     void begin_shutdown();
+    /// The same without waiting for the other members; `asked` is the leader.
+    void begin_shutdown(std::int32_t asked);
     /// Archive and cluster directory of a member that does not run.
     void delete_directories(std::int32_t id);
 
