@@ -80,6 +80,7 @@ class ClusterScenario {
     void resume();
     void serve_again(std::string_view when);
     void be_quiet();
+    void pause_clients_beyond_their_sessions();
     void lose_some_clients();
     void end_clients();
     void start_all();
@@ -206,6 +207,7 @@ void ClusterScenario::play() {
     restart_node();
     serve_again("after a restart");
     be_quiet();
+    pause_clients_beyond_their_sessions();
     lose_some_clients();
     end_clients();
     settle();
@@ -326,6 +328,15 @@ void ClusterScenario::be_quiet() {
         if (client.lost_sessions() > lost[i++]) run_.violation("an idle client lost its session");
         client.set_quiet(false);
     });
+}
+
+/// When they resume, some send a command before they read that their session is closed.
+void ClusterScenario::pause_clients_beyond_their_sessions() {
+    serve_again("after being idle");
+    for_each_client([](KvClientActor& client) { client.process()->pause(); });
+    run_.pass(session_timeout_ns_ + kNanosPerSecond / 2);
+    for_each_client([](KvClientActor& client) { client.process()->resume(); });
+    serve_again("after their sessions timed out");
 }
 
 /// Their sessions time out.

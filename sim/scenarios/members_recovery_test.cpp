@@ -164,7 +164,8 @@ TEST(MembersRecovery, of_a_follower_waits_for_no_status_interval) {
         run.await("it to look for the leader", kStoryPatienceNs, is_looking);
         run.pass(10 * kNanosPerMilli);
         cluster.bring_back();
-        run.await("it to find the leader", kNanosPerSecond, [&] { return !is_looking(); });
+        // The driver asks again after 1 s if its request for a SETUP frame was lost.
+        run.await("it to find the leader", 3 * kNanosPerSecond / 2, [&] { return !is_looking(); });
         cluster.finish();
     });
 }

@@ -302,7 +302,7 @@ TEST_F(ClusterBackupTest, a_copy_that_recording_log_does_not_know_is_not_started
     };
     node_.start();
     node_.await([&] { return node_.node().ended(); }, "the refusal");
-    EXPECT_THAT(node_.node().failure(), HasSubstr("knows of no log, but the archive has one"));
+    EXPECT_THAT(node_.node().failure(), HasSubstr("lists no log, but the archive has one"));
     node_.close();
 }
 
