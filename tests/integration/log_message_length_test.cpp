@@ -9,6 +9,7 @@
 
 #include "tern/cluster/client/cluster_client.hpp"
 #include "tern/cluster/service/state_machine.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tests/support/test_node.hpp"
 
 namespace tern {
@@ -21,7 +22,7 @@ using ::testing::HasSubstr;
 constexpr std::size_t kTooLongForLog = 8161;
 
 /// Answers each client message with "done", after a round trip through the log. For "long", it
-/// first offers a message that the log cannot take.
+/// first tries to offer a message that the log cannot take.
 class OfferingService final : public cluster::StateMachine {
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         if (sender == nullptr) return answer(cluster().session(client_id_), message);
@@ -81,9 +82,22 @@ TEST_F(LogMessageLength, AClientIsRefusedAndKeepsItsSession) {
     client->poll_until([&] { return answer_ == "done"; }, "the answer");
 }
 
-TEST_F(LogMessageLength, AServiceDoesNotBlockItsLaterMessages) {
+TEST_F(LogMessageLength, AServiceIsRefusedWhenItOffers) {
+    connect()->send("long");
+    node_.await([&] { return !node_.errors().empty(); }, "the service's exception");
+    EXPECT_THAT(node_.errors(), Contains(HasSubstr("8161 bytes cannot be offered")));
+}
+
+// Aeron's service container does not know the log's limit.
+TEST_F(LogMessageLength, AnUncheckedServiceMessageDoesNotBlockLaterOnes) {
     const auto client = connect();
-    client->send("long");
+    std::vector<std::byte> message(cluster::kSessionHeaderLength + kTooLongForLog);
+    (void)wire::encode(Bytes(message),
+                       wire::cluster::SessionMessageHeader{.cluster_session_id = 0});
+    const auto control = client->aeron().add_publication(cluster::kControlChannel,
+                                                         cluster::kConsensusModuleStreamId);
+    node_.await([&] { return control->offer(ConstBytes(message)) > 0; }, "the control stream");
+    client->send("short");
     client->poll_until([&] { return !answer_.empty(); }, "the answer");
     EXPECT_EQ(answer_, "done");
     EXPECT_THAT(node_.errors(), Contains(HasSubstr("a message of service 0 was dropped")));

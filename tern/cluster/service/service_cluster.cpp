@@ -4,6 +4,8 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
+#include "tern/cluster/session_message.hpp"
+#include "tern/logbuffer/position.hpp"
 
 namespace tern::cluster {
 
@@ -64,6 +66,14 @@ bool ServiceContainer::Impl::cancel_timer(std::int64_t id) {
 }
 
 std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
+    if (log_image_) {
+        const auto max_length = logbuffer::max_message_length(log_image_->term_buffer_length()) -
+                                static_cast<std::int64_t>(kSessionHeaderLength);
+        if (std::ssize(message) > max_length) {
+            throw Error(fmt::format("a message of {} bytes cannot be offered: the log takes {}",
+                                    message.size(), max_length));
+        }
+    }
     std::int64_t result = 0;
     hand_over("message", [&] {
         result = module_->offer(leadership_term_id_, message);
