@@ -35,7 +35,7 @@ constexpr std::int64_t kMarkFileUpdateIntervalNs = 1'000'000'000;
 /// More than the driver's default client liveness timeout.
 constexpr std::int64_t kPredecessorTimeoutNs = 12 * kNanosPerSecond;
 /// How long a closing module keeps its streams open for services in other processes.
-constexpr std::int64_t kServicesExitTimeoutNs = 1 * kNanosPerSecond;
+constexpr std::int64_t kServicesExitTimeoutNs = 2 * kNanosPerSecond;
 /// RecordingSignal STOP.
 constexpr std::int32_t kSignalStop = 1;
 

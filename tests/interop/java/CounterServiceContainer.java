@@ -113,5 +113,7 @@ public final class CounterServiceContainer implements ClusteredService
     public void onTerminate(final Cluster cluster)
     {
         System.out.println("TERMINATE " + total);
+        // A real service has cleaning up to do before its container acknowledges.
+        java.util.concurrent.locks.LockSupport.parkNanos(100_000_000);
     }
 }
