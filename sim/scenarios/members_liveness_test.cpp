@@ -378,9 +378,8 @@ void close_sessions_around_elections(sim::Run& run) {
     const HookedService::Hooks hooks{
         .after_command =
             [&](cluster::Cluster& cluster, cluster::ClientSession& session) {
-                if (stage != nullptr && closing_position < 0) {
-                    closing_position = cluster.log_position();
-                }
+                if (stage == nullptr) return;
+                if (closing_position < 0) closing_position = cluster.log_position();
                 if (cluster.log_position() != closing_position) return;
                 // A slow replay lets the followers connect to the new leader's log first.
                 const auto& own = stage->members()[static_cast<std::size_t>(cluster.member_id())];
