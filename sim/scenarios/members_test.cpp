@@ -24,6 +24,14 @@ TEST_P(MembersSeeds, AreGood) { kMembersRuns.expect_good(GetParam()); }
 
 INSTANTIATE_TEST_SUITE_P(Some, MembersSeeds, ::testing::Range<std::uint64_t>(1, 7));
 
+// A terminating leader waited for a member that could not follow it. A leader that was cut off
+// after a snapshot closed the sessions that its successor served.
+TEST(MembersRegressions, OfShortRunsAreGood) {
+    constexpr TestRuns kRuns{"members", 12'000'000'000};
+    kRuns.expect_good(2'000'759);
+    kRuns.expect_good(2'000'878);
+}
+
 TEST(MembersOfFreshSeeds, AreGood) {
     const platform::Platform machine = platform::posix::make_platform();
     for (int i = 0; i < 3; ++i) kMembersRuns.expect_good(machine.random.next_u64() >> 1);

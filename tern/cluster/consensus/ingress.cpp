@@ -112,7 +112,7 @@ const Ingress::Arrival& Ingress::arrival() {
 void Ingress::on_image_unavailable(const client::Image& image) {
     network_assembler_.free_session(image.session_id());
     ipc_assembler_.free_session(image.session_id());
-    if (core_.may_append()) {
+    if (core_.may_append() && core_.has_quorum()) {
         core_.sessions.on_ingress_image_unavailable(image.correlation_id(), core_.now());
     }
 }

@@ -79,7 +79,7 @@ int Leader::slow_tick(const ClusterNow& now) {
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_ingress(now.monotonic_ns);
-    if (core_.state == ModuleState::active) {
+    if (core_.state == ModuleState::active && core_.has_quorum()) {
         work += core_.sessions.process_pending(now);
         // All of them: not in each tick while many are being opened.
         if (now.monotonic_ns >= session_check_deadline_ns_) {
@@ -104,7 +104,7 @@ void Leader::check_quorum(std::int64_t now_ns) {
         core_.members);
     const bool needs_quorum = core_.may_apply() || core_.commit_position < log_position;
     if (core_.is_single_member() || !needs_quorum || core_.is_in_snapshot_grace()) return;
-    if (!has_active_quorum(core_.members, now_ns, timeout_ns)) {
+    if (!core_.has_quorum()) {
         if (!planted(Fault::lone_leader_stays)) core_.enter_election("inactive follower quorum");
     } else if (is_stalled && core_.commit_position < log_position) {
         core_.stand_aside();

@@ -120,6 +120,7 @@ void MemberMessages::handle(const msg::RequestVote& message) {
     if (election_ != nullptr) return election_->on_request_vote(*candidate, message);
     const bool is_heard = !planted(Fault::vote_request_ignored);
     if (message.candidate_term_id <= core_.leadership_term_id || !is_heard) return;
+    termination_.on_vote_request(candidate->id);
     core_.enter_election(
         fmt::format("unexpected vote request: this.leadershipTermId={} candidateTermId={}",
                     core_.leadership_term_id, message.candidate_term_id));

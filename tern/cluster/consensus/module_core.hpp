@@ -80,6 +80,12 @@ struct ModuleCore : ReplicaState {
         if (links != nullptr) links->broadcast(message);
     }
 
+    /// Leader: a quorum has reported within the heartbeat timeout. Without one, a successor may
+    /// already serve this leader's clients, so their sessions must be left alone.
+    [[nodiscard]] bool has_quorum() const {
+        return is_single_member() ||
+               has_active_quorum(members, now_ns(), ctx.leader_heartbeat_timeout_ns);
+    }
     /// Leader: takes over what the archive has recorded, and commits what a quorum has (CON-7.7).
     int update_leader_position();
     /// Leader: what a follower has reported; counts for the commit when it is of this term

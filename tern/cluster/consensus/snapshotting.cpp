@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tern/base/error.hpp"
@@ -42,6 +43,7 @@ void Snapshotting::attempt(const std::function<void()>& step) {
 }
 
 int Snapshotting::take() {
+    if (core_.commit_position < core_.snapshot_log_position) uncommitted_ns_ = core_.now_ns();
     if (taker_ != nullptr) {
         if (!poll_taker()) return 0;
         finish();
@@ -143,8 +145,8 @@ void Snapshotting::finish() {
     append_taken();  // before the toggle says that it is done
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);
-    core_.snapshot_grace_end_ns =
-        now_ns + kSnapshotGraceFactor * (now_ns - core_.snapshot_begin_ns);
+    const auto duration_ns = now_ns - std::max(core_.snapshot_begin_ns, uncommitted_ns_);
+    core_.snapshot_grace_end_ns = now_ns + kSnapshotGraceFactor * duration_ns;
     // A follower may know of the shutdown while it is still taking an earlier snapshot. It returns
     // to its log, and terminates when it has applied that up to the final position.
     const bool is_last = core_.role == Role::leader || planted(Fault::lagging_follower_never_exits);

@@ -53,6 +53,7 @@ class Snapshotting {
     ReplicaState& core_;
     std::vector<ServiceAck> acks_;  // of the snapshot under way
     std::vector<Taken> taken_;
+    std::int64_t uncommitted_ns_ = INT64_MIN;  // when a leader last waited for the action's commit
     std::unique_ptr<SnapshotTaker> taker_;
 };
 

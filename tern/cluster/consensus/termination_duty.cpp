@@ -109,6 +109,9 @@ bool TerminationDuty::is_awaited(const ClusterMember& member) const {
     const auto now_ns = core_.now_ns();
     if (now_ns < core_.termination->deadline_ns || core_.is_in_snapshot_grace()) return true;
     const auto timeout_ns = core_.ctx.termination_timeout_ns;
+    // One that keeps asking for votes has promised a later term, and may not follow this leader.
+    const auto request = vote_request_ns_.find(member.id);
+    if (request != vote_request_ns_.end() && now_ns - request->second < timeout_ns) return false;
     return member.is_active(now_ns, timeout_ns) &&
            (now_ns - progress_ns_) / kMaxTimeoutsWithoutProgress < timeout_ns;
 }

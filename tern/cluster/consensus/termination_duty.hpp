@@ -12,6 +12,7 @@
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <map>
 #include <string_view>
 
 #include "tern/cluster/consensus/module_core.hpp"
@@ -27,6 +28,8 @@ class TerminationDuty {
     /// Leader: at the present end of the log.
     void begin();
     void on_ack(const wire::cluster::TerminationAck& ack);
+    /// Leader: the member asks for votes in a later term.
+    void on_vote_request(std::int32_t member_id) { vote_request_ns_[member_id] = core_.now_ns(); }
     /// Follower.
     void on_position(const wire::cluster::TerminationPosition& message);
     /// Follower: the log was applied up to there.
@@ -48,6 +51,7 @@ class TerminationDuty {
     std::int64_t told_ns_ = 0;
     std::uint64_t members_position_sum_ = 0;  // changes whenever a lagging member makes progress
     std::int64_t progress_ns_ = 0;
+    std::map<std::int32_t, std::int64_t> vote_request_ns_;  // the latest, by member id
 };
 
 }  // namespace tern::cluster
