@@ -174,6 +174,8 @@ AsyncClusterClient::Impl::Action AsyncClusterClient::Impl::on_session_message(
 
 void AsyncClusterClient::Impl::on_session_event(const msg::SessionEvent& event) {
     if (event.code == msg::EventCode::closed) {
+        // A replaced leader sees this client leave and closes the session, but cannot commit that.
+        if (event.leadership_term_id < leadership_term_id_) return;
         end(EndReason::session_closed,
             fmt::format("cluster client: session {} was closed by the cluster: {}",
                         cluster_session_id_, event.detail));

@@ -210,6 +210,15 @@ TEST_F(AsyncClusterClientTest, goes_over_to_a_new_leader) {
     EXPECT_EQ(client_->leader_member_id(), 0);
 }
 
+TEST_F(AsyncClusterClientTest, a_replaced_leader_cannot_close_the_session) {
+    connect_to_leader();
+    announce_leader(0, kTerm + 1);
+    rounds();
+    say(2, event(msg::EventCode::closed, "TIMEOUT"));
+    rounds();
+    EXPECT_FALSE(client_->is_closed());
+}
+
 TEST_F(AsyncClusterClientTest, keep_alive_proves_the_way_to_the_new_leader) {
     context_.keep_alive_interval_ns = 1 * kNanosPerSecond;
     connect_to_leader();
