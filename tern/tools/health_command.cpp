@@ -19,7 +19,8 @@ namespace tern::tools {
 namespace {
 
 constexpr std::int64_t kNextLookNs = 100'000'000;
-constexpr std::int64_t kNextSampleNs = 10'000'000;  // of a commit position that should advance
+/// The interval between two samples of a commit position that should advance.
+constexpr std::int64_t kNextSampleNs = 10'000'000;
 
 struct HealthOptions {
     DirectoryArgument where;

@@ -21,7 +21,7 @@ void Election::begin_leading() {
     count_votes();
     begin_leader_log();
     announced_commit_position_ = kNullPosition;
-    core_.termination.reset();  // of an earlier leader
+    core_.termination.reset();  // an earlier leader's request no longer applies
     // A follower retries a fetch after the longer of these timeouts; it gets two attempts.
     const auto heartbeat_ns = core_.ctx.leader_heartbeat_timeout_ns;
     stall_.emplace(core_.ctx.member_id, heartbeat_ns,
