@@ -60,14 +60,8 @@ std::string MemberEndpoints::mandatory() const {
 void ClusterMember::reset() {
     leadership_term_id = -1;
     log_position = kNullPosition;
-    candidate_term_id = -1;
-    vote.reset();
-    is_ballot_sent = false;
-    counted_position = 0;
-    has_joined = false;
-    is_catching_up = false;
+    progress = {};
     published_at_last_report = 0;
-    is_leader = false;
     has_terminated = false;
 }
 
@@ -166,27 +160,6 @@ bool is_quorum_candidate(std::span<const ClusterMember> members, const ClusterMe
     return static_cast<std::size_t>(votes) >= quorum_threshold(members.size());
 }
 
-bool is_unanimous_leader(std::span<const ClusterMember> members, std::int64_t term_id,
-                         std::int32_t excluded_id) {
-    std::size_t votes = 0;
-    for (const auto& member : members) {
-        if (member.id == excluded_id) continue;
-        if (member.candidate_term_id != term_id || !member.vote.value_or(false)) return false;
-        ++votes;
-    }
-    return votes >= quorum_threshold(members.size());
-}
-
-bool is_quorum_leader(std::span<const ClusterMember> members, std::int64_t term_id) {
-    std::size_t votes = 0;
-    for (const auto& member : members) {
-        if (member.candidate_term_id != term_id || !member.vote) continue;
-        if (!*member.vote) return false;
-        ++votes;
-    }
-    return votes >= quorum_threshold(members.size());
-}
-
 bool has_active_quorum(std::span<const ClusterMember> members, std::int64_t now_ns,
                        std::int64_t heartbeat_timeout_ns) {
     const auto active = std::ranges::count_if(members, [&](const ClusterMember& member) {
@@ -198,8 +171,8 @@ bool has_active_quorum(std::span<const ClusterMember> members, std::int64_t now_
 bool has_joined_quorum(std::span<const ClusterMember> members, std::int64_t position,
                        std::int64_t now_ns, std::int64_t heartbeat_timeout_ns) {
     const auto there = std::ranges::count_if(members, [&](const ClusterMember& member) {
-        return member.is_active(now_ns, heartbeat_timeout_ns) && member.has_joined &&
-               member.counted_position >= position;
+        return member.is_active(now_ns, heartbeat_timeout_ns) &&
+               member.progress.is_ready_at(rules::Position(position));
     });
     return static_cast<std::size_t>(there) >= quorum_threshold(members.size());
 }
@@ -207,18 +180,13 @@ bool has_joined_quorum(std::span<const ClusterMember> members, std::int64_t posi
 std::int64_t quorum_position(std::span<const ClusterMember> members, std::int64_t now_ns,
                              std::int64_t heartbeat_timeout_ns) {
     TERN_ASSERT(members.size() <= kMaxMembers, "no more members than the parser accepts");
-    std::array<std::int64_t, kMaxMembers> positions{};
-    std::size_t count = 0;
-    for (const auto& member : members) {
-        positions[count++] = member.is_active(now_ns, heartbeat_timeout_ns)
-                                 ? std::max<std::int64_t>(0, member.counted_position)
-                                 : 0;
-    }
-    if (count == 0) return 0;
-    const auto rank = static_cast<std::ptrdiff_t>(quorum_threshold(count)) - 1;
-    const auto end = positions.begin() + static_cast<std::ptrdiff_t>(count);
-    std::nth_element(positions.begin(), positions.begin() + rank, end, std::greater<>{});
-    return positions[static_cast<std::size_t>(rank)];
+    std::array<rules::Position, kMaxMembers> matches;
+    std::ranges::transform(members, matches.begin(), [&](const ClusterMember& member) {
+        const bool is_active = member.is_active(now_ns, heartbeat_timeout_ns);
+        return std::max(is_active ? member.progress.match() : rules::Position(0),
+                        rules::Position(0));
+    });
+    return rules::quorum_match(std::span(matches).first(members.size())).value();
 }
 
 }  // namespace tern::cluster

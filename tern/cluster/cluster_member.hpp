@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/consensus/rules/progress.hpp"
 
 namespace tern::cluster {
 
@@ -40,19 +41,10 @@ struct ClusterMember {
     std::int64_t log_position = kNullPosition;
     std::optional<std::int64_t> time_of_last_append_ns;  ///< monotonic; empty: never heard of
 
-    // Ballot.
-    std::int64_t candidate_term_id = -1;
-    std::optional<bool> vote;
-    bool is_ballot_sent = false;
-
-    // What counts for a leader of what the member has reported to it (CON-4.3, CON-6.10).
-    std::int64_t counted_position = 0;  ///< its log is the leader's up to here
-    bool has_joined = false;            ///< its recording.log has the leader's term
-    bool is_catching_up = false;        ///< it has asked for a catch-up since it last canvassed
-    bool is_busy = false;               ///< its last report said that it cannot take more log
+    rules::Progress progress;  ///< what a leader may count on (CON-4.3, CON-6.10)
+    bool is_busy = false;      ///< its last report said that it cannot take more log
     std::int64_t published_at_last_report = 0;
 
-    bool is_leader = false;
     bool has_terminated = false;
 
     void update_position(std::int64_t term_id, std::int64_t position, std::int64_t now_ns) {
@@ -88,7 +80,7 @@ using ClusterMembers = std::vector<ClusterMember>;
 [[nodiscard]] ClusterMember* find_member(std::span<ClusterMember> members, std::int32_t id);
 
 [[nodiscard]] constexpr std::size_t quorum_threshold(std::size_t member_count) noexcept {
-    return member_count / 2 + 1;
+    return rules::quorum_of(member_count);
 }
 
 /// First by term, then by position: -1, 0, 1.
@@ -104,9 +96,6 @@ using ClusterMembers = std::vector<ClusterMember>;
                                           const ClusterMember& candidate, std::int32_t excluded_id);
 [[nodiscard]] bool is_quorum_candidate(std::span<const ClusterMember> members,
                                        const ClusterMember& candidate);
-[[nodiscard]] bool is_unanimous_leader(std::span<const ClusterMember> members, std::int64_t term_id,
-                                       std::int32_t excluded_id);
-[[nodiscard]] bool is_quorum_leader(std::span<const ClusterMember> members, std::int64_t term_id);
 [[nodiscard]] bool has_active_quorum(std::span<const ClusterMember> members, std::int64_t now_ns,
                                      std::int64_t heartbeat_timeout_ns);
 /// A quorum of active members has joined the leader's term, and has its log up to `position`.

@@ -52,7 +52,7 @@ ClusterMembers members_with(std::initializer_list<Report> reports) {
         auto& member = members.emplace_back();
         member.id = static_cast<std::int32_t>(members.size()) - 1;
         member.update_position(report.term, report.position, report.time_ns);
-        member.counted_position = report.position;
+        member.progress.on_report({rules::Position(report.position), true});
     }
     return members;
 }
@@ -88,22 +88,12 @@ TEST(QuorumTest, CandidatesNeedALogAtLeastAsLong) {
     EXPECT_TRUE(is_quorum_candidate(members, members[2]));
 }
 
-TEST(QuorumTest, OneNegativeVoteVetoesAMajority) {
-    auto members = members_with({{1, 64, 0}, {1, 64, 0}, {1, 64, 0}});
-    for (auto& member : members) member.candidate_term_id = 2;
-    members[0].vote = members[1].vote = true;
-    EXPECT_TRUE(is_quorum_leader(members, 2));
-    EXPECT_FALSE(is_unanimous_leader(members, 2, -1));
-    EXPECT_TRUE(is_unanimous_leader(members, 2, 2));
-    members[2].vote = false;
-    EXPECT_FALSE(is_quorum_leader(members, 2));
-}
-
 TEST(QuorumTest, ALeaderIsReadyWhenAQuorumHasJoinedItsTerm) {
     auto members = members_with({{2, 64, 0}, {1, 96, 0}, {2, 32, 0}});
-    members[0].has_joined = members[2].has_joined = true;
+    members[0].progress.on_report({rules::Position(64), true, false, true});
+    members[2].progress.on_report({rules::Position(32), true, false, true});
     EXPECT_FALSE(has_joined_quorum(members, 64, 50, 100));
-    members[2].counted_position = 64;
+    members[2].progress.on_report({rules::Position(64), true});
     EXPECT_TRUE(has_joined_quorum(members, 64, 50, 100));
     EXPECT_FALSE(has_joined_quorum(members, 64, 150, 100));
 }

@@ -23,7 +23,7 @@ void CatchupReplays::on_catchup_position(ClusterMember& follower,
     const auto* log = core_.leader_log ? core_.leader_log->publication() : nullptr;
     if (log == nullptr || core_.log_recording_id == -1) return;
     stop(follower.id);  // of a request of an earlier term, which came late
-    follower.is_catching_up = true;
+    follower.progress.on_catchup_request();
     follower.published_at_last_report = INT64_MAX;
     const auto channel =
         catchup_replay_channel(core_.ctx.follower_catchup_channel, request.catchup_endpoint,

@@ -11,7 +11,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/backup_sessions.hpp"
-#include "tern/cluster/consensus/election.hpp"
+#include "tern/cluster/consensus/election/election.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/invariants.hpp"
 #include "tern/cluster/consensus/leader.hpp"
@@ -278,6 +278,8 @@ int ConsensusModule::Impl::recover() {
     if (!requests_.poll_start()) return 0;
     if (recovery_ == nullptr) recovery_ = std::make_unique<Recovery>(core_);
     if (!recovery_->poll()) return 0;
+    core_.terms = {rules::Term(core_.files.node_state().candidate_term_id()),
+                   rules::Term(recovery_->plan().last_leadership_term_id)};
     election_ = std::make_unique<Election>(
         core_, Election::Parts{ingress_, reader_, follower_, catchups_}, recovery_->plan(), -1);
     recovery_.reset();
@@ -432,7 +434,7 @@ int ConsensusModule::Impl::slow_tick() {
         }
     }
     core_.counters.set(ModuleCounter::leader_commit_position,
-                       leader_ ? core_.commit_position : core_.notified_commit_position);
+                       leader_ ? core_.commit_position : core_.notified_commit_position());
     core_.counters.at(ModuleCounter::timed_out_clients).add(core_.sessions.take_timed_out());
     return work;
 }
@@ -657,7 +659,7 @@ void ConsensusModule::Impl::check_invariants() {
          .leadership_term_id = core_.leadership_term_id,
          .candidate_term_id = core_.files.node_state().candidate_term_id(),
          .commit_position = core_.commit_position,
-         .notified_commit_position = follows ? core_.notified_commit_position : INT64_MAX,
+         .notified_commit_position = follows ? core_.notified_commit_position() : INT64_MAX,
          .append_position = core_.append_position().value_or(core_.commit_position),
          .log_publication_position = has_log ? core_.log_publisher.position() : kNullPosition,
          .next_session_id = core_.sessions.next_session_id(),

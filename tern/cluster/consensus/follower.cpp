@@ -18,7 +18,7 @@ void Follower::begin() {
 
 std::int64_t Follower::committed_position() const {
     if (planted(Fault::follower_applies_uncommitted)) return core_.append_position().value_or(0);
-    return std::min(core_.notified_commit_position,
+    return std::min(core_.notified_commit_position(),
                     core_.append_position().value_or(core_.followed_position));
 }
 

@@ -2,10 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/election/announcement_message.hpp"
 
 namespace tern::cluster {
 
@@ -65,7 +64,8 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
     auto* member = find_member(core_.members, message.follower_member_id);
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     catchups_.stop(member->id);
-    member->is_catching_up = member->has_joined = member->is_busy = false;
+    member->progress.on_canvass();
+    member->is_busy = false;
     if (election_ != nullptr) return election_->on_canvass_position(*member, message);
     if (core_.role == Role::follower) return join_search(*member);
     if (core_.role != Role::leader || message.log_leadership_term_id > core_.leadership_term_id) {
@@ -73,8 +73,14 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
     }
     // A sign of life, and no more: its log may end in what is about to be cut (CON-4.3).
     member->update_position(message.log_leadership_term_id, message.log_position, core_.now_ns());
-    if (planted(Fault::older_terms_counted)) member->counted_position = message.log_position;
-    core_.send(*member, announcement(message.log_leadership_term_id));
+    if (planted(Fault::older_terms_counted)) {
+        member->progress.on_report({rules::Position(message.log_position), true});
+    }
+    core_.send(*member,
+               make_announcement(core_, message.log_leadership_term_id,
+                                 {.term_base = core_.base_of_term(core_.leadership_term_id),
+                                  .log_position = core_.log_publisher.position(),
+                                  .commit_position = core_.commit_position}));
 }
 
 /// A leader that closes tells the end of its log, but what it says last may be lost on the way to
@@ -87,31 +93,6 @@ void MemberMessages::join_search(const ClusterMember& searching) {
     if (!is_at_work || !is_silent || searching.id == core_.leader_member_id) return;
     core_.enter_election(
         fmt::format("the leader is silent, and member {} looks for one, too", searching.id));
-}
-
-msg::NewLeadershipTerm MemberMessages::announcement(std::int64_t log_term_id) const {
-    const auto* next = log_term_id < core_.leadership_term_id
-                           ? core_.files.recording_log().find_term(log_term_id + 1)
-                           : nullptr;
-    const bool is_behind = log_term_id < core_.leadership_term_id;
-    const auto base = core_.base_of_term(core_.leadership_term_id);
-    return {
-        .log_leadership_term_id = log_term_id,
-        .next_leadership_term_id =
-            !is_behind ? -1 : (next != nullptr ? log_term_id + 1 : core_.leadership_term_id),
-        .next_term_base_log_position =
-            !is_behind ? kNullPosition : (next != nullptr ? next->term_base_log_position : base),
-        .next_log_position = next != nullptr ? next->log_position : kNullPosition,
-        .leadership_term_id = core_.leadership_term_id,
-        .term_base_log_position = base,
-        .log_position = core_.log_publisher.position(),
-        .leader_recording_id = core_.log_recording_id,
-        .timestamp = core_.cluster_time(),
-        .leader_member_id = core_.ctx.member_id,
-        .log_session_id = core_.leader_log->publication()->session_id(),
-        .app_version = core_.ctx.app_version,
-        .is_startup = wire::BooleanType::no,
-        .commit_position = core_.commit_position};
 }
 
 void MemberMessages::handle(const msg::RequestVote& message) {
@@ -130,8 +111,8 @@ void MemberMessages::handle(const msg::Vote& message) {
     if (election_ != nullptr) election_->on_vote(message);
 }
 
-void MemberMessages::hear_word(std::int64_t commit_position) {
-    core_.notified_commit_position = std::max(core_.notified_commit_position, commit_position);
+void MemberMessages::on_leader_heartbeat(std::int64_t commit_position) {
+    core_.terms.on_commit_position(rules::Position(commit_position));
     core_.time_of_last_log_update_ns = core_.now_ns();
 }
 
@@ -150,7 +131,7 @@ void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
             core_.leadership_term_id, message.leadership_term_id));
     } else if (message.leadership_term_id == core_.leadership_term_id &&
                core_.role == Role::follower && leader->id == core_.leader_member_id) {
-        hear_word(message.commit_position);
+        on_leader_heartbeat(message.commit_position);
     }
 }
 
@@ -173,7 +154,7 @@ void MemberMessages::handle(const msg::CommitPosition& message) {
             core_.leadership_term_id, message.leadership_term_id, message.leader_member_id));
     } else if (message.leadership_term_id == core_.leadership_term_id &&
                core_.role == Role::follower && message.leader_member_id == core_.leader_member_id) {
-        hear_word(message.log_position);
+        on_leader_heartbeat(message.log_position);
     }
 }
 

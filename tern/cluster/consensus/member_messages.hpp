@@ -10,7 +10,7 @@
 #include <memory>
 
 #include "tern/cluster/consensus/catchup_replays.hpp"
-#include "tern/cluster/consensus/election.hpp"
+#include "tern/cluster/consensus/election/election.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
 
@@ -40,12 +40,7 @@ class MemberMessages {
     void handle(const wire::cluster::StopCatchup& message);
     void handle(const wire::cluster::TerminationPosition& message);
     void handle(const wire::cluster::TerminationAck& message);
-    [[nodiscard]] bool leads() const noexcept {
-        return election_ == nullptr && core_.role == Role::leader;
-    }
-    /// What a leader in office says of itself to a member whose log ends in `log_term_id`.
-    [[nodiscard]] wire::cluster::NewLeadershipTerm announcement(std::int64_t log_term_id) const;
-    void hear_word(std::int64_t commit_position);
+    void on_leader_heartbeat(std::int64_t commit_position);
     void join_search(const ClusterMember& searching);
 
     ModuleCore& core_;

@@ -20,8 +20,8 @@ ModuleCore::ModuleCore(ConsensusModuleContext context, platform::Platform host)
     : ReplicaState(std::move(context), host),
       election_delay(ctx.election_status_interval_ns,
                      std::max(ctx.election_status_interval_ns,
-                              is_single_member() ? kMaxElectionDelayNs : ctx.election_timeout_ns)),
-      lowest_term_to_follow(files.node_state().candidate_term_id()) {}
+                              is_single_member() ? kMaxElectionDelayNs : ctx.election_timeout_ns)) {
+}
 
 void ModuleCore::enter_election(std::string reason, std::int32_t closed_leader_id) {
     if (is_electing || election_cause) return;
@@ -41,9 +41,7 @@ void ModuleCore::tell_of_election(std::string_view reason) const {
 }
 
 void ModuleCore::hear_leader(std::int64_t term_id) {
-    if (term_id >= std::max(leadership_term_id, lowest_term_to_follow)) {
-        time_of_last_leader_update_ns = now_ns();
-    }
+    if (terms.may_follow(rules::Term(term_id))) time_of_last_leader_update_ns = now_ns();
 }
 
 int ModuleCore::update_leader_position() {
@@ -59,7 +57,7 @@ int ModuleCore::update_leader_position() {
             : std::min(quorum_position(members, now, ctx.leader_heartbeat_timeout_ns), *append);
     auto& own = own_member();
     own.update_position(leadership_term_id, *append, now);
-    own.counted_position = *append;
+    own.progress.on_report({.position = rules::Position(*append), .is_of_leaders_term = true});
     const bool is_due = now >= time_of_last_log_update_ns + ctx.leader_heartbeat_interval_ns;
     if (quorum <= commit_position && !is_due) return 0;
     advance_commit_position(quorum);
@@ -74,17 +72,16 @@ void ModuleCore::on_append_position(ClusterMember& follower,
                                     const wire::cluster::AppendPosition& report) {
     follower.update_position(report.leadership_term_id, report.log_position, now_ns());
     follower.is_busy = (report.flags & append_flags::kBusy) != 0;
-    const bool is_of_this_term = report.leadership_term_id == own_member().leadership_term_id;
-    const bool is_catching_up =
-        follower.is_catching_up && (report.flags & append_flags::kCatchup) != 0;
-    if (is_of_this_term || is_catching_up || planted(Fault::older_terms_counted)) {
-        follower.counted_position = report.log_position;
-    }
-    // A member of upstream's kind tells no more than its term; what it said before it canvassed
-    // does not count.
-    const bool is_joined =
+    const rules::Position position(report.log_position);
+    // An Aeron member does not send the flag, so its term has to stand for it.
+    const bool has_term_entry =
         (report.flags & append_flags::kNative) == 0 || (report.flags & append_flags::kJoined) != 0;
-    if (is_of_this_term && is_joined) follower.has_joined = true;
+    follower.progress.on_report(
+        {.position = position,
+         .is_of_leaders_term = report.leadership_term_id == own_member().leadership_term_id,
+         .is_from_catchup = (report.flags & append_flags::kCatchup) != 0,
+         .has_term_entry = has_term_entry});
+    if (planted(Fault::older_terms_counted)) follower.progress.on_log_end(position, position);
 }
 
 }  // namespace tern::cluster

@@ -16,6 +16,7 @@
 #include "tern/cluster/consensus/log_recording.hpp"
 #include "tern/cluster/consensus/member_links.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
+#include "tern/cluster/consensus/rules/term_state.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
 namespace tern::cluster {
@@ -49,18 +50,21 @@ struct ModuleCore : ReplicaState {
     RetryDelay election_delay;
     std::optional<ElectionCause> election_cause;  ///< taken up when the part that runs returns
     std::int64_t time_of_last_log_update_ns = 0;
-    std::int64_t notified_commit_position = 0;  ///< the leader's word
     /// How far the log that this member follows is recorded. It outlives the recording.
     std::int64_t followed_position = 0;
 
-    // What this member must not go back on (CON-6.15).
-    std::int64_t lowest_term_to_follow = -1;  ///< the highest voted for, led or followed
-    std::int64_t voted_term_id = -1;          ///< the latest yes of this life, and whose it was
+    rules::TermState terms;  ///< set when the recovery plan is known
+    std::int64_t voted_term_id =
+        -1;  ///< the latest vote that this process has granted, and to whom
     std::int32_t voted_member_id = -1;
     std::optional<std::int64_t> time_of_last_leader_update_ns;
 
     /// Others may lead as well as this member, or better.
     std::int64_t no_nomination_before_ns = INT64_MIN;
+
+    [[nodiscard]] std::int64_t notified_commit_position() const {
+        return terms.notified_commit_position().value();
+    }
 
     void enter_election(std::string reason, std::int32_t closed_leader_id = -1);
     /// Keeps this member from becoming a candidate until the others have had time to elect one.

@@ -70,7 +70,7 @@ bool TerminationDuty::is_irrevocable() const {
     if (core_.commit_position >= position) return true;
     return core_.role == Role::follower && core_.follower_log != nullptr &&
            !core_.follower_log->image()->is_closed() &&
-           std::min(core_.notified_commit_position, core_.followed_position) >= position;
+           std::min(core_.notified_commit_position(), core_.followed_position) >= position;
 }
 
 int TerminationDuty::work() {
@@ -96,7 +96,7 @@ int TerminationDuty::work() {
 bool TerminationDuty::have_others_ended() {
     std::uint64_t sum = 0;
     for (const auto& member : core_.members) {
-        sum += static_cast<std::uint64_t>(member.counted_position);
+        sum += static_cast<std::uint64_t>(member.progress.match().value());
     }
     if (std::exchange(members_position_sum_, sum) != sum) progress_ns_ = core_.now_ns();
     return std::ranges::none_of(core_.members,

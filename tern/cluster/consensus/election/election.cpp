@@ -1,4 +1,4 @@
-#include "tern/cluster/consensus/election.hpp"
+#include "tern/cluster/consensus/election/election.hpp"
 
 #include <fmt/format.h>
 
@@ -28,13 +28,10 @@ Election::Election(ModuleCore& core, Parts parts, std::optional<RecoveryPlan> pl
       log_position_(core.commit_position),
       append_position_(core.append_position().value_or(core.commit_position)),
       log_leadership_term_id_(core.leadership_term_id),
-      leadership_term_id_(core.leadership_term_id),
-      candidate_term_id_(core.leadership_term_id),
       initial_log_leadership_term_id_(core.leadership_term_id),
       initial_term_base_log_position_(0) {
     if (plan) {
         adopt(*plan);
-        leadership_term_id_ = plan_.last_leadership_term_id;
         initial_log_leadership_term_id_ = plan_.last_leadership_term_id;
         initial_term_base_log_position_ = plan_.last_term_base_log_position;
         check_log_channel();
@@ -69,16 +66,16 @@ void Election::set_state(ElectionState next, std::string_view reason) {
     if (next == state_) return;
     if (state_ == ElectionState::canvass) is_canvass_extended_ = false;
     const auto before = std::exchange(state_, next);
-    const auto followed_id = leader_ != nullptr ? leader_->id : -1;
+    const auto followed_id = following_ ? following_->leader->id : -1;
     core_.events.on_change(
         before, next,
         {.leader_id = core_.role == Role::leader ? core_.ctx.member_id : followed_id,
-         .candidate_term_id = candidate_term_id_,
-         .leadership_term_id = leadership_term_id_,
+         .candidate_term_id = candidate_term_id(),
+         .leadership_term_id = term_id(),
          .log_position = log_position_,
          .log_leadership_term_id = log_leadership_term_id_,
          .append_position = append_position_,
-         .catchup_position = catchup_join_position_,
+         .catchup_position = following_ ? following_->catchup_join_position : kNullPosition,
          .reason = reason});
     state_entry_ns_ = next_due_ns_ = core_.now_ns();
     core_.counters.set(ModuleCounter::election_state, static_cast<std::int64_t>(next));
@@ -129,14 +126,16 @@ int Election::do_work() {
 std::optional<LogProgress> Election::progress() const {
     // A follower's work ends at its leader's position, not at the end of the current step.
     const auto leader_position =
-        leader_ == nullptr ? 0 : std::max(catchup_join_position_, core_.notified_commit_position);
+        following_ ? std::max(following_->catchup_join_position, core_.notified_commit_position())
+                   : 0;
     if (replay_) {
         return {{"replaying the log", replay_->position(),
                  std::max(replay_->stop_position(), leader_position)}};
     }
-    if (replication_) {
-        return {{"fetching the leader's log", std::max(append_position_, replication_->position()),
-                 std::max(replication_stop_, leader_position)}};
+    if (following_ && following_->replication) {
+        return {{"fetching the leader's log",
+                 std::max(append_position_, following_->replication->position()),
+                 std::max(following_->step.stop.value(), leader_position)}};
     }
     if (state_ != ElectionState::follower_catchup) return std::nullopt;
     return {{"catching up with the leader", core_.commit_position, leader_position}};
@@ -166,7 +165,7 @@ void Election::begin_anew(std::string_view reason) {
 void Election::check_deadline(const char* awaited) const {
     const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
     if (core_.now_ns() < state_entry_ns_ + timeout_ns) return;
-    if (leader_ != nullptr && core_.now_ns() - leader_heard_ns_ > timeout_ns / 2) {
+    if (following_ && core_.now_ns() - following_->heard_ns > timeout_ns / 2) {
         throw Error(fmt::format("leader heartbeat timeout while awaiting {}", awaited),
                     kGenericError, Severity::warn);
     }
@@ -235,10 +234,11 @@ int Election::withdraw() {
     core_.log_publisher.disconnect();
     core_.set_control_toggle(ControlToggle::inactive);
     replay_.reset();
-    replication_.reset();
+    following_.reset();
+    leading_.reset();
+    ballot_.reset();
     query_.reset();
     is_joining_ = false;
-    leader_ = nullptr;
     truncation_position_ = kNullPosition;
     if (core_.leader_log) core_.leader_log->close();
     core_.follower_log.reset();
@@ -297,31 +297,28 @@ int Election::await_counter_gone() {
 }
 
 void Election::stand() {
-    candidate_term_id_ =
-        std::max(core_.files.node_state().candidate_term_id(), leadership_term_id_);
     if (!core_.is_single_member()) return begin_canvass();
     // Nobody's vote is needed; the term is durable all the same.
-    const bool is_reused = planted(Fault::term_led_twice) && candidate_term_id_ >= 0;
-    candidate_term_id_ = propose(is_reused ? candidate_term_id_ : candidate_term_id_ + 1);
+    const bool is_reused = planted(Fault::term_led_twice) && candidate_term_id() >= 0;
+    if (!is_reused) core_.terms.nominate(persister());
     begin_leading();
 }
 
 void Election::complete() {
     // A request that arrived during the election may be from a leader that has been replaced.
-    if (core_.termination && core_.termination->leadership_term_id != leadership_term_id_) {
+    if (core_.termination && core_.termination->leadership_term_id != term_id()) {
         core_.termination.reset();
     }
-    core_.set_leadership_term_id(leadership_term_id_);
-    core_.sessions.set_leadership(leadership_term_id_, core_.leader_member_id,
+    core_.set_leadership_term_id(term_id());
+    core_.sessions.set_leadership(term_id(), core_.leader_member_id,
                                   encode_ingress_endpoints(core_.members));
     core_.counters.set(ModuleCounter::node_control_toggle,
                        static_cast<std::int64_t>(NodeControlToggle::neutral));
     core_.advance_commit_position(log_position_);
-    core_.notified_commit_position = std::max(core_.notified_commit_position, log_position_);
-    for (auto& member : core_.members) member.is_leader = member.id == core_.leader_member_id;
+    core_.terms.on_commit_position(rules::Position(log_position_));
     parts_.ingress.connect();
     set_state(ElectionState::closed);
-    if (core_.ctx.on_elected) core_.ctx.on_elected(core_.role, leadership_term_id_);
+    if (core_.ctx.on_elected) core_.ctx.on_elected(core_.role, term_id());
 }
 
 }  // namespace tern::cluster

@@ -4,23 +4,24 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/consensus/election.hpp"
+#include "tern/cluster/consensus/election/election.hpp"
 
 namespace tern::cluster {
 
 namespace msg = wire::cluster;
 
 /// Durable before anybody hears of it.
-std::int64_t Election::propose(std::int64_t term_id) {
-    if (planted(Fault::vote_not_durable)) return term_id;
-    return core_.files.node_state().propose_max(term_id, log_position_,
-                                                core_.platform.clock.epoch_ms());
+void Election::persist(rules::Term term) {
+    if (planted(Fault::vote_not_durable)) return;
+    core_.files.node_state().propose_max(term.value(), log_position_,
+                                         core_.platform.clock.epoch_ms());
 }
 
 void Election::begin_canvass() {
     for (auto& member : core_.members) member.reset();
     core_.own_member().update_position(log_leadership_term_id_, append_position_, core_.now_ns());
-    leader_ = nullptr;
+    following_.reset();
+    ballot_.reset();
     core_.set_role(Role::follower);
     set_state(ElectionState::canvass);
 }
@@ -28,7 +29,7 @@ void Election::begin_canvass() {
 msg::CanvassPosition Election::canvass_position() const {
     return {.log_leadership_term_id = log_leadership_term_id_,
             .log_position = append_position_,
-            .leadership_term_id = leadership_term_id_,
+            .leadership_term_id = term_id(),
             .follower_member_id = core_.ctx.member_id,
             .protocol_version = kConsensusProtocolVersion};
 }
@@ -90,15 +91,9 @@ void Election::begin_nomination(std::int64_t delay_ns) {
 
 int Election::nominate() {
     if (core_.now_ns() < nomination_ns_) return publish_canvass();
-    const auto durable = core_.files.node_state().candidate_term_id();
     const bool is_reused = planted(Fault::candidate_term_reused) && has_lost_ballot_;
-    candidate_term_id_ = propose(std::max(candidate_term_id_, durable) + (is_reused ? 0 : 1));
-    for (auto& member : core_.members) {
-        const bool is_own = member.id == core_.ctx.member_id;
-        member.candidate_term_id = is_own ? candidate_term_id_ : -1;
-        member.vote = is_own ? std::optional(true) : std::nullopt;
-        member.is_ballot_sent = is_own;
-    }
+    if (!is_reused) core_.terms.nominate(persister());
+    ballot_.emplace(core_.terms.candidate_term(), core_.members.size(), core_.own_index);
     core_.set_role(Role::candidate);
     set_state(ElectionState::candidate_ballot);
     return 1 + request_votes();
@@ -107,14 +102,16 @@ int Election::nominate() {
 int Election::request_votes() {
     int sent = 0;
     for (auto& member : core_.members) {
-        if (member.is_ballot_sent) continue;
-        member.is_ballot_sent =
+        if (ballot_->is_asked(index_of(member))) continue;
+        const bool is_sent =
             core_.send(member, msg::RequestVote{.log_leadership_term_id = log_leadership_term_id_,
                                                 .log_position = append_position_,
-                                                .candidate_term_id = candidate_term_id_,
+                                                .candidate_term_id = ballot_->term().value(),
                                                 .candidate_member_id = core_.ctx.member_id,
                                                 .protocol_version = kConsensusProtocolVersion});
-        sent += member.is_ballot_sent ? 1 : 0;
+        if (!is_sent) continue;
+        ballot_->on_asked(index_of(member));
+        ++sent;
     }
     return sent;
 }
@@ -125,17 +122,15 @@ int Election::request_votes() {
 int Election::candidate_ballot() {
     const auto elapsed_ns = core_.now_ns() - state_entry_ns_;
     const auto timeout_ns = core_.ctx.election_timeout_ns;
-    const bool is_refused = std::ranges::any_of(core_.members, [&](const ClusterMember& member) {
-        return member.candidate_term_id == candidate_term_id_ && !member.vote.value_or(true);
-    });
-    const bool is_won =
-        is_quorum_leader(core_.members, candidate_term_id_) || planted(Fault::ballot_needs_nobody);
+    // A request for a later term, which this member refused, has overtaken the ballot.
+    const bool is_current = ballot_->term() == core_.terms.candidate_term();
+    const bool is_won = (is_current && ballot_->is_won()) || planted(Fault::ballot_needs_nobody);
     const bool is_late = elapsed_ns >= timeout_ns + timeout_ns / 2;
     if (is_won && (!is_late || planted(Fault::late_ballot_won))) {
         begin_leading();
         return 1;
     }
-    if (is_refused || elapsed_ns >= timeout_ns) {
+    if ((is_current && ballot_->is_refused()) || elapsed_ns >= timeout_ns) {
         has_lost_ballot_ = true;
         begin_canvass();
         return 1;
@@ -161,33 +156,38 @@ void Election::vote(const ClusterMember& candidate, const msg::RequestVote& requ
 void Election::on_request_vote(const ClusterMember& candidate, const msg::RequestVote& request) {
     // Where the log ends is not known then.
     if (state_ == ElectionState::init || truncation_position_ != kNullPosition) return;
-    const auto term_id = request.candidate_term_id;
-    if (term_id <= candidate_term_id_ && !planted(Fault::vote_twice_in_a_term)) {
-        const bool is_repeated =
-            core_.voted_term_id == term_id && core_.voted_member_id == candidate.id;
-        return vote(candidate, request, is_repeated);
+    const rules::Term term(request.candidate_term_id);
+    if (planted(Fault::vote_twice_in_a_term) && term <= core_.terms.candidate_term()) {
+        core_.terms = {rules::Term(term.value() - 1), rules::Term(term.value() - 1)};
     }
-    const bool is_behind = compare_log(log_leadership_term_id_, append_position_,
-                                       request.log_leadership_term_id, request.log_position) > 0;
-    if (is_behind && !planted(Fault::vote_for_shorter_log)) {
-        candidate_term_id_ = propose(term_id);
-        // A leader that has stepped down has the longest log, and its refusal would lose the
-        // ballot.
-        if (!core_.is_standing_aside()) vote(candidate, request, false);
-        if (is_leading()) answer(candidate, request.log_leadership_term_id);
-        return;
-    }
+    auto theirs = rules::LogEnd{rules::Term(request.log_leadership_term_id),
+                                rules::Position(request.log_position)};
+    if (planted(Fault::longer_log_wins)) theirs.term = log_end().term;
+    if (planted(Fault::vote_for_shorter_log)) theirs = log_end();
     const bool is_free = state_ == ElectionState::canvass || state_ == ElectionState::nominate ||
                          state_ == ElectionState::candidate_ballot ||
                          state_ == ElectionState::follower_ballot;
-    if (!is_free) return;
-    candidate_term_id_ = propose(term_id);
-    core_.lowest_term_to_follow = std::max(core_.lowest_term_to_follow, term_id);
-    core_.voted_term_id = term_id;
-    core_.voted_member_id = candidate.id;
-    vote(candidate, request, true);
-    core_.set_role(Role::follower);
-    set_state(ElectionState::follower_ballot);
+    switch (core_.terms.on_vote_request(term, theirs, log_end(), is_free, persister())) {
+        case rules::Verdict::stale:
+            return vote(
+                candidate, request,
+                core_.voted_term_id == term.value() && core_.voted_member_id == candidate.id);
+        case rules::Verdict::refuse:
+            // A leader that has stepped down has the longest log, and its refusal would lose the
+            // ballot.
+            if (!core_.is_standing_aside()) vote(candidate, request, false);
+            if (is_leading()) answer(candidate, request.log_leadership_term_id);
+            return;
+        case rules::Verdict::ignore:
+            return;
+        case rules::Verdict::grant:
+            core_.voted_term_id = term.value();
+            core_.voted_member_id = candidate.id;
+            vote(candidate, request, true);
+            ballot_.reset();
+            core_.set_role(Role::follower);
+            return set_state(ElectionState::follower_ballot);
+    }
 }
 
 void Election::on_vote(const msg::Vote& vote) {
@@ -195,11 +195,11 @@ void Election::on_vote(const msg::Vote& vote) {
         vote.candidate_member_id != core_.ctx.member_id) {
         return;
     }
-    if (vote.candidate_term_id != candidate_term_id_ && !planted(Fault::late_vote_counted)) return;
+    const bool is_of_ballot = rules::Term(vote.candidate_term_id) == ballot_->term();
+    if (!is_of_ballot && !planted(Fault::late_vote_counted)) return;
     auto* member = find_member(core_.members, vote.follower_member_id);
-    if (member == nullptr || member->vote.value_or(false)) return;
-    member->candidate_term_id = candidate_term_id_;
-    member->vote = wire::is_true(vote.vote);
+    if (member == nullptr || ballot_->has_granted(index_of(*member))) return;
+    ballot_->on_vote(index_of(*member), wire::is_true(vote.vote));
     member->update_position(vote.log_leadership_term_id, vote.log_position, core_.now_ns());
 }
 
@@ -211,12 +211,13 @@ void Election::on_canvass_position(ClusterMember& member, const msg::CanvassPosi
     // It may not have heard what was said before it began to canvass.
     if (is_first && state_ == ElectionState::canvass) core_.send(member, canvass_position());
     if (!is_leading()) return;
-    if (message.log_leadership_term_id > leadership_term_id_) {
+    if (message.log_leadership_term_id > term_id()) {
         return restart("potential new election in progress");
     }
-    if (message.leadership_term_id == leadership_term_id_) {
-        member.counted_position = std::min(
-            {message.log_position, append_position_, end_of_term(message.log_leadership_term_id)});
+    if (message.leadership_term_id == term_id()) {
+        member.progress.on_log_end(
+            rules::Position(std::min(message.log_position, append_position_)),
+            match_limit(message.log_leadership_term_id));
     }
     answer(member, message.log_leadership_term_id);
 }

@@ -6,50 +6,49 @@
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/consensus/election.hpp"
+#include "tern/cluster/consensus/election/announcement_message.hpp"
+#include "tern/cluster/consensus/election/election.hpp"
 
 namespace tern::cluster {
 
 namespace msg = wire::cluster;
 
 void Election::begin_leading() {
-    leadership_term_id_ = candidate_term_id_;
-    core_.lowest_term_to_follow = std::max(core_.lowest_term_to_follow, leadership_term_id_);
+    core_.terms.lead();
     core_.leader_member_id = core_.ctx.member_id;
     core_.set_role(Role::leader);
-    is_leader_startup_ = false;  // clients may have outlived a restart, so their sessions stay
     count_votes();
+    ballot_.reset();
     begin_leader_log();
-    announced_commit_position_ = kNullPosition;
     core_.termination.reset();  // an earlier leader's request no longer applies
     // A follower retries a fetch after the longer of these timeouts; it gets two attempts.
     const auto heartbeat_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    stall_.emplace(core_.ctx.member_id, heartbeat_ns,
-                   2 * std::max(heartbeat_ns, core_.ctx.archive.message_timeout_ns));
+    leading_ = Leading{{core_.ctx.member_id, heartbeat_ns,
+                        2 * std::max(heartbeat_ns, core_.ctx.archive.message_timeout_ns)}};
     set_state(ElectionState::leader_log_replication,
               core_.is_single_member() ? "single-node cluster leader" : "quorum leader");
 }
 
-/// Of a voter's log what ends in a term that is over counts as far as this log has that term.
 void Election::count_votes() {
     for (auto& member : core_.members) {
-        const bool is_for_us =
-            member.candidate_term_id == candidate_term_id_ && member.vote.value_or(false);
-        member.counted_position =
-            is_for_us ? std::min(member.log_position, end_of_term(member.leadership_term_id)) : 0;
-        member.has_joined = member.is_catching_up = false;
+        member.progress = {};
+        if (ballot_ && ballot_->has_granted(index_of(member))) {
+            member.progress.on_log_end(rules::Position(member.log_position),
+                                       match_limit(member.leadership_term_id));
+        }
     }
     auto& own = core_.own_member();
-    own.update_position(leadership_term_id_, append_position_, core_.now_ns());
-    own.counted_position = append_position_;
+    own.update_position(term_id(), append_position_, core_.now_ns());
+    own.progress.on_report({.position = log_end().position, .is_of_leaders_term = true});
 }
 
-/// In the log of this leader; 0 when it does not know the term after it.
-std::int64_t Election::end_of_term(std::int64_t term_id) const {
-    if (planted(Fault::vote_counts_whole)) return INT64_MAX;
-    if (term_id == leadership_term_id_ || term_id == log_leadership_term_id_) return INT64_MAX;
-    if (term_id > log_leadership_term_id_) return 0;
-    return std::max<std::int64_t>(0, core_.base_of_term(term_id + 1));
+rules::Position Election::match_limit(std::int64_t log_term_id) const {
+    if (planted(Fault::vote_counts_whole)) return rules::Position(INT64_MAX);
+    const auto next_base =
+        log_term_id < log_leadership_term_id_ ? core_.base_of_term(log_term_id + 1) : kNullPosition;
+    return rules::match_limit(
+        rules::Term(log_term_id), core_.terms.term(), log_end().term,
+        next_base == kNullPosition ? std::nullopt : std::optional(rules::Position(next_base)));
 }
 
 bool Election::is_leading() const noexcept {
@@ -82,34 +81,15 @@ std::int64_t Election::counted_quorum() const {
 
 /// To a member whose log ends in `log_term_id`: what comes after that in the log of this leader.
 msg::NewLeadershipTerm Election::announcement(std::int64_t log_term_id) const {
-    const auto* next = log_term_id < leadership_term_id_
-                           ? core_.files.recording_log().find_term(log_term_id + 1)
-                           : nullptr;
-    msg::NewLeadershipTerm term{.log_leadership_term_id = log_term_id,
-                                .next_leadership_term_id = leadership_term_id_,
-                                .next_term_base_log_position = append_position_,
-                                .next_log_position = kNullPosition,
-                                .leadership_term_id = leadership_term_id_,
-                                .term_base_log_position = append_position_,
-                                .log_position = append_position_,
-                                .leader_recording_id = core_.log_recording_id,
-                                .timestamp = core_.cluster_time(),
-                                .leader_member_id = core_.ctx.member_id,
-                                .log_session_id = core_.leader_log->publication()->session_id(),
-                                .app_version = core_.ctx.app_version,
-                                .is_startup = wire::boolean_type(is_leader_startup_),
-                                .commit_position = counted_quorum()};
-    if (next != nullptr) {
-        const bool is_open = next->log_position == kNullPosition;
-        term.next_leadership_term_id = next->leadership_term_id;
-        term.next_term_base_log_position = next->term_base_log_position;
-        term.next_log_position = is_open ? append_position_ : next->log_position;
-    } else if (log_term_id == leadership_term_id_ && !planted(Fault::leaders_term_cut)) {
-        // As in office: an upstream follower that reads it late would cut its log there.
-        term.next_leadership_term_id = -1;
-        term.next_term_base_log_position = kNullPosition;
+    auto message = make_announcement(core_, log_term_id,
+                                     {.term_base = append_position_,
+                                      .log_position = append_position_,
+                                      .commit_position = counted_quorum()});
+    if (planted(Fault::leaders_term_cut) && log_term_id == term_id()) {
+        message.next_leadership_term_id = log_term_id;
+        message.next_term_base_log_position = append_position_;
     }
-    return term;
+    return message;
 }
 
 /// Not before the log's session is known, which followers ask for.
@@ -123,26 +103,26 @@ int Election::announce() {
     core_.leader_log->poll_destinations(core_.now_ns(), core_.errors);
     const bool is_time = is_due(core_.ctx.leader_heartbeat_interval_ns);
     if (is_time) core_.broadcast(announcement(log_leadership_term_id_));
-    const auto quorum = std::max(counted_quorum(), announced_commit_position_);
-    if (!is_time && quorum == announced_commit_position_) return 0;
-    announced_commit_position_ = quorum;
-    core_.broadcast(msg::CommitPosition{.leadership_term_id = leadership_term_id_,
+    const auto quorum = std::max(counted_quorum(), leading_->announced_commit_position);
+    if (!is_time && quorum == leading_->announced_commit_position) return 0;
+    leading_->announced_commit_position = quorum;
+    core_.broadcast(msg::CommitPosition{.leadership_term_id = term_id(),
                                         .log_position = quorum,
                                         .leader_member_id = core_.ctx.member_id});
     return 1;
 }
 
 bool Election::is_replication_stalled() {
-    return stall_->is_stalled({.now_ns = core_.now_ns(),
-                               .quorum_position = counted_quorum(),
-                               .log_position = append_position_},
-                              core_.members);
+    return leading_->stall.is_stalled({.now_ns = core_.now_ns(),
+                                       .quorum_position = counted_quorum(),
+                                       .log_position = append_position_},
+                                      core_.members);
 }
 
 int Election::leader_log_replication() {
     if (!core_.leader_log->poll()) return 0;
     auto& own = core_.own_member();
-    own.update_position(leadership_term_id_, append_position_, core_.now_ns());
+    own.update_position(term_id(), append_position_, core_.now_ns());
     const int announced = announce();
     if (is_replication_stalled()) {
         core_.stand_aside();
@@ -158,7 +138,7 @@ int Election::leader_log_replication() {
 }
 
 int Election::leader_replay() {
-    core_.own_member().update_position(leadership_term_id_, append_position_, core_.now_ns());
+    core_.own_member().update_position(term_id(), append_position_, core_.now_ns());
     const int announced = announce();
     if (replay_ == nullptr) {
         if (planted(Fault::leader_skips_replay)) log_position_ = append_position_;
@@ -180,12 +160,12 @@ int Election::leader_replay() {
 }
 
 int Election::leader_init() {
-    core_.own_member().update_position(leadership_term_id_, append_position_, core_.now_ns());
+    core_.own_member().update_position(term_id(), append_position_, core_.now_ns());
     const int announced = announce();
     if (core_.state == ModuleState::snapshot) return announced;
     const auto& log = *core_.leader_log;
     if (!core_.recording) {
-        core_.set_leadership_term_id(leadership_term_id_);
+        core_.set_leadership_term_id(term_id());
         const auto* term = core_.files.recording_log().find_last_term();
         core_.recording.emplace(*core_.aeron, *core_.archive);
         core_.recording->begin(
@@ -209,7 +189,7 @@ int Election::leader_init() {
                           .member_id = core_.ctx.member_id,
                           .log_session_id = log.publication()->session_id(),
                           .log_stream_id = core_.ctx.log_stream_id,
-                          .is_startup = wire::boolean_type(is_leader_startup_),
+                          .is_startup = wire::BooleanType::no,
                           .role = static_cast<std::int32_t>(Role::leader),
                           .is_standby = wire::BooleanType::no,
                           .log_channel = {}},
@@ -217,7 +197,8 @@ int Election::leader_init() {
     }
     if (!core_.join.poll()) return announced;
     if (planted(Fault::row_before_anybody_joined)) write_row();
-    core_.own_member().has_joined = true;
+    auto& own = core_.own_member().progress;
+    own.on_report({.position = own.match(), .is_of_leaders_term = true, .has_term_entry = true});
     set_state(ElectionState::leader_ready);
     return 1;
 }
@@ -226,8 +207,8 @@ int Election::leader_init() {
 void Election::write_row() {
     core_.files.recording_log().ensure_coherent(
         core_.log_recording_id, initial_log_leadership_term_id_, initial_term_base_log_position_,
-        leadership_term_id_, log_position_, kNullPosition, core_.cluster_time());
-    log_leadership_term_id_ = leadership_term_id_;
+        term_id(), log_position_, kNullPosition, core_.cluster_time());
+    log_leadership_term_id_ = term_id();
 }
 
 /// The term's row is written when a quorum has joined, right before the term's first entry.
@@ -238,9 +219,9 @@ int Election::leader_ready() {
         !planted(Fault::first_entry_unproved)) {
         return work;
     }
-    if (log_leadership_term_id_ < leadership_term_id_) write_row();
+    if (log_leadership_term_id_ < term_id()) write_row();
     const auto appended = core_.log_publisher.append_new_leadership_term(
-        {.leadership_term_id = leadership_term_id_,
+        {.leadership_term_id = term_id(),
          .timestamp = core_.cluster_time(),
          .term_base_log_position = log_position_,
          .leader_member_id = core_.ctx.member_id,
@@ -256,7 +237,7 @@ void Election::complete_as_leader() {
     const auto now = core_.now();
     core_.time_of_last_log_update_ns = now.monotonic_ns - core_.ctx.leader_heartbeat_interval_ns;
     core_.timers->set_current_time(now.cluster_time);
-    core_.sessions.set_leadership(leadership_term_id_, core_.leader_member_id,
+    core_.sessions.set_leadership(term_id(), core_.leader_member_id,
                                   encode_ingress_endpoints(core_.members));
     core_.sessions.on_new_leadership(now);
     // While the cluster is suspended, NEUTRAL would accept a request that then blocks RESUME.

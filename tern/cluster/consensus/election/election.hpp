@@ -12,25 +12,26 @@
 // A member that is alone goes from init to leader_log_replication. The candidate term is durable
 // before anything is done or said in its name.
 //
-// Where upstream's rules can lose what was acknowledged these are others, which its members can
-// live with: what counts for the commit (CON-4.3), when the row of a term is written
-// (CON-6.10, 6.13), and whom a member does not follow any more (CON-6.15).
+// This class sequences the archive, the log and the services. What a member may promise, count and
+// truncate is decided by the classes in rules/.
 //
 // do_work() is one step; nothing waits. It throws what the module decides upon: see on_error().
-// Files: election.cpp has what all go through, election_ballots.cpp, election_leader.cpp and
-// election_follower.cpp the states that they are named after. Thread safety: the module's thread.
+// election.cpp has the states that every member goes through; ballots.cpp, leading.cpp and
+// following.cpp have the others. Thread safety: the module's thread.
 
 #include <cstdint>
 #include <memory>
 #include <optional>
 
 #include "tern/cluster/consensus/catchup_replays.hpp"
+#include "tern/cluster/consensus/election/ballot.hpp"
 #include "tern/cluster/consensus/follower.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/log_replay.hpp"
 #include "tern/cluster/consensus/log_replication.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/recovery_plan_query.hpp"
+#include "tern/cluster/consensus/rules/announcement.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 
 namespace tern::cluster {
@@ -97,12 +98,15 @@ class Election {
     int request_votes();
     int follower_ballot();
     void vote(const ClusterMember& candidate, const wire::cluster::RequestVote& request, bool yes);
-    std::int64_t propose(std::int64_t term_id);
+    void persist(rules::Term term);
+    [[nodiscard]] auto persister() {
+        return [this](rules::Term term) { persist(term); };
+    }
 
     // Leader.
     void begin_leading();
     void count_votes();
-    [[nodiscard]] std::int64_t end_of_term(std::int64_t term_id) const;
+    [[nodiscard]] rules::Position match_limit(std::int64_t log_term_id) const;
     [[nodiscard]] bool is_leading() const noexcept;
     void begin_leader_log();
     int leader_log_replication();
@@ -123,7 +127,6 @@ class Election {
     void check_truncation(std::int64_t position) const;
     void begin_truncation(std::int64_t position);
     int truncate();
-    void begin_replication(std::int64_t term_id, std::int64_t base, std::int64_t stop_position);
     int follower_log_replication();
     void end_replication();
     int follower_replay();
@@ -139,6 +142,18 @@ class Election {
     [[nodiscard]] std::int64_t recorded_position() const;
     int report_append_position();
     void complete_as_follower();
+
+    /// The term that this member leads or follows, or the last one that it did.
+    [[nodiscard]] std::int64_t term_id() const { return core_.terms.term().value(); }
+    [[nodiscard]] std::int64_t candidate_term_id() const {
+        return core_.terms.candidate_term().value();
+    }
+    [[nodiscard]] rules::LogEnd log_end() const {
+        return {rules::Term(log_leadership_term_id_), rules::Position(append_position_)};
+    }
+    [[nodiscard]] std::size_t index_of(const ClusterMember& member) const {
+        return static_cast<std::size_t>(&member - core_.members.data());
+    }
 
     void complete();
     void restart(const std::string& reason);
@@ -156,7 +171,6 @@ class Election {
     bool is_node_startup_;
     bool is_canvass_extended_;
     std::int32_t closed_leader_id_;
-    bool is_leader_startup_ = false;
     ElectionState state_ = ElectionState::init;
     InitStep init_step_;
     std::int64_t state_entry_ns_ = 0;
@@ -164,14 +178,11 @@ class Election {
     std::int64_t next_due_ns_ = 0;
     std::int64_t nomination_ns_ = 0;
     bool has_lost_ballot_ = false;
-    std::int64_t announced_commit_position_ = kNullPosition;
 
     RecoveryPlan plan_;
     std::int64_t log_position_;  // committed or replayed so far
     std::int64_t append_position_;
     std::int64_t log_leadership_term_id_;  // of recording.log's last row
-    std::int64_t leadership_term_id_;      // being led or followed, or the last one that was
-    std::int64_t candidate_term_id_;
     std::int64_t initial_log_leadership_term_id_;
     std::int64_t initial_term_base_log_position_;
 
@@ -179,20 +190,27 @@ class Election {
     std::optional<RecoveryPlanQuery> query_;
     std::unique_ptr<LogReplay> replay_;
     bool is_joining_ = false;
-    std::optional<StallDetector> stall_;  // while a quorum fetches this leader's log
-
-    // Of a follower: what its leader has said.
-    ClusterMember* leader_ = nullptr;
-    std::int64_t leader_recording_id_ = -1;
-    std::int32_t leader_session_id_ = 0;
-    std::int64_t leader_heard_ns_ = 0;
     std::int64_t reported_ns_ = INT64_MIN;  // of the append position; INT64_MIN: it is news
-    std::int64_t catchup_join_position_ = kNullPosition;
     std::int64_t truncation_position_ = kNullPosition;  // while the archive cuts the log
-    std::int64_t replication_term_id_ = -1;
-    std::int64_t replication_base_ = kNullPosition;
-    std::int64_t replication_stop_ = kNullPosition;
-    std::unique_ptr<LogReplication> replication_;
+
+    // Each of these exists only while this member has that role.
+    struct Leading {
+        StallDetector stall;  // while a quorum fetches this leader's log
+        std::int64_t announced_commit_position = kNullPosition;
+    };
+    struct Following {
+        ClusterMember* leader;
+        std::int64_t recording_id;
+        std::int32_t session_id;
+        bool is_startup;
+        std::int64_t heard_ns;
+        std::int64_t catchup_join_position;  // -1 if the log reaches the leader's position
+        rules::FollowStep step;
+        std::unique_ptr<LogReplication> replication{};
+    };
+    std::optional<Ballot> ballot_;
+    std::optional<Leading> leading_;
+    std::optional<Following> following_;
 };
 
 }  // namespace tern::cluster

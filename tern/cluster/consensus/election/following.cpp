@@ -7,7 +7,8 @@
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/archive_refusal.hpp"
-#include "tern/cluster/consensus/election.hpp"
+#include "tern/cluster/consensus/election/announcement_message.hpp"
+#include "tern/cluster/consensus/election/election.hpp"
 
 namespace tern::cluster {
 
@@ -16,29 +17,29 @@ namespace msg = wire::cluster;
 void Election::on_new_leadership_term(ClusterMember& leader,
                                       const msg::NewLeadershipTerm& message) {
     if (leader.id == closed_leader_id_) closed_leader_id_ = -1;
-    const auto term_id = message.leadership_term_id;
+    const auto leader_term_id = message.leadership_term_id;
     const bool is_in_ballot =
         state_ == ElectionState::follower_ballot || state_ == ElectionState::candidate_ballot;
     if (state_ == ElectionState::init || state_ == ElectionState::nominate ||
-        truncation_position_ != kNullPosition || (is_in_ballot && term_id != candidate_term_id_)) {
+        truncation_position_ != kNullPosition ||
+        (is_in_ballot && leader_term_id != candidate_term_id())) {
         return;
     }
     if (state_ != ElectionState::canvass && !is_in_ballot) {  // it leads or follows already
-        if (term_id > leadership_term_id_) {
+        if (leader_term_id > term_id()) {
             return restart(fmt::format("new leader detected: memberId={} leadershipTermId={}",
-                                       leader.id, term_id));
+                                       leader.id, leader_term_id));
         }
-        if (&leader == leader_ && term_id == leadership_term_id_) {
-            leader_heard_ns_ = core_.now_ns();
-            core_.notified_commit_position =
-                std::max(core_.notified_commit_position, message.commit_position);
+        if (following_ && following_->leader == &leader && leader_term_id == term_id()) {
+            following_->heard_ns = core_.now_ns();
+            core_.terms.on_commit_position(rules::Position(message.commit_position));
         }
         return;
     }
-    const auto lowest_term = planted(Fault::own_term_forgotten)
-                                 ? core_.voted_term_id
-                                 : std::max(core_.lowest_term_to_follow, leadership_term_id_);
-    if (term_id < lowest_term && !planted(Fault::older_leader_followed)) {
+    const bool is_weakened =
+        planted(Fault::older_leader_followed) ||
+        (planted(Fault::own_term_forgotten) && leader_term_id >= core_.voted_term_id);
+    if (!core_.terms.may_follow(rules::Term(leader_term_id)) && !is_weakened) {
         // Its followers would commit what a later leader may already have cut: it has to stand
         // anew.
         if (state_ == ElectionState::canvass) begin_nomination(0);
@@ -48,11 +49,10 @@ void Election::on_new_leadership_term(ClusterMember& leader,
 }
 
 void Election::on_commit_position(const msg::CommitPosition& message) {
-    if (leader_ != nullptr && message.leader_member_id == leader_->id) {
-        leader_heard_ns_ = core_.now_ns();
-        core_.notified_commit_position =
-            std::max(core_.notified_commit_position, message.log_position);
-    } else if (message.leadership_term_id > leadership_term_id_ &&
+    if (following_ && message.leader_member_id == following_->leader->id) {
+        following_->heard_ns = core_.now_ns();
+        core_.terms.on_commit_position(rules::Position(message.log_position));
+    } else if (message.leadership_term_id > term_id() &&
                message.leader_member_id != core_.ctx.member_id && is_leading()) {
         restart(
             fmt::format("new leader detected due to commit position: memberId={} "
@@ -62,12 +62,12 @@ void Election::on_commit_position(const msg::CommitPosition& message) {
 }
 
 bool Election::is_leader_silent() const {
-    return core_.now_ns() - leader_heard_ns_ >= core_.ctx.leader_heartbeat_timeout_ns &&
+    return core_.now_ns() - following_->heard_ns >= core_.ctx.leader_heartbeat_timeout_ns &&
            !planted(Fault::dead_leader_awaited);
 }
 
 void Election::on_recording_signal(const archive::RecordingSignal& signal) {
-    if (replication_ != nullptr) replication_->on_signal(signal);
+    if (following_ && following_->replication) following_->replication->on_signal(signal);
 }
 
 /// What the leader says of the term after this log's last one tells what is missing, or too much.
@@ -78,50 +78,43 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
         core_.send(leader, canvass_position());
         return;
     }
-    const auto next_base = message.next_term_base_log_position;
-    // Nothing follows the leader's own term, whatever an upstream one has said in its election: by
-    // now it may have committed what this member has of it.
-    const bool is_over =
-        log_leadership_term_id_ != message.leadership_term_id || planted(Fault::leaders_term_cut);
-    if (is_over && next_base != kNullPosition && next_base < append_position_ &&
-        !planted(Fault::truncation_skipped)) {
-        return begin_truncation(next_base);
+    const auto announced = read_announcement(message);
+    auto own = log_end();
+    if (planted(Fault::leaders_term_cut)) own.term = rules::Term(-1);
+    if (const auto position = rules::truncation(announced, own);
+        position && !planted(Fault::truncation_skipped)) {
+        return begin_truncation(position->value());
     }
-    // Its entries may be recorded before their term has a row: no older leader after a restart.
-    if (!planted(Fault::followed_term_not_durable)) (void)propose(message.leadership_term_id);
-    leader_ = &leader;
-    leader_heard_ns_ = core_.now_ns();
-    if (message.leadership_term_id > leadership_term_id_ && !planted(Fault::former_word_kept)) {
-        // What a leader says in its election may be cut by the next one.
-        core_.notified_commit_position = 0;
-    }
-    leadership_term_id_ = message.leadership_term_id;
-    core_.lowest_term_to_follow = std::max(core_.lowest_term_to_follow, leadership_term_id_);
-    candidate_term_id_ = std::max(candidate_term_id_, leadership_term_id_);
+    const auto notified_before = core_.terms.notified_commit_position();
+    core_.terms.follow(announced.term, [&](rules::Term term) {
+        if (!planted(Fault::followed_term_not_durable)) persist(term);
+    });
+    core_.terms.on_commit_position(rules::Position(message.commit_position));
+    if (planted(Fault::former_word_kept)) core_.terms.on_commit_position(notified_before);
+    ballot_.reset();
+    following_ = Following{.leader = &leader,
+                           .recording_id = message.leader_recording_id,
+                           .session_id = message.log_session_id,
+                           .is_startup = wire::is_true(message.is_startup),
+                           .heard_ns = core_.now_ns(),
+                           .catchup_join_position = append_position_ < message.log_position
+                                                        ? message.log_position
+                                                        : kNullPosition,
+                           .step = rules::next_step(announced, log_end())};
     core_.leader_member_id = leader.id;
-    is_leader_startup_ = wire::is_true(message.is_startup);
-    leader_session_id_ = message.log_session_id;
-    leader_recording_id_ = message.leader_recording_id;
-    catchup_join_position_ =
-        append_position_ < message.log_position ? message.log_position : kNullPosition;
-    core_.notified_commit_position =
-        std::max(core_.notified_commit_position, message.commit_position);
     core_.set_role(Role::follower);
-    if (append_position_ >= message.term_base_log_position) {
-        return set_state(ElectionState::follower_replay);
-    }
-    if (message.next_leadership_term_id == -1) {
-        throw Error(
-            fmt::format("invalid newLeadershipTerm - this.appendPosition={} < "
-                        "termBaseLogPosition={} and nextLeadershipTermId=-1",
-                        append_position_, message.term_base_log_position));
-    }
-    if (append_position_ < next_base) {
-        begin_replication(log_leadership_term_id_, kNullPosition, next_base);
-    } else if (message.next_log_position != kNullPosition) {
-        begin_replication(message.next_leadership_term_id, next_base, message.next_log_position);
-    } else {
-        begin_canvass();  // it will know more when asked again
+    switch (following_->step.kind) {
+        case rules::FollowStep::Kind::replay:
+            return set_state(ElectionState::follower_replay);
+        case rules::FollowStep::Kind::replicate:
+            return set_state(ElectionState::follower_log_replication);
+        case rules::FollowStep::Kind::ask_again:
+            return begin_canvass();
+        case rules::FollowStep::Kind::invalid:
+            throw Error(
+                fmt::format("invalid newLeadershipTerm - this.appendPosition={} < "
+                            "termBaseLogPosition={} and nextLeadershipTermId=-1",
+                            append_position_, message.term_base_log_position));
     }
 }
 
@@ -156,7 +149,7 @@ void Election::begin_truncation(std::int64_t position) {
         return fmt::format(
             "state={} logLeadershipTermId={} leadershipTermId={} candidateTermId={} "
             "commitPosition={} logPosition={} appendPosition={} oldPosition={} newPosition={}",
-            to_string(state_), log_leadership_term_id_, leadership_term_id_, candidate_term_id_,
+            to_string(state_), log_leadership_term_id_, term_id(), candidate_term_id(),
             core_.commit_position, log_position_, append_position_, append_position_, position);
     });
     begin_canvass();
@@ -179,39 +172,33 @@ int Election::truncate() {
 
 // --- fetching terms that are over
 
-void Election::begin_replication(std::int64_t term_id, std::int64_t base,
-                                 std::int64_t stop_position) {
-    replication_term_id_ = term_id;
-    replication_base_ = base;
-    replication_stop_ = stop_position;
-    set_state(ElectionState::follower_log_replication);
-}
-
 int Election::follower_log_replication() {
-    if (replication_ == nullptr) {
-        if (append_position_ >= replication_stop_) {
+    if (following_->replication == nullptr) {
+        if (append_position_ >= following_->step.stop.value()) {
             end_replication();
             return 1;
         }
-        replication_ = std::make_unique<LogReplication>(core_, *leader_, leader_recording_id_,
-                                                        append_position_, replication_stop_);
+        following_->replication =
+            std::make_unique<LogReplication>(core_, *following_->leader, following_->recording_id,
+                                             append_position_, following_->step.stop.value());
         return 1;
     }
-    const bool has_ended = replication_->poll();
-    if (replication_->position() != kNullPosition && core_.log_recording_id == -1) {
+    const bool has_ended = following_->replication->poll();
+    if (following_->replication->position() != kNullPosition && core_.log_recording_id == -1) {
         // A log without a row is not found again: the row comes before anybody counts the log.
-        core_.log_recording_id = replication_->recording_id();
+        core_.log_recording_id = following_->replication->recording_id();
         core_.files.recording_log().ensure_coherent(
             core_.log_recording_id, initial_log_leadership_term_id_,
-            initial_term_base_log_position_, replication_term_id_,
-            std::max<std::int64_t>(0, replication_base_), kNullPosition, core_.cluster_time());
+            initial_term_base_log_position_, following_->step.term.value(),
+            following_->step.base.value_or(rules::Position(0)).value(), kNullPosition,
+            core_.cluster_time());
     }
-    if (replication_->position() > append_position_) {
-        append_position_ = replication_->position();
+    if (following_->replication->position() > append_position_) {
+        append_position_ = following_->replication->position();
         reported_ns_ = INT64_MIN;
     }
     const int reported = report_append_position();
-    if (has_ended && core_.notified_commit_position >= append_position_) {
+    if (has_ended && core_.notified_commit_position() >= append_position_) {
         end_replication();
         return 1;
     }
@@ -228,18 +215,18 @@ void Election::end_replication() {
         return fmt::format(
             "purpose=ELECTION channel={} srcRecordingId={} dstRecordingId={} position={} "
             "hasSynced={}",
-            leader_->endpoints.archive, leader_recording_id_, core_.log_recording_id,
-            append_position_, append_position_ >= replication_stop_);
+            following_->leader->endpoints.archive, following_->recording_id, core_.log_recording_id,
+            append_position_, append_position_ >= following_->step.stop.value());
     });
-    replication_.reset();
-    const bool is_whole = append_position_ >= replication_stop_;
+    following_->replication.reset();
+    const bool is_whole = append_position_ >= following_->step.stop.value();
     const auto base =
-        replication_base_ == kNullPosition ? initial_term_base_log_position_ : replication_base_;
+        following_->step.base ? following_->step.base->value() : initial_term_base_log_position_;
     core_.files.recording_log().ensure_coherent(
         core_.log_recording_id, initial_log_leadership_term_id_, initial_term_base_log_position_,
-        replication_term_id_, base, is_whole ? replication_stop_ : kNullPosition,
-        core_.cluster_time());
-    log_leadership_term_id_ = std::max(log_leadership_term_id_, replication_term_id_);
+        following_->step.term.value(), base,
+        is_whole ? following_->step.stop.value() : kNullPosition, core_.cluster_time());
+    log_leadership_term_id_ = std::max(log_leadership_term_id_, following_->step.term.value());
     // This member's first recording is not in the plan, which it needs should it come to lead.
     if (!plan_.log && core_.log_recording_id != -1) return begin_anew("the log has a recording");
     begin_canvass();
@@ -257,8 +244,8 @@ int Election::report_append_position() {
         return 0;
     }
     const bool is_sent = core_.send(
-        *leader_,
-        msg::AppendPosition{.leadership_term_id = leadership_term_id_,
+        *following_->leader,
+        msg::AppendPosition{.leadership_term_id = term_id(),
                             .log_position = append_position_,
                             .follower_member_id = core_.ctx.member_id,
                             .flags = static_cast<std::uint8_t>(flags | append_flags::kNative)});
@@ -270,14 +257,14 @@ int Election::follower_replay() {
     if (replay_ == nullptr) {
         if (planted(Fault::follower_skips_replay)) log_position_ = append_position_;
         if (log_position_ >= append_position_) {
-            set_state(catchup_join_position_ == kNullPosition
+            set_state(following_->catchup_join_position == kNullPosition
                           ? ElectionState::follower_log_init
                           : ElectionState::follower_catchup_init);
             return 1;
         }
         const auto limit = planted(Fault::replay_beyond_commit)
                                ? append_position_
-                               : std::min(append_position_, core_.notified_commit_position);
+                               : std::min(append_position_, core_.notified_commit_position());
         if (limit <= log_position_) {  // what is beyond may still be cut
             if (is_leader_silent()) {
                 begin_canvass();
@@ -302,7 +289,7 @@ int Election::follower_replay() {
 void Election::begin_follower_log() {
     core_.follower_log =
         std::make_unique<FollowerLog>(*core_.aeron, core_.ctx.log_channel, core_.ctx.log_stream_id,
-                                      leader_session_id_, core_.own_member().endpoints);
+                                      following_->session_id, core_.own_member().endpoints);
 }
 
 int Election::follower_catchup_init() {
@@ -313,12 +300,12 @@ int Election::follower_catchup_init() {
     }
     core_.follower_log->poll(core_.now_ns(), core_.errors);
     const auto endpoint = core_.follower_log->catchup_endpoint();
-    const bool is_sent =
-        core_.follower_log->is_catchup_ready() && !endpoint.empty() &&
-        core_.send(*leader_, msg::CatchupPosition{.leadership_term_id = leadership_term_id_,
-                                                  .log_position = log_position_,
-                                                  .follower_member_id = core_.ctx.member_id,
-                                                  .catchup_endpoint = endpoint});
+    const bool is_sent = core_.follower_log->is_catchup_ready() && !endpoint.empty() &&
+                         core_.send(*following_->leader,
+                                    msg::CatchupPosition{.leadership_term_id = term_id(),
+                                                         .log_position = log_position_,
+                                                         .follower_member_id = core_.ctx.member_id,
+                                                         .catchup_endpoint = endpoint});
     if (!is_sent) {
         check_deadline("the sending of the catchup position");
         return 0;
@@ -331,7 +318,7 @@ int Election::follower_catchup_init() {
 bool Election::restart_if_log_has_ended() {
     const auto* image = core_.follower_log->image();
     if (image == nullptr || image->end_of_stream_position() == INT64_MAX) return false;
-    closed_leader_id_ = leader_->id;
+    closed_leader_id_ = following_->leader->id;
     begin_anew("the leader has closed its log");
     return true;
 }
@@ -381,7 +368,7 @@ bool Election::join_follower_log() {
                           .member_id = core_.ctx.member_id,
                           .log_session_id = log.session_id(),
                           .log_stream_id = core_.ctx.log_stream_id,
-                          .is_startup = wire::boolean_type(is_leader_startup_),
+                          .is_startup = wire::boolean_type(following_->is_startup),
                           .role = static_cast<std::int32_t>(Role::follower),
                           .is_standby = wire::BooleanType::no,
                           .log_channel = {}},
@@ -412,14 +399,15 @@ int Election::follower_catchup() {
     if (restart_if_log_has_ended()) return 1;
     auto& log = *core_.follower_log;
     const auto append = recorded_position();
-    const auto target = std::max(catchup_join_position_, core_.notified_commit_position);
+    const auto target =
+        std::max(following_->catchup_join_position, core_.notified_commit_position());
     const bool is_near = append >= target - near_live_window(log.image()->term_buffer_length());
     if (is_near) log.listen_live();
     log.poll(core_.now_ns(), core_.errors);
     const bool is_live = log.is_live() || planted(Fault::catchup_ends_before_live);
     int work = parts_.follower.apply();
     if (is_live || !is_near) {
-        work += parts_.follower.report(leadership_term_id_, append,
+        work += parts_.follower.report(term_id(), append,
                                        append_flags::kCatchup | append_flags::kJoined);
     }
     if (append > append_position_ || core_.state == ModuleState::snapshot) {
@@ -455,8 +443,7 @@ int Election::follower_log_await() {
 
 int Election::follower_ready() {
     if (restart_if_log_has_ended()) return 1;
-    if (parts_.follower.report(leadership_term_id_, recorded_position(), append_flags::kJoined) ==
-        0) {
+    if (parts_.follower.report(term_id(), recorded_position(), append_flags::kJoined) == 0) {
         check_deadline("the sending of AppendPosition to the leader");
         return 0;
     }
