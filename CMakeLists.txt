@@ -125,6 +125,7 @@ foreach(program consensus_model consensus_model_of_five)
     add_executable(${program} ${model})
     target_link_libraries(${program} PRIVATE tern_platform)
     target_compile_options(${program} PRIVATE -O2)
+    target_compile_definitions(${program} PRIVATE TERN_NARROW_RULES)
     tern_for_tests(${program})
     tern_units(${program})
     set_target_properties(${program} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # they are of -O1

@@ -48,11 +48,9 @@ World renamed(const World& world, const Names& names) {
         member = old;
         if (old.leader != kNone) member.leader = nth(names, old.leader);
         for (int other = 0; other < kMembers; ++other) {
-            nth(member.others.counted, nth(names, other)) = nth(old.others.counted, other);
+            nth(member.others.progress, nth(names, other)) = nth(old.others.progress, other);
         }
         member.others.at_term = renamed_set(old.others.at_term, names);
-        member.others.joined = renamed_set(old.others.joined, names);
-        member.others.catching_up = renamed_set(old.others.catching_up, names);
         member.others.voters = renamed_set(old.others.voters, names);
     }
     for (LateMessage& late : result.late) {
@@ -156,7 +154,7 @@ std::string describe(const World& world) {
         const Member& member = nth(world.members, id);
         text += fmt::format(
             "  {}[{} t{} log {} row {} applied {}{}]", static_cast<char>('A' + id),
-            nth(kStates, static_cast<int>(member.state)), int{member.term},
+            nth(kStates, static_cast<int>(member.state)), member.term(),
             digits(member.log, member.length), int{member.last_row}, int{member.applied},
             member.snapshot == 0 ? "" : fmt::format(" snapshot {}", int{member.snapshot}));
     }
@@ -191,7 +189,7 @@ std::vector<std::string> trace_to(const Options& options, Seen& seen, Fingerprin
 std::uint64_t kind_of(const World& world) {
     std::uint64_t kind = hash(world.acknowledged);
     for (const Member& member : world.members) {
-        const int office = member.leads() ? 8 * member.term + static_cast<int>(member.state) : 0;
+        const int office = member.leads() ? 8 * member.term() + static_cast<int>(member.state) : 0;
         kind += hash(hash(member.log) + static_cast<std::uint64_t>(8 * office + member.last_row));
     }
     for (const LateMessage& late : world.late) {

@@ -32,7 +32,7 @@ void end_ballots(World& world) {
             return (late.message.kind == Kind::request_vote && late.from == id) ||
                    (late.message.kind == Kind::yes_vote && late.to == id);
         });
-        if (!is_open) begin_canvass(member, false);
+        if (!is_open) begin_canvass(member);
     }
 }
 
@@ -46,7 +46,7 @@ void kill(World& world, int id) {
 }
 
 void append(Member& leader) {
-    nth(leader.log, leader.length) = leader.term;
+    nth(leader.log, leader.length) = leader.term();
     ++leader.length;
 }
 
@@ -87,7 +87,7 @@ void Steps::play(const char* what, int self, int other, Change&& change) {
 
 const Member* Steps::leader_of(const Member& follower) const {
     const Member& leader = member(follower.leader);
-    return leader.leads() && leader.term == follower.term ? &leader : nullptr;
+    return leader.leads() && leader.term() == follower.term() ? &leader : nullptr;
 }
 
 void Steps::late_messages() {
@@ -114,12 +114,12 @@ void Steps::deaths(int self) {
     // A leader's last entries may be with followers, and not yet in its own recording.
     const Member& dying = member(self);
     const bool has_unrecorded = dying.state == State::leader && dying.length > dying.applied &&
-                                nth(dying.log, dying.length - 1) == dying.term;
+                                nth(dying.log, dying.length - 1) == dying.term();
     if (!has_unrecorded) return;
     play("is killed before it has recorded its last entries, and starts again", self, kNone,
          [&](Turn& turn, Member& killed) {
              while (killed.length > killed.applied &&
-                    nth(killed.log, killed.length - 1) == killed.term) {
+                    nth(killed.log, killed.length - 1) == killed.term()) {
                  --killed.length;
                  nth(killed.log, killed.length) = 0;
              }
@@ -133,7 +133,7 @@ void Steps::snapshot(int self) {
     const Member& own = member(self);
     if (world_.snapshots >= options_.snapshots || own.applied <= own.snapshot) return;
     const bool is_in_office = own.state == State::leader || own.state == State::live;
-    const bool is_final = is_in_office && own.applied > nth(own.base, own.term);
+    const bool is_final = is_in_office && own.applied > nth(own.base, own.term());
     if (!is_final && !options_.snapshot_listed_at_once) return;
     for (int position = own.snapshot + 1; position <= own.applied; ++position) {
         play("lists a snapshot", self, kNone, [position](Turn& turn, Member& changed) {
@@ -147,15 +147,14 @@ void Steps::snapshot(int self) {
 void Steps::ballot(int self) {
     const Member& own = member(self);
     if (own.state != State::canvass) {
-        play("gives up (time-out) and canvasses", self, kNone, [](Turn&, Member& changed) {
-            begin_canvass(changed, changed.state != State::candidate);
-        });
+        play("gives up (time-out) and canvasses", self, kNone,
+             [](Turn&, Member& changed) { begin_canvass(changed); });
         return;
     }
-    const int term = std::max<int>(own.candidate, own.candidate_term) + 1;
+    const int term = own.candidate() + 1;
     if (term <= options_.terms) {
         play("becomes candidate", self, kNone, [&](Turn& turn, Member& candidate) {
-            candidate.candidate = candidate.candidate_term = term;
+            candidate.terms.nominate(candidate.persister());
             forget_leadership(candidate);
             candidate.state = State::candidate;
             for (int other = 0; other < kMembers; ++other) {
@@ -173,7 +172,7 @@ void Steps::ballot(int self) {
         play("canvasses at", self, other, [&](Turn& turn, Member&) {
             turn.send(self, other,
                       {.kind = Kind::canvass_position,
-                       .term = own.term,
+                       .term = own.term(),
                        .log_term = own.last_row,
                        .position = own.length});
         });
@@ -189,7 +188,7 @@ void Steps::leader(int self) {
                 own.state == State::leader ? int{own.applied} : quorum_position(own, self);
             if (position == 0) return;
             turn.send(self, other,
-                      {.kind = Kind::commit_position, .term = own.term, .committed = position});
+                      {.kind = Kind::commit_position, .term = own.term(), .committed = position});
         });
     }
     if (own.state == State::leader_replication && quorum_position(own, self) >= own.length) {
@@ -198,7 +197,7 @@ void Steps::leader(int self) {
                  changed.applied = changed.length;
                  changed.state = State::leader_ready;
                  if (!options_.row_before_anybody_joined) return;
-                 write_row(changed, changed.term, changed.length, kNone);
+                 write_row(changed, changed.term(), changed.length, kNone);
              });
     }
     if (own.state == State::leader_ready) end_of_leader_election(self);
@@ -215,13 +214,15 @@ void Steps::end_of_leader_election(int self) {
     const Member& own = member(self);
     const bool is_connected = std::ranges::any_of(world_.members, [&](const Member& follower) {
         return (follower.state == State::live_await || follower.state == State::live) &&
-               follower.leader == self && follower.term == own.term;
+               follower.leader == self && follower.term() == own.term();
     });
-    const int reported = options_.first_entry_unproved ? own.others.at_term : own.others.joined;
-    if (!is_connected || !are_enough(reported)) return;
-    if (own.last_row < own.term) {
+    const auto ready = std::ranges::count_if(own.others.progress, [&](const auto& progress) {
+        return progress.is_ready_at(Position(own.length));
+    });
+    if (!is_connected || (ready < kOthersNeeded && !are_enough(own.others.at_term))) return;
+    if (own.last_row < own.term()) {
         play("writes the row of its term", self, kNone, [](Turn&, Member& changed) {
-            write_row(changed, changed.term, changed.length, kNone);
+            write_row(changed, changed.term(), changed.length, kNone);
         });
     } else if (own.length < options_.entries) {
         play("appends the first entry of its term", self, kNone, [&](Turn& turn, Member& changed) {
@@ -243,7 +244,7 @@ void Steps::follower(int self) {
                 changed.state = State::catchup_await;
                 turn.send(
                     self, own.leader,
-                    {.kind = Kind::catchup_position, .term = own.term, .position = own.length});
+                    {.kind = Kind::catchup_position, .term = own.term(), .position = own.length});
             });
         } else if (leader != nullptr && leader->length == own.length) {
             play("subscribes to the live log of", self, own.leader,
@@ -255,17 +256,17 @@ void Steps::follower(int self) {
         play("joins the live log and writes the term's row, leader", self, own.leader,
              [](Turn&, Member& changed) {
                  changed.state = State::live;
-                 write_row(changed, changed.term, changed.applied, kNone);
+                 write_row(changed, changed.term(), changed.applied, kNone);
              });
     }
 }
 
 void Steps::reports(int self) {
     const Member& own = member(self);
-    const bool is_replaying = own.state == State::follower_replay && own.notified != 0;
+    const bool is_replaying = own.state == State::follower_replay && own.notified() != 0;
     if (own.state == State::catchup_await || own.state == State::live_await || is_replaying) return;
     play("reports its append position to", self, own.leader, [&](Turn& turn, Member&) {
-        Message report{.kind = Kind::append_position, .term = own.term, .position = own.length};
+        Message report{.kind = Kind::append_position, .term = own.term(), .position = own.length};
         if (own.state == State::catchup) {
             report.term = own.applied == 0 ? Small(0) : nth(own.log, own.applied - 1);
             report.is_from_catchup = 1;
@@ -279,7 +280,7 @@ void Steps::reports(int self) {
 void Steps::copies(int self) {
     const Member& own = member(self);
     const Member* leader = leader_of(own);
-    const bool is_streamed = (member(own.leader).others.catching_up >> self & 1) != 0;
+    const bool is_streamed = nth(member(own.leader).others.progress, self).is_catching_up();
     bool is_copying = own.state != State::follower_replay;
     if (own.state == State::follower_replication) is_copying = own.length < own.replication_stop;
     if (own.state == State::catchup_await || own.state == State::catchup) is_copying = is_streamed;
@@ -288,16 +289,16 @@ void Steps::copies(int self) {
             nth(changed.log, changed.length) = nth(leader->log, changed.length);
             ++changed.length;
             if (changed.state == State::live) {
-                apply_up_to(changed, std::min<int>(changed.length, changed.notified));
+                apply_up_to(changed, std::min<int>(changed.length, changed.notified()));
             }
         });
     }
     if (own.state == State::follower_replication && own.length >= own.replication_stop &&
-        own.notified >= own.length) {
+        own.notified() >= own.length) {
         play("has replicated, writes that term's row", self, kNone, [](Turn&, Member& changed) {
             write_row(changed, changed.replicated_term, changed.replication_base,
                       changed.replication_stop);
-            begin_canvass(changed, false);
+            begin_canvass(changed);
         });
     }
 }
@@ -306,15 +307,15 @@ void Steps::catchup(int self) {
     const Member& own = member(self);
     const Member* leader = leader_of(own);
     if (own.state == State::catchup_await && leader != nullptr &&
-        (leader->others.catching_up >> self & 1) != 0) {
+        nth(leader->others.progress, self).is_catching_up()) {
         play("joins the catch-up stream of", self, own.leader, [&](Turn&, Member& changed) {
             changed.state = State::catchup;
             if (options_.catchup_without_row) return;
-            write_row(changed, changed.term, changed.applied, kNone);
+            write_row(changed, changed.term(), changed.applied, kNone);
         });
     }
     if (own.state != State::catchup) return;
-    const int committed = std::min<int>(own.length, own.notified);
+    const int committed = std::min<int>(own.length, own.notified());
     if (own.applied < committed) {
         play("applies what is committed", self, kNone,
              [&](Turn&, Member& changed) { apply_up_to(changed, committed); });
@@ -339,8 +340,8 @@ World new_cluster() {
 
 /// Term 1 has been, with so many entries in the member's log; the first one was acknowledged.
 void give_term(Member& member, int entries) {
-    member.candidate_term = member.candidate = member.term = member.last_row =
-        member.lowest_to_follow = 1;
+    member.candidate_term = member.last_row = 1;
+    member.terms = {Term(1), Term(1)};
     member.applied = 1;
     member.length = entries;
     std::fill_n(member.log.begin(), entries, Small(1));
@@ -351,12 +352,10 @@ void run_term(World& world) {
         Member& member = nth(world.members, id);
         member.leader = 0;
         member.state = id == 0 ? State::leader : State::live;
-        member.notified = id == 0 ? 0 : 1;
+        if (id == 0) continue;
+        member.terms.on_commit_position(Position(1));
+        nth(world.members.front().others.progress, id).on_log_end(Position(1), Position(1));
     }
-    Member& leader = world.members.front();
-    leader.lowest_to_follow = 0;
-    leader.others.counted.fill(1);
-    leader.others.counted.front() = 0;
 }
 
 }  // namespace

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "sim/model/rules.hpp"
+#include "sim/model/turn.hpp"
 #include "sim/model/world.hpp"
 #include "tern/base/function_ref.hpp"
 

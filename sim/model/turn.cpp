@@ -1,9 +1,11 @@
-#include "sim/model/rules.hpp"
+#include "sim/model/turn.hpp"
 
 #include <algorithm>
 #include <cstddef>
-#include <functional>
+#include <optional>
 #include <utility>
+
+#include "tern/cluster/consensus/rules/announcement.hpp"
 
 namespace tern::model {
 namespace {
@@ -26,10 +28,14 @@ bool is_prefix(const Log& a, const Log& b, int length) {
     return std::equal(a.begin(), a.begin() + length, b.begin());
 }
 
-/// Where a term ends in this leader's log; beyond everything when it has not ended there.
-int end_of_term(const Member& leader, int term) {
-    if (term == leader.term || term == leader.last_row) return kMostEntries;
-    return term < leader.last_row ? int{nth(leader.base, term + 1)} : 0;
+std::optional<Position> position_of(int position) {
+    return position == kNone ? std::nullopt : std::optional(Position(position));
+}
+
+Position match_limit(const Member& leader, int term) {
+    return rules::match_limit(
+        Term(term), leader.terms.term(), Term(leader.last_row),
+        position_of(term < leader.last_row ? int{nth(leader.base, term + 1)} : kNone));
 }
 
 int bit(int member) { return 1 << member; }
@@ -41,49 +47,51 @@ void cut(Member& member, int length) {
 }
 
 /// CON-6.12. At once: being killed before is as if the leader had not been heard.
-void replay(Member& member) {
-    if (member.applied == member.length || member.notified == 0) return;
-    if (member.applied < member.notified) {
-        apply_up_to(member, std::min<int>(member.length, member.notified));
+void replay_log(Member& member) {
+    if (member.applied == member.length || member.notified() == 0) return;
+    if (member.applied < member.notified()) {
+        apply_up_to(member, std::min<int>(member.length, member.notified()));
     }
-    if (member.applied < member.length) begin_canvass(member, false);
+    if (member.applied < member.length) begin_canvass(member);
 }
 
 void hear_commit_position(Member& member, int position) {
-    member.notified = std::max<int>(member.notified, position);
+    member.terms.on_commit_position(Position(position));
     if (member.state == State::live) {
-        apply_up_to(member, std::min<int>(member.length, member.notified));
+        apply_up_to(member, std::min<int>(member.length, member.notified()));
     }
 }
 
 /// What a leader tells a member whose log ends in `log_term` (CON-6.16).
 Message announcement(const Member& leader, int self, int log_term) {
-    Message message{.kind = Kind::new_term,
-                    .term = leader.term,
-                    .log_term = log_term,
-                    .position = leader.length};
-    const int next = log_term + 1;
-    if (leader.state == State::leader) {
-        message.term_base = nth(leader.base, leader.term);
-        message.committed = leader.applied;
-        const bool is_last = log_term == leader.term;
-        message.next_term = is_last ? kNone : log_term + 1;
-        message.next_base = is_last ? Small(kNone) : nth(leader.base, next);
-        message.next_end = is_last ? Small(kNone) : nth(leader.end, next);
-        return message;
+    const bool is_in_office = leader.state == State::leader;
+    const int base = is_in_office ? nth(leader.base, leader.term()) : leader.length;
+    std::optional<rules::TermSpan> next;
+    if (const int term = log_term + 1; term <= leader.last_row) {
+        next = {Term(term), Position(nth(leader.base, term)), position_of(nth(leader.end, term))};
     }
-    message.term_base = leader.length;
-    message.committed = quorum_position(leader, self);
-    if (log_term + 1 > leader.last_row) {
-        message.next_term = leader.term;
-        message.next_base = leader.length;
-        message.next_end = kNone;
-    } else {
-        message.next_term = log_term + 1;
-        message.next_base = nth(leader.base, next);
-        message.next_end = nth(leader.end, next) != kNone ? nth(leader.end, next) : leader.length;
+    next = rules::announce(Term(log_term), next, leader.terms.term(), Position(base),
+                           Position(leader.length), !is_in_office)
+               .next;
+    return {.kind = Kind::new_term,
+            .term = leader.term(),
+            .log_term = log_term,
+            .position = leader.length,
+            .next_term = next ? number(next->term) : kNone,
+            .next_base = next ? number(next->base) : kNone,
+            .next_end = next && next->end ? number(*next->end) : kNone,
+            .term_base = base,
+            .committed = is_in_office ? int{leader.applied} : quorum_position(leader, self)};
+}
+
+rules::Announcement read_announcement(const Message& message) {
+    std::optional<rules::TermSpan> next;
+    if (message.next_term != kNone) {
+        next = {Term(message.next_term), Position(message.next_base),
+                position_of(message.next_end)};
     }
-    return message;
+    return {Term(message.log_term), next, Term(message.term), Position(message.term_base),
+            Position(message.position)};
 }
 
 }  // namespace
@@ -110,12 +118,9 @@ void forget_leadership(Member& member) {
     member.others = {};
 }
 
-void begin_canvass(Member& member, bool forgets) {
+void begin_canvass(Member& member) {
     forget_leadership(member);
     member.state = State::canvass;
-    if (!forgets) return;
-    member.notified = 0;
-    member.candidate = std::max<int>({member.candidate_term, member.candidate, member.term});
 }
 
 void restart(Member& member) {
@@ -123,11 +128,10 @@ void restart(Member& member) {
         member.length = 0;
         member.log = {};
     }
-    member.term = member.last_row;
     member.applied = member.snapshot;
-    member.candidate = std::max<int>(member.candidate_term, member.last_row);
-    member.lowest_to_follow = member.candidate_term;
-    begin_canvass(member, true);
+    member.terms = {Term(member.candidate_term), Term(member.last_row)};
+    if (member.voted != 0) member.voted = member.candidate_term;
+    begin_canvass(member);
 }
 
 void write_row(Member& member, int term, int base, int end) {
@@ -162,10 +166,10 @@ void apply_up_to(Member& member, int position) {
 }
 
 int quorum_position(const Member& leader, int self) {
-    auto counted = leader.others.counted;
-    nth(counted, self) = 0;
-    std::ranges::sort(counted, std::greater<int>{});
-    return std::min<int>(nth(counted, kOthersNeeded - 1), leader.length);
+    std::array<Position, kMembers> matches;
+    std::ranges::transform(leader.others.progress, matches.begin(), &rules::Progress::match);
+    nth(matches, self) = Position(leader.length);
+    return std::min<int>(number(rules::quorum_match(matches)), leader.length);
 }
 
 // --- messages
@@ -215,8 +219,8 @@ void Turn::deliver(int from, int to, const Message& message) {
         case Kind::commit_position:
             return on_commit_position(to, from, message);
         case Kind::catchup_position:
-            if (member.state == State::leader && message.term == member.term) {
-                member.others.catching_up |= bit(from);
+            if (member.state == State::leader && message.term == member.term()) {
+                nth(member.others.progress, from).on_catchup_request();
             }
             return;
         case Kind::none:
@@ -227,42 +231,43 @@ void Turn::deliver(int from, int to, const Message& message) {
 void Turn::on_canvass_position(int self, int from, const Message& message) {
     auto& member = nth(world_.members, self);
     if (!member.leads()) return;
-    if (message.log_term > member.term) {
-        if (member.state != State::leader) begin_canvass(member, true);
+    if (message.log_term > member.term()) {
+        if (member.state != State::leader) begin_canvass(member);
         return;
     }
-    auto& others = member.others;
-    auto& counted = nth(others.counted, from);
-    others.catching_up &= ~bit(from);
+    auto& progress = nth(member.others.progress, from);
+    progress.on_canvass();
     if (options_.any_term_counts) {
-        counted = message.position;
-        others.at_term &= ~bit(from);
-        if (message.log_term == member.term) others.at_term |= bit(from);
+        progress.on_log_end(Position(message.position), Position(kMostEntries));
         commit(self);
-    } else if (member.state != State::leader && message.term == member.term) {
-        counted =
-            std::min<int>({message.position, end_of_term(member, message.log_term), member.length});
+    } else if (member.state != State::leader && message.term == member.term()) {
+        progress.on_log_end(Position(std::min<int>(message.position, member.length)),
+                            match_limit(member, message.log_term));
     }
-    send(self, from, announcement(member, self, message.log_term));
+    // Aeron announces the end of its own term, too, during its election.
+    auto answer = announcement(member, self, message.log_term);
+    if (options_.leaders_term_cut && member.state != State::leader && answer.next_term == kNone) {
+        answer.next_term = member.term();
+        answer.next_base = member.length;
+    }
+    send(self, from, answer);
 }
 
 void Turn::on_request_vote(int self, int from, const Message& request) {
     auto& member = nth(world_.members, self);
     if (member.state == State::leader || member.state == State::live) {
-        if (request.term > member.term) begin_canvass(member, true);
+        if (request.term > member.term()) begin_canvass(member);
         return;
     }
-    if (request.term <= member.candidate) return;
-    const bool is_better =
-        member.last_row > request.log_term ||
-        (member.last_row == request.log_term && member.length > request.position);
-    if (is_better) {
-        member.candidate = member.candidate_term = request.term;
-        return;
-    }
-    if (member.state > State::candidate) return;
-    member.candidate = member.candidate_term = member.lowest_to_follow = request.term;
-    begin_canvass(member, false);  // in a ballot it can do nothing that it could not do here
+    const auto verdict = member.terms.on_vote_request(
+        Term(request.term), {Term(request.log_term), Position(request.position)}, member.log_end(),
+        member.state <= State::candidate, member.persister());
+    // A ballot that a later one has overtaken cannot be won.
+    if (verdict == rules::Verdict::refuse && member.state == State::candidate)
+        begin_canvass(member);
+    if (verdict != rules::Verdict::grant) return;
+    if (options_.own_term_forgotten) member.voted = request.term;
+    begin_canvass(member);  // in a ballot it can do nothing that it could not do here
     send(self, from,
          {.kind = Kind::yes_vote,
           .term = request.term,
@@ -272,125 +277,102 @@ void Turn::on_request_vote(int self, int from, const Message& request) {
 
 void Turn::on_yes_vote(int self, int from, const Message& vote) {
     auto& member = nth(world_.members, self);
-    if (member.state != State::candidate || vote.term != member.candidate) return;
-    nth(member.others.counted, from) =
-        options_.any_term_counts ? int{vote.position}
-                                 : std::min<int>(vote.position, end_of_term(member, vote.log_term));
+    if (member.state != State::candidate || vote.term != member.candidate()) return;
+    nth(member.others.progress, from)
+        .on_log_end(Position(vote.position), options_.any_term_counts
+                                                 ? Position(kMostEntries)
+                                                 : match_limit(member, vote.log_term));
     member.others.voters |= bit(from);
     if (!are_enough(member.others.voters)) return;
     member.others.voters = 0;
     member.state = State::leader_replication;
-    member.term = member.candidate;
-    if (!options_.own_term_forgotten) member.lowest_to_follow = member.term;
+    member.terms.lead();
     member.leader = self;
-    member.notified = 0;
+}
+
+bool Turn::may_follow(const Member& member, int term) const {
+    return member.terms.may_follow(Term(term)) || options_.older_leader_followed ||
+           (options_.own_term_forgotten && term >= member.voted);
 }
 
 void Turn::on_new_term(int self, int from, const Message& message) {
     auto& member = nth(world_.members, self);
-    if (member.leads()) {
-        if (message.term > member.term) begin_canvass(member, true);
+    if (member.leads() || member.state == State::live) {
+        if (message.term == member.term() && member.leader == from) {
+            hear_commit_position(member, message.committed);
+        } else if (message.term > member.term()) {
+            begin_canvass(member);
+        }
         return;
     }
-    if (member.state == State::live) return on_new_term_while_live(member, from, message);
-    if (member.state == State::canvass) {
-        if (message.term < member.lowest_to_follow && !options_.older_leader_followed) return;
-    } else if (member.state != State::candidate || message.term != member.candidate) {
-        return;
-    }
-    if (message.log_term != member.last_row) return begin_canvass(member, false);
-    const bool is_over = message.log_term != message.term || options_.leaders_term_cut;
-    if (!is_over || message.next_base == kNone || message.next_base >= member.length) {
-        return begin_following(member, from, message);
-    }
-    if (message.next_base < member.applied) {
-        world_.violations |= message.next_base < member.snapshot ? kSnapshotIsCut : kAppliedIsCut;
+    const bool is_awaited = member.state == State::canvass || (member.state == State::candidate &&
+                                                               message.term == member.candidate());
+    if (!is_awaited || !may_follow(member, message.term)) return;
+    if (message.log_term != member.last_row) return begin_canvass(member);
+    auto own = member.log_end();
+    if (options_.leaders_term_cut) own.term = Term(0);
+    const auto end = rules::truncation(read_announcement(message), own);
+    if (!end) return begin_following(member, from, message);
+    if (number(*end) < member.applied) {
+        world_.violations |= number(*end) < member.snapshot ? kSnapshotIsCut : kAppliedIsCut;
         return restart(member);  // it ends itself
     }
-    cut(member, message.next_base);
-    begin_canvass(member, true);
+    cut(member, number(*end));
+    begin_canvass(member);
 }
 
-void Turn::on_new_term_while_live(Member& member, int from, const Message& message) const {
-    if (message.term == member.term && member.leader == from) {
-        hear_commit_position(member, message.committed);
-    } else if (message.term > member.term &&
-               (options_.older_leader_followed || message.term >= member.lowest_to_follow)) {
-        begin_canvass(member, true);
-    }
-}
-
-/// What the leader says of the term after this log's last one tells what is missing.
 void Turn::begin_following(Member& member, int from, const Message& message) const {
-    const State before = member.state;
-    forget_leadership(member);
+    member.terms.follow(Term(message.term), [&](Term term) {
+        if (options_.own_term_forgotten || options_.followed_term_not_durable) return;
+        member.persister()(term);
+    });
+    member.terms.on_commit_position(Position(message.committed));
+    begin_canvass(member);
+    const auto step = rules::next_step(read_announcement(message), member.log_end());
+    using enum rules::FollowStep::Kind;
+    if (step.kind == ask_again || step.kind == invalid) return;
     member.leader = from;
-    member.term = message.term;
-    if (!options_.own_term_forgotten) {
-        member.lowest_to_follow = std::max<int>(member.lowest_to_follow, member.term);
-        if (!options_.followed_term_not_durable) {
-            member.candidate_term = std::max<int>(member.candidate_term, member.term);
-        }
-    }
-    member.candidate = std::max<int>(member.candidate, message.term);
     member.is_behind = member.length < message.position ? 1 : 0;
-    member.notified = std::max<int>(member.notified, message.committed);
-    if (member.length >= message.term_base) {
+    if (step.kind == replay) {
         member.state = State::follower_replay;
-        return replay(member);
-    }
-    if (message.next_term == kNone) return begin_canvass(member, true);
-    if (member.length < message.next_base) {
-        member.replicated_term = message.log_term;
-        member.replication_base = kNone;
-        member.replication_stop = message.next_base;
-    } else if (message.next_end != kNone) {
-        member.replicated_term = message.next_term;
-        member.replication_base = message.next_base;
-        member.replication_stop = message.next_end;
-    } else {
-        member.state = before;  // it will know more when asked again
-        return;
+        return replay_log(member);
     }
     member.state = State::follower_replication;
+    member.replicated_term = number(step.term);
+    member.replication_base = step.base ? number(*step.base) : kNone;
+    member.replication_stop = number(step.stop);
     if (member.length < member.replication_stop) return;
     write_row(member, member.replicated_term, member.replication_base, member.replication_stop);
-    begin_canvass(member, false);
+    begin_canvass(member);
 }
 
 void Turn::on_append_position(int self, int from, const Message& message) {
     auto& member = nth(world_.members, self);
-    if (!member.leads() || message.term > member.term) return;
-    auto& others = member.others;
-    const bool is_of_term = message.term == member.term;
-    const bool is_catching_up =
-        (others.catching_up & bit(from)) != 0 && message.is_from_catchup != 0;
-    if (is_of_term || is_catching_up || options_.any_term_counts) {
-        nth(others.counted, from) = message.position;
+    if (!member.leads() || message.term > member.term()) return;
+    auto& progress = nth(member.others.progress, from);
+    const bool is_of_term = message.term == member.term();
+    progress.on_report({.position = Position(message.position),
+                        .is_of_leaders_term = is_of_term,
+                        .is_from_catchup = message.is_from_catchup != 0,
+                        .has_term_entry = message.is_joined != 0});
+    if (options_.any_term_counts) {
+        progress.on_log_end(Position(message.position), Position(kMostEntries));
     }
-    if (is_of_term && (member.state == State::leader || message.position >= member.length)) {
-        others.at_term |= bit(from);
+    if (options_.first_entry_unproved && is_of_term && message.position >= member.length) {
+        member.others.at_term |= bit(from);
     }
-    if (is_of_term && message.is_joined != 0) others.joined |= bit(from);
     commit(self);
 }
 
 void Turn::on_commit_position(int self, int from, const Message& message) const {
     auto& member = nth(world_.members, self);
-    if (member.leads()) {
-        if (message.term > member.term) begin_canvass(member, true);
-        return;
+    if ((member.leads() || member.state == State::live) && message.term > member.term()) {
+        return begin_canvass(member);
     }
-    if (member.state == State::live && message.term > member.term) {
-        const bool is_followed =
-            options_.older_leader_followed || message.term >= member.lowest_to_follow;
-        if (is_followed) begin_canvass(member, true);
-        return;
-    }
-    const bool is_old = member.state == State::live && message.term != member.term;
+    const bool is_old = member.state == State::live && message.term != member.term();
     if (member.leader != from || is_old) return;
     hear_commit_position(member, message.committed);
-    if (member.state == State::follower_replay) replay(member);
+    if (member.state == State::follower_replay) replay_log(member);
 }
 
 /// Clients count as answered from the commit of the term's first entry on (CON-6.12).
@@ -399,7 +381,7 @@ void Turn::commit(int leader) {
     const int position = quorum_position(member, leader);
     if (member.state != State::leader || position <= member.applied) return;
     member.applied = position;
-    if (position <= nth(member.base, member.term)) return;
+    if (position <= nth(member.base, member.term())) return;
     auto& known = world_.acknowledged_length;
     if (!is_prefix(member.log, world_.acknowledged, std::min<int>(position, known))) {
         world_.violations |= kOtherEntryCommitted;
@@ -408,7 +390,7 @@ void Turn::commit(int leader) {
         std::copy_n(member.log.begin(), position, world_.acknowledged.begin());
         known = position;
     }
-    world_.acknowledged_term = std::max<int>(world_.acknowledged_term, member.term);
+    world_.acknowledged_term = std::max<int>(world_.acknowledged_term, member.term());
 }
 
 // --- the world
@@ -437,12 +419,12 @@ void check(World& world) {
                            is_prefix(member.log, world.acknowledged, world.acknowledged_length);
         if (holds) ++holders;
         const bool serves = member.state == State::leader_ready || member.state == State::leader;
-        if (serves && member.term > world.acknowledged_term && !holds) {
+        if (serves && member.term() > world.acknowledged_term && !holds) {
             world.violations |= kLeaderLacksAcknowledged;
         }
         if (member.state < State::catchup_await) continue;
         const Member& leader = nth(world.members, member.leader);
-        if (leader.leads() && leader.term == member.term &&
+        if (leader.leads() && leader.term() == member.term() &&
             !is_prefix(leader.log, member.log, std::min<int>(leader.length, member.length))) {
             world.violations |= kFollowerHasOtherLog;
         }

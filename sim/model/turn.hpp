@@ -1,7 +1,7 @@
 #pragma once
-// The consensus rules of the model (CON-4 to CON-7): what a member does with a message, and what a
-// leader counts as committed. The functions are named after what they do in
-// tern/cluster/consensus/election*.cpp.
+// What a member of the model does with a message. The decisions are made by the production code in
+// tern/cluster/consensus/rules. This file stands in for the rest of the consensus module: the
+// election's order of steps, the archive and recording.log.
 
 #include <string>
 
@@ -46,7 +46,7 @@ class Turn {
     void on_request_vote(int self, int from, const Message& request);
     void on_yes_vote(int self, int from, const Message& vote);
     void on_new_term(int self, int from, const Message& message);
-    void on_new_term_while_live(Member& member, int from, const Message& message) const;
+    [[nodiscard]] bool may_follow(const Member& member, int term) const;
     void begin_following(Member& member, int from, const Message& message) const;
     void on_append_position(int self, int from, const Message& message);
     void on_commit_position(int self, int from, const Message& message) const;
@@ -57,8 +57,8 @@ class Turn {
     std::string* story_;
 };
 
-/// Gives up what it did. `forgets`: through INIT, which forgets the notified commit position.
-void begin_canvass(Member& member, bool forgets);
+/// Gives up its role.
+void begin_canvass(Member& member);
 /// The process is killed and starts again on its disk.
 void restart(Member& member);
 void forget_leadership(Member& member);

@@ -8,13 +8,26 @@
 //
 // A world is a plain value of bytes, without gaps: it is copied, compared and hashed as such.
 
+#include <algorithm>
 #include <array>
 #include <bit>
 #include <cstddef>
 #include <cstdint>
 #include <type_traits>
 
+#include "tern/cluster/consensus/rules/progress.hpp"
+#include "tern/cluster/consensus/rules/term_state.hpp"
+
 namespace tern::model {
+
+namespace rules = cluster::rules;
+using rules::Position;
+using rules::Term;
+
+template <typename Kind>
+[[nodiscard]] constexpr int number(rules::Typed<Kind> typed) {
+    return static_cast<int>(typed.value());
+}
 
 #ifdef TERN_MODEL_OF_FIVE
 inline constexpr int kMembers = 5;
@@ -82,26 +95,32 @@ struct Member {
 
     // In its memory.
     State state;
-    Small candidate;         ///< the highest term that it has heard proposed
-    Small lowest_to_follow;  ///< no leader of a lower term is followed
-    Small term;              ///< led or followed, now or last
-    Small leader;            ///< whom it follows; kNone
-    Small applied;           ///< by its services
-    Small notified;          ///< the commit position that it was told
-    Small is_behind;         ///< needs catch-up before it joins the live log
+    rules::TermState terms;
+    Small voted;      ///< the last term in which it voted; kept only for `own_term_forgotten`
+    Small leader;     ///< whom it follows; kNone
+    Small applied;    ///< by its services
+    Small is_behind;  ///< needs catch-up before it joins the live log
     Small replicated_term;
     Small replication_base;
     Small replication_stop;
 
     /// What a candidate or a leader knows of the others. Sets have a bit for each member.
     struct Others {
-        std::array<Small, kMembers> counted;  ///< positions, for what a quorum has
-        Small at_term;                        ///< have reported from this term
-        Small joined;                         ///< have reported from behind this term's row
-        Small catching_up;
-        Small voters;  ///< until they are enough
+        std::array<rules::Progress, kMembers> progress;
+        Small at_term;  ///< have reported from this term; kept only for `first_entry_unproved`
+        Small voters;   ///< until they are enough
     } others;
 
+    [[nodiscard]] int term() const noexcept { return number(terms.term()); }
+    [[nodiscard]] int candidate() const noexcept { return number(terms.candidate_term()); }
+    [[nodiscard]] int notified() const noexcept { return number(terms.notified_commit_position()); }
+    [[nodiscard]] rules::LogEnd log_end() const noexcept {
+        return {Term(last_row), Position(length)};
+    }
+    /// Writes node-state.dat.
+    [[nodiscard]] auto persister() noexcept {
+        return [this](Term term) { candidate_term = std::max<int>(candidate_term, number(term)); };
+    }
     [[nodiscard]] bool leads() const noexcept {
         return state >= State::leader_replication && state <= State::leader;
     }
