@@ -73,6 +73,9 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
             options_.on_led(term_id);
     };
     context.module.on_progress = [this](const cluster::LogProgress& told) { progress = told; };
+    context.module.on_notice = [this](std::string_view notice) {
+        tell(notices.emplace_back(notice));
+    };
     return context;
 }
 
@@ -120,6 +123,7 @@ void NodeActor::after_turn_of_module(node::ClusteredNode& node) {
     const auto status = node.module()->status();
     if (status.log_recording_id >= 0) log_recording_id_ = status.log_recording_id;
     commit_position_ = status.commit_position;
+    is_voter = status.is_voter;
     if (node_ == nullptr && !status.is_closed) term_while_closing_ = status.last_recorded_term_id;
     try {
         node.module()->check_invariants();

@@ -53,7 +53,15 @@ class NodeActor final : public Actor {
     [[nodiscard]] const std::vector<std::string>& findings() const noexcept { return findings_; }
     /// The consensus module gets no turns for so long, as if its thread got no processor.
     void stall_module(std::int64_t duration_ns);
+    /// Takes effect at its next start.
+    void set(std::string name, std::string value) {
+        options_.settings.emplace_back(std::move(name), std::move(value));
+    }
     void set_may_fail(bool may_fail) noexcept { options_.may_fail = may_fail; }
+    /// Whether it was a voter in its module's last duty cycle, in this or an earlier run.
+    bool is_voter = false;
+    /// The notices of its module, from all runs.
+    std::vector<std::string> notices;
     /// What its module has told last.
     cluster::LogProgress progress{};
     /// Between two steps of its closing it waits until this says so. Empty: it does not wait.

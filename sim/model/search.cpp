@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "sim/model/steps.hpp"
+#include "sim/model/transcript.hpp"
 #include "tern/platform/split_mix.hpp"
 
 namespace tern::model {
@@ -46,6 +47,7 @@ World renamed(const World& world, const Names& names) {
         const Member& old = nth(world.members, id);
         Member& member = nth(result.members, nth(names, id));
         member = old;
+        nth(result.heard, nth(names, id)) = nth(world.heard, id);
         if (old.leader != kNone) member.leader = nth(names, old.leader);
         for (int other = 0; other < kMembers; ++other) {
             nth(member.others.progress, nth(names, other)) = nth(old.others.progress, other);
@@ -138,29 +140,6 @@ class Seen {
     std::uint64_t count_ = 0;
 };
 
-std::string describe(const World& world) {
-    constexpr std::array<const char*, 11> kStates{
-        "canvass",         "candidate",     "leader-replication",
-        "leader-ready",    "leader",        "follower-replication",
-        "follower-replay", "catchup-await", "catchup",
-        "live-await",      "live"};
-    const auto digits = [](const Log& log, int length) {
-        std::string text;
-        for (int at = 0; at < length; ++at) text += static_cast<char>('0' + nth(log, at));
-        return text;
-    };
-    std::string text;
-    for (int id = 0; id < kMembers; ++id) {
-        const Member& member = nth(world.members, id);
-        text += fmt::format(
-            "  {}[{} t{} log {} row {} applied {}{}]", static_cast<char>('A' + id),
-            nth(kStates, static_cast<int>(member.state)), member.term(),
-            digits(member.log, member.length), int{member.last_row}, int{member.applied},
-            member.snapshot == 0 ? "" : fmt::format(" snapshot {}", int{member.snapshot}));
-    }
-    return text + "  acknowledged " + digits(world.acknowledged, world.acknowledged_length);
-}
-
 /// Goes the way to the world once more, and tells it.
 std::vector<std::string> trace_to(const Options& options, Seen& seen, Fingerprint found) {
     std::vector<Fingerprint> way;
@@ -172,11 +151,8 @@ std::vector<std::string> trace_to(const Options& options, Seen& seen, Fingerprin
         const auto visit = [&](const World& reached, const Step& step) {
             if (next || fingerprint(reached) != way[left]) return;
             next = reached;
-            const std::string other =
-                step.other == kNone ? "" : fmt::format(" {}", static_cast<char>('A' + step.other));
-            lines.push_back(fmt::format("{:3} {} {}{}{}", way.size() - 1 - left,
-                                        static_cast<char>('A' + step.member), step.what, other,
-                                        step.story));
+            lines.push_back(
+                fmt::format("{:3} {}{}", way.size() - 1 - left, describe(step), step.story));
             lines.push_back(describe(reached));
         };
         const Steps steps(options, world, visit, true);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include "sim/model/recovery.hpp"
+
 namespace tern::model {
 namespace {
 
@@ -36,9 +38,15 @@ void end_ballots(World& world) {
     }
 }
 
-void kill(World& world, int id) {
-    ++world.crashes;
-    restart(nth(world.members, id));
+void kill(const Options& options, World& world, int id) {
+    Member& member = nth(world.members, id);
+    if (!member.is_voter()) {
+        world.heard = {};
+        world.admission = {};
+    }
+    if (options.standing_forgotten && member.candidate_term > 0)
+        member.standing = rules::Standing::voter;
+    restart(member);
     for (int late = kMostLate; late-- > 0;) {
         const LateMessage& message = nth(world.late, late);
         if (message.message.kind != Kind::none && message.to == id) remove_late(world, late);
@@ -57,6 +65,11 @@ Steps::Steps(const Options& options, const World& world, Visit visit, bool tells
     late_messages();
     for (int self = 0; self < kMembers; ++self) {
         deaths(self);
+        lost_disk(self);
+        if (member(self).is_waiting != 0) {
+            inquiry(self);
+            continue;
+        }
         snapshot(self);
         ballot(self);
         if (member(self).leads()) {
@@ -77,6 +90,7 @@ void Steps::play(const char* what, int self, int other, Change&& change) {
         Turn turn(options_, next, choices, tells_story_ ? &story_ : nullptr);
         change(turn, nth(next.members, self));
         end_ballots(next);
+        end_recovery(options_, next);
         sort_late(next);
         check(next);
         next.violations &= options_.violations;
@@ -109,8 +123,10 @@ void Steps::late_messages() {
 
 void Steps::deaths(int self) {
     if (world_.crashes >= options_.crashes) return;
-    play("is killed and starts again", self, kNone,
-         [&](Turn& turn, Member&) { kill(turn.world(), self); });
+    play("is killed and starts again", self, kNone, [&](Turn& turn, Member&) {
+        ++turn.world().crashes;
+        kill(options_, turn.world(), self);
+    });
     // A leader's last entries may be with followers, and not yet in its own recording.
     const Member& dying = member(self);
     const bool has_unrecorded = dying.state == State::leader && dying.length > dying.applied &&
@@ -123,8 +139,33 @@ void Steps::deaths(int self) {
                  --killed.length;
                  nth(killed.log, killed.length) = 0;
              }
-             kill(turn.world(), self);
+             ++turn.world().crashes;
+             kill(options_, turn.world(), self);
          });
+}
+
+/// At any moment, and again while it is recovering, but only while the others are voters.
+void Steps::lost_disk(int self) {
+    const auto voters = std::ranges::count_if(world_.members, &Member::is_voter);
+    if (world_.wipes >= options_.wipes ||
+        voters - (member(self).is_voter() ? 1 : 0) < kMembers - 1) {
+        return;
+    }
+    play("loses its disk and starts again", self, kNone, [&](Turn& turn, Member& wiped) {
+        ++turn.world().wipes;
+        wiped = {};
+        wiped.end.fill(kNone);
+        if (!options_.votes_at_once) wiped.standing = rules::Standing::lost;
+        kill(options_, turn.world(), self);
+    });
+}
+
+void Steps::inquiry(int self) {
+    for (int other = 0; other < kMembers; ++other) {
+        if (other == self) continue;
+        play("asks for the status of", self, other,
+             [&](Turn& turn, Member&) { ask(options_, turn.world(), self, other); });
+    }
 }
 
 /// Any entry may be the action that asks for one. It counts once recording.log lists it, which

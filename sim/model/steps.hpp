@@ -30,6 +30,8 @@ class Steps {
     void play(const char* what, int self, int other, Change&& change);
     void late_messages();
     void deaths(int self);
+    void lost_disk(int self);
+    void inquiry(int self);
     void snapshot(int self);
     void ballot(int self);
     void leader(int self);

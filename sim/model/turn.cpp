@@ -129,6 +129,7 @@ void restart(Member& member) {
         member.log = {};
     }
     member.applied = member.snapshot;
+    member.is_waiting = member.is_voter() ? 0 : 1;
     member.terms = {Term(member.candidate_term), Term(member.last_row)};
     if (member.voted != 0) member.voted = member.candidate_term;
     begin_canvass(member);
@@ -205,6 +206,7 @@ void Turn::send(int from, int to, const Message& message) {
 
 void Turn::deliver(int from, int to, const Message& message) {
     auto& member = nth(world_.members, to);
+    if (member.is_waiting != 0) return;
     switch (message.kind) {
         case Kind::canvass_position:
             return on_canvass_position(to, from, message);
@@ -259,9 +261,11 @@ void Turn::on_request_vote(int self, int from, const Message& request) {
         if (request.term > member.term()) begin_canvass(member);
         return;
     }
-    const auto verdict = member.terms.on_vote_request(
-        Term(request.term), {Term(request.log_term), Position(request.position)}, member.log_end(),
-        member.state <= State::candidate, member.persister());
+    const rules::LogEnd theirs{Term(request.log_term), Position(request.position)};
+    if (!member.is_voter() && !world_.admission.may_vote_for(theirs)) return;
+    const auto verdict =
+        member.terms.on_vote_request(Term(request.term), theirs, member.log_end(),
+                                     member.state <= State::candidate, member.persister());
     // A ballot that a later one has overtaken cannot be won.
     if (verdict == rules::Verdict::refuse && member.state == State::candidate)
         begin_canvass(member);
@@ -283,7 +287,10 @@ void Turn::on_yes_vote(int self, int from, const Message& vote) {
                                                  ? Position(kMostEntries)
                                                  : match_limit(member, vote.log_term));
     member.others.voters |= bit(from);
-    if (!are_enough(member.others.voters)) return;
+    // A recovering candidate does not count its own vote.
+    const auto votes =
+        std::popcount(static_cast<unsigned>(member.others.voters)) + (member.is_voter() ? 1 : 0);
+    if (std::cmp_less(votes, rules::quorum_of(kMembers))) return;
     member.others.voters = 0;
     member.state = State::leader_replication;
     member.terms.lead();

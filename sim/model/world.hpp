@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <type_traits>
 
+#include "tern/cluster/consensus/rules/admission.hpp"
 #include "tern/cluster/consensus/rules/progress.hpp"
 #include "tern/cluster/consensus/rules/term_state.hpp"
 
@@ -92,8 +93,10 @@ struct Member {
     std::array<Small, kMostTerms + 1> base;  ///< of each term
     std::array<Small, kMostTerms + 1> end;   ///< of each term; kNone while it is open
     Small snapshot;                          ///< the position of the latest one that it lists
+    rules::Standing standing;                ///< tern-state.dat
 
     // In its memory.
+    Small is_waiting;  ///< It is recovering, and has not been admitted.
     State state;
     rules::TermState terms;
     Small voted;      ///< the last term in which it voted; kept only for `own_term_forgotten`
@@ -121,6 +124,7 @@ struct Member {
     [[nodiscard]] auto persister() noexcept {
         return [this](Term term) { candidate_term = std::max<int>(candidate_term, number(term)); };
     }
+    [[nodiscard]] bool is_voter() const noexcept { return standing == rules::Standing::voter; }
     [[nodiscard]] bool leads() const noexcept {
         return state >= State::leader_replication && state <= State::leader;
     }
@@ -174,7 +178,11 @@ struct World {
     Small acknowledged_length;                ///< what clients may have been answered for
     Small acknowledged_term;                  ///< by the leader of which term at the latest
     Log acknowledged;
+    // What the recovering member knows. At most one is recovering at a time.
+    std::array<rules::Testimony, kMembers> heard;
+    rules::Admission admission;
     Small crashes;
+    Small wipes;
     Small snapshots;
     Small violations;
 };
@@ -191,12 +199,19 @@ struct Options {
     bool followed_term_not_durable = false;
     bool leaders_term_cut = false;
     bool snapshot_listed_at_once = false;  ///< upstream's CON-12.4
+    bool votes_at_once = false;            ///< upstream has no recovering members
+    bool votes_when_admitted = false;
+    bool only_leader_asked = false;
+    bool admitted_term_not_stored = false;
+    bool standing_forgotten = false;
+    bool wait_skipped = false;
 
     // Bounds.
     int start = 2;  ///< see initial_world()
     int terms = 3;
     int entries = 3;
     int crashes = 1;
+    int wipes = 0;
     int snapshots = 0;
     int late = 0;   ///< messages under way at a time; the others are read at once, or lost
     int steps = 0;  ///< 0: any number

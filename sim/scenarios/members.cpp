@@ -25,6 +25,9 @@ constexpr std::uint32_t kLostByDeathPpm = 600'000;
 constexpr std::uint32_t kAllOperationsPpm = 500'000;
 constexpr std::uint32_t kLargeDatagramsLostPpm = 300'000;
 constexpr std::uint32_t kFinalShutdownPpm = 500'000;
+/// A disk is lost so soon that the cluster may still be founding, or a member still recovering.
+constexpr std::uint32_t kQuickLossPpm = 400'000;
+constexpr std::int64_t kQuickLossNs = 600 * kNanosPerMilli;
 
 constexpr FaultSet kPossibleForMembers =
     FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files});
@@ -121,12 +124,14 @@ void MembersScenario::operate() {
     run_.tell(fmt::format("operator: snapshot{}", is_taken ? "" : " is not taken"));
 }
 
-/// With an empty one, now and then, where nothing depends on it.
+/// With an empty one, now and then.
 void MembersScenario::replace_machine() {
     if (run_.now_ns() < next_loss_ns_) return;
     auto& prng = run_.prng();
     const bool is_first = next_loss_ns_ == 0;
-    next_loss_ns_ = run_.now_ns() + prng.between({kNanosPerSecond, 40 * kNanosPerSecond});
+    next_loss_ns_ =
+        run_.now_ns() +
+        prng.between({0, prng.chance(kQuickLossPpm) ? kQuickLossNs : 20 * kNanosPerSecond});
     if (is_first) return;
     const auto last = static_cast<std::int64_t>(stage_.members().size()) - 1;
     stage_.lose_disk(stage_.members()[static_cast<std::size_t>(prng.between({0, last}))]);

@@ -102,17 +102,18 @@ TEST(Pains, pain_651_a_wiped_follower_gets_all_of_a_long_history) {
     });
 }
 
-TEST(Pains, pain_651_a_wiped_follower_is_enough_while_another_is_away) {
+TEST(Pains, pain_651_a_wiped_follower_is_not_enough_while_another_is_away) {
     expect_to_work([](sim::Run& run) {
         ServingCluster cluster(run);
         auto& away = *cluster.follower();
         cluster.lose(away, true);
         cluster.pass(2 * kPainSecond);
-        auto& wiped = *cluster.follower();
-        wiped.node->kill();
-        wiped.host->disk().bring_back("/tern", {});
-        cluster.serve_again("by the last that has the log, and an empty one");
+        cluster.wipe(*cluster.follower());
+        cluster.start_all();
+        cluster.pass(5 * kPainSecond);
+        EXPECT_EQ(cluster.leader(), nullptr);
         cluster.bring_back();
+        cluster.serve_again("when the other is back");
         cluster.finish();
     });
 }

@@ -86,7 +86,8 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec, const st
     options.may_fail = spec.may_fail;
     // It has applied what no quorum had, in an election that came to nothing.
     options.is_expected = [may_cut = spec.may_cut_applied](std::string_view failure) {
-        return may_cut && failure.contains("which this member has applied");
+        return (may_cut && failure.contains("which this member has applied")) ||
+               failure.contains("the member must restart");
     };
     member.node = std::make_unique<NodeActor>(run_, *member.host, std::move(options));
 }
@@ -244,24 +245,19 @@ void MembersStage::bring_back() {
     start_all();
 }
 
-/// All others have to have all that it has acknowledged, and to know the present term.
 bool MembersStage::lose_disk(Member& member) {
-    const auto* leading = leader();
-    if (leading == nullptr || leading == &member || !member.node->is_in_office()) return false;
-    const auto acknowledged = std::max(module_of(*leading)->status().commit_position,
-                                       module_of(member)->status().append_position);
-    const auto term_id = module_of(*leading)->status().leadership_term_id;
-    const bool is_needed = std::ranges::any_of(members_, [&](const Member& other) {
-        if (&other == &member) return false;
-        if (!other.node->is_in_office()) return true;
-        const auto status = module_of(other)->status();
-        return status.leadership_term_id != term_id || status.append_position < acknowledged;
-    });
-    if (is_needed) return false;
+    const auto voters = std::ranges::count_if(
+        members_, [&](const Member& other) { return &other != &member && other.node->is_voter; });
+    if (std::cmp_less(voters, cluster::quorum_threshold(members_.size()))) return false;
+    wipe(member);
+    return true;
+}
+
+void MembersStage::wipe(Member& member) {
     run_.tell(member.host->name() + " loses its disk");
     member.node->kill();
+    member.node->is_voter = false;
     member.host->disk().bring_back("/tern", {});
-    return true;
 }
 
 /// Those that are quiet keep their sessions, and so cannot end them themselves.
@@ -269,9 +265,10 @@ void MembersStage::fail_over(const std::function<Member&()>& whom, bool by_death
     for (auto& client : clients_) client->set_quiet(true);
     run_.await("all clients to be served, and quiet", kAllServedWithinNs, [&] {
         start_all();
-        // A majority has to be left: one that was killed as it started stays away for 10 s.
-        const auto running = std::ranges::count_if(
-            members_, [&](const Member& member) { return module_of(member) != nullptr; });
+        // A quorum of voters has to be left. One that was killed as it started stays away for 10 s.
+        const auto running = std::ranges::count_if(members_, [&](const Member& member) {
+            return module_of(member) != nullptr && member.node->is_voter;
+        });
         if (std::cmp_less_equal(running, cluster::quorum_threshold(members_.size()))) return false;
         return leader() != nullptr && std::ranges::all_of(clients_, [](const auto& client) {
                    return client->is_served();

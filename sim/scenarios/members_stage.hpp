@@ -83,9 +83,11 @@ class MembersStage {
     /// It dies, or it is cut off from the other members, though not from clients. It stays away.
     void lose(Member& member, bool by_death);
     void bring_back();
-    /// Its machine is replaced by an empty one. Nothing that was answered may depend on it: false
-    /// when it does, and nothing has happened.
+    /// Its machine is replaced by an empty one, whatever it is doing. Returns false, and does
+    /// nothing, if that would leave fewer than a quorum of members with all their data.
     bool lose_disk(Member& member);
+    /// The same, whatever it costs.
+    void wipe(Member& member);
     /// A member is lost, and the others go on: no client loses its session.
     void fail_over(const std::function<Member&()>& whom, bool by_death = true);
     /// Clients leave; then all members are in office, and nothing differs between them.

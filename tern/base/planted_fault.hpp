@@ -209,7 +209,14 @@
     X(entry_before_term_start, "cluster", "a session close precedes the first entry of a term")    \
     X(snapshot_causes_election, "cluster", "a long snapshot costs the leader its quorum")          \
     X(service_request_dropped, "cluster", "a back-pressured timer request is dropped")             \
-    X(kv_snapshot_loses_last_chunk, "node", "a snapshot of kv lacks its last entries")
+    X(kv_snapshot_loses_last_chunk, "node", "a snapshot of kv lacks its last entries")             \
+    /* Lost disks and other clusters. */                                                           \
+    X(recovering_member_votes, "cluster", "a member that lost its disk votes at once")             \
+    X(standing_forgotten, "cluster", "a restart turns a recovering member into a voter")           \
+    X(power_loss_unnoticed, "cluster", "a member votes after losing its unsynced log")             \
+    X(foreign_message_accepted, "cluster", "a member obeys another cluster's messages")            \
+    X(committed_position_forgotten, "cluster", "a restarted member truncates committed entries")   \
+    X(snapshot_not_installed, "cluster", "an empty member starts without the others' snapshot")
 
 namespace tern {
 

@@ -138,7 +138,7 @@ int compare_log(std::int64_t lhs_term_id, std::int64_t lhs_position, std::int64_
 }
 
 bool will_vote_for(const ClusterMember& member, const ClusterMember& candidate) {
-    return member.log_position != kNullPosition &&
+    return !member.abstains && member.log_position != kNullPosition &&
            compare_log(member.leadership_term_id, member.log_position, candidate.leadership_term_id,
                        candidate.log_position) <= 0;
 }
@@ -147,7 +147,7 @@ bool is_unanimous_candidate(std::span<const ClusterMember> members, const Cluste
                             std::int32_t excluded_id) {
     std::size_t votes = 0;
     for (const auto& member : members) {
-        if (member.id == excluded_id) continue;
+        if (member.id == excluded_id || member.abstains) continue;
         if (!will_vote_for(member, candidate)) return false;
         ++votes;
     }

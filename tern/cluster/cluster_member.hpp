@@ -46,6 +46,8 @@ struct ClusterMember {
     std::int64_t published_at_last_report = 0;
 
     bool has_terminated = false;
+    bool abstains =
+        false;  ///< It is recovering, so an election neither waits for it nor counts it.
 
     void update_position(std::int64_t term_id, std::int64_t position, std::int64_t now_ns) {
         leadership_term_id = term_id;

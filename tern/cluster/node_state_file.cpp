@@ -84,6 +84,7 @@ NodeStateFile::NodeStateFile(platform::Storage& storage, const std::string& dire
         mapping_ = storage.create_mapped(path, kNodeStateFileLength,
                                          {.exclusive = false, .sparse = false});
     }
+    is_new_ = true;
     initialise();
     storage.sync_directory(directory);
 }

@@ -25,6 +25,8 @@ class NodeStateFile {
     /// Opens or creates `directory`/node-state.dat.
     NodeStateFile(platform::Storage& storage, const std::string& directory);
 
+    /// There was no file before this object opened it.
+    [[nodiscard]] bool is_new() const { return is_new_; }
     [[nodiscard]] std::int64_t candidate_term_id() const;  ///< -1: never voted
     [[nodiscard]] std::int64_t log_position() const;
     [[nodiscard]] std::int64_t timestamp_ms() const;
@@ -42,6 +44,7 @@ class NodeStateFile {
     [[nodiscard]] std::byte* field(std::int64_t offset) const;
 
     std::unique_ptr<platform::Mapping> mapping_;
+    bool is_new_ = false;
     std::int64_t candidate_term_offset_ = 0;  // of the entry's body
 };
 

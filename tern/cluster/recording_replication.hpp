@@ -40,6 +40,8 @@ class RecordingReplication {
     /// True at the end, be it complete or not.
     [[nodiscard]] bool poll();
     [[nodiscard]] bool is_complete() const noexcept { return is_complete_; }
+    /// How far the copy is known to have got.
+    [[nodiscard]] std::int64_t position() const noexcept { return position_; }
     /// The local copy; -1 while it is not known.
     [[nodiscard]] std::int64_t recording_id() const noexcept { return recording_id_; }
 

@@ -108,6 +108,14 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
         Command{"validate-recording-log",
                 "Start a check for snapshots that the archive lacks; see errors.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kValidate); }},
+        Command{"member-state", "Show the cluster identity, and whether this member votes.",
+                [](ClusterTool& tool, Arguments) { return tool.member_state(); }},
+        Command{"bootstrap", "Found a new cluster now, with a majority of its members.",
+                [](ClusterTool& tool, Arguments) { return tool.bootstrap(); }},
+        Command{"mark-recovering", "Make a member restored from a copy catch up (stopped node).",
+                [](ClusterTool& tool, Arguments) { return tool.mark_recovering(); }},
+        Command{"recover", "Go on from this log after losing a quorum (stopped node).",
+                [](ClusterTool& tool, Arguments) { return tool.recover(); }},
     };
     return kCommands;
 }
@@ -149,6 +157,10 @@ int ClusterTool::run(const std::string& command, std::span<const std::string> ar
     if (options_.wait_ns && command != "shutdown") {
         throw ConfigurationError(
             fmt::format("--wait applies only to shutdown, not to {}", command));
+    }
+    if (options_.accepts_loss && command != "recover") {
+        throw ConfigurationError(
+            fmt::format("--accept-loss applies only to recover, not to {}", command));
     }
     const int exit_code = found->run(*this, arguments);
     if (options_.json) out_(to_line(json_));
@@ -195,10 +207,10 @@ bool ClusterTool::is_node_running() const {
     return is_running(memory::ClusterMarkFile::open(platform_.storage, path), platform_);
 }
 
-int ClusterTool::refuse_while_running() {
+int ClusterTool::refuse_while_running(std::string_view file_name) {
     return fail(fmt::format(
         "{} was not changed because the node in {} is running. Stop the node and try again.",
-        cluster::kRecordingLogFileName, directory_.path()));
+        file_name, directory_.path()));
 }
 
 // --- commands on files
@@ -240,14 +252,14 @@ int ClusterTool::recording_log() {
 }
 
 int ClusterTool::sort_recording_log() {
-    if (is_node_running()) return refuse_while_running();
+    if (is_node_running()) return refuse_while_running(cluster::kRecordingLogFileName);
     const bool is_changed = cluster::sort_recording_log(platform_.storage, directory_.path());
     json_["sorted"] = is_changed;
     return is_changed ? kExitSuccess : kExitRefused;
 }
 
 int ClusterTool::seed_recording_log() {
-    if (is_node_running()) return refuse_while_running();
+    if (is_node_running()) return refuse_while_running(cluster::kRecordingLogFileName);
     if (RecordingLog(platform_.storage, directory_.path(), RecordingLog::Open::read_only, 0)
             .latest_snapshots(0)
             .empty()) {
@@ -263,7 +275,7 @@ int ClusterTool::seed_recording_log() {
 }
 
 int ClusterTool::invalidate_latest_snapshot() {
-    if (is_node_running()) return refuse_while_running();
+    if (is_node_running()) return refuse_while_running(cluster::kRecordingLogFileName);
     const auto path = platform::join_path(directory_.path(), cluster::kRecordingLogFileName);
     if (!platform_.storage.exists(path)) throw Error(path + " does not exist");
     RecordingLog log(platform_.storage, directory_.path(), RecordingLog::Open::create_or_read_write,

@@ -36,6 +36,7 @@ struct ClusterToolOptions {
     bool json = false;
     /// shutdown: how long to wait for its end, from the call on; empty: not at all.
     std::optional<std::int64_t> wait_ns;
+    bool accepts_loss = false;  ///< confirms `recover`
 };
 
 /// `aeron.cluster.tool.timeout`: how long a node may take to answer; 0: the default of the command.
@@ -69,7 +70,11 @@ class ClusterTool {
     int seed_recording_log();
     int errors();
     int invalidate_latest_snapshot();
+    int member_state();
+    int recover();
+    int mark_recovering();
     // On the running node.
+    int bootstrap();
     int list_members();
     int is_leader();
     int recovery_plan(std::span<const std::string> arguments);
@@ -85,7 +90,7 @@ class ClusterTool {
     [[nodiscard]] bool await_mark_file();
     [[nodiscard]] int refuse_without_mark_file();
     [[nodiscard]] bool is_node_running() const;
-    [[nodiscard]] int refuse_while_running();
+    [[nodiscard]] int refuse_while_running(std::string_view file_name);
     [[nodiscard]] std::unique_ptr<client::Aeron> connect(const std::string& aeron_directory);
     /// Empty when the node has not answered in time: the tool's timeout, or `patience_ns` if
     /// longer.

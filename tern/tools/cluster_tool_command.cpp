@@ -22,6 +22,7 @@ struct ClusterToolArguments {
     bool is_waiting = false;
     double wait_s = 60.0;
     bool json = false;
+    bool accepts_loss = false;
 };
 
 /// The directory named by an option leaves its place to the command.
@@ -40,8 +41,11 @@ int run(const ClusterToolArguments& line) {
         return kExitRefused;
     }
     platform::Platform platform = platform::posix::make_platform();
-    ClusterToolOptions options{
-        .directory = line.directory, .properties = {}, .json = line.json, .wait_ns = {}};
+    ClusterToolOptions options{.directory = line.directory,
+                               .properties = {},
+                               .json = line.json,
+                               .wait_ns = {},
+                               .accepts_loss = line.accepts_loss};
     options.properties.set_from_environment(platform.system.environment());
     for (const auto& define : line.named.defines) options.properties.set_from_define(define);
     if (line.is_waiting) {
@@ -69,6 +73,8 @@ void add_cluster_tool_command(Command& tern) {
         "--wait", line->is_waiting, line->wait_s, 0.0, 86'400.0,
         fmt::format("With shutdown: wait up to SECONDS for every member to stop (default {})",
                     line->wait_s));
+    command.add_flag("--accept-loss", line->accepts_loss,
+                     "With recover: confirm that commands which this log lacks are lost");
     command.add_flag("--json", line->json, "Print the result as one JSON object");
     command.footer(
         ClusterTool::command_list() +

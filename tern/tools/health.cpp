@@ -101,6 +101,25 @@ std::string_view election_activity(ElectionState state) {
     }
 }
 
+/// Empty for a voter.
+std::string_view recovery_activity(cluster::RecoveryStage stage) {
+    switch (stage) {
+        case cluster::RecoveryStage::voter:
+            return {};
+        case cluster::RecoveryStage::awaiting_admission:
+            return "not a voter: it is new or has lost data, and is waiting for the other members; "
+                   "its log says for which";
+        case cluster::RecoveryStage::copying_snapshot:
+            return "copying a snapshot from another member";
+        case cluster::RecoveryStage::catching_up:
+            return "not a voter yet: it is catching up with the leader";
+        case cluster::RecoveryStage::unrecognised:
+            return "refused by the other members, because its data has no cluster identity; if it "
+                   "is a backup of this cluster, stop it and run `cluster-tool mark-recovering`";
+    }
+    return "recovering";
+}
+
 Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id) {
     const auto state = counters.get<ModuleState>(type::kConsensusModuleState);
     const auto election = counters.get<ElectionState>(type::kClusterElectionState);
@@ -111,6 +130,9 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
     if (*state >= ModuleState::quitting) {
         return {false, fmt::format("shutting down ({})", cluster::to_string(*state))};
     }
+    const auto stage = counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId);
+    const auto activity = recovery_activity(stage.value_or(cluster::RecoveryStage::voter));
+    if (!activity.empty()) return {false, std::string(activity)};
     // The election counter reads INIT until recovery is over and the first election begins.
     if (*state == ModuleState::init &&
         (*election == ElectionState::init || *election == ElectionState::closed)) {

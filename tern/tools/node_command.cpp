@@ -3,6 +3,7 @@
 
 #include <fmt/format.h>
 
+#include <atomic>
 #include <cstdio>
 
 #include "tern/node/builtin_services.hpp"
@@ -24,6 +25,10 @@
 
 namespace tern::tools {
 namespace {
+
+/// A node restarts itself to fetch a snapshot. After this many restarts without getting through an
+/// election, it exits instead.
+constexpr int kMaxRestarts = 3;
 
 struct NodeOptions {
     ConfigurationArguments configuration;
@@ -76,6 +81,16 @@ std::string choose_profile_and_threads(Properties& properties) {
     return profile;
 }
 
+void close_node(node::ClusteredNode& node, ServiceProcess& process) {
+    process.closing();
+    say("{}", node.ended() ? "node has ended, closing" : "asked to stop, closing");
+    node.close();
+    if (const std::string failure = node.failure(); !failure.empty()) {
+        throw Error(fmt::format("the node ended by a failure: {}", one_line(failure)));
+    }
+    say("node closed");
+}
+
 void run(const NodeOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     ServiceProcess process(platform);
@@ -102,18 +117,30 @@ void run(const NodeOptions& options) {
     if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.module.cluster_directory, context.archive.archive_directory},
                       platform);
-    const auto node = launch_once_free(
-        platform, stop, [&] { return node::ClusteredNode::launch(context, drivers); });
-    say_started(options, *node, platform);
-    if (!profile.empty()) say("profile: {}", profile);
-    process.ready(
-        {node->context().module.cluster_directory, node->context().archive.archive_directory});
-    process.wait();
-    process.closing();
-    say("{}", node->ended() ? "node has ended, closing" : "asked to stop, closing");
-    node->close();
-    if (const std::string failure = node->failure(); !failure.empty()) {
-        throw Error(fmt::format("the node ended by a failure: {}", one_line(failure)));
+    std::atomic<bool> is_restart_needed = false;
+    std::atomic<int> restarts = 0;
+    context.module.on_restart_needed = [&] { is_restart_needed = true; };
+    context.module.on_elected = [&restarts, log = context.module.on_elected](auto... result) {
+        restarts = 0;
+        log(result...);
+    };
+    while (true) {
+        const auto node = launch_once_free(
+            platform, stop, [&] { return node::ClusteredNode::launch(context, drivers); });
+        say_started(options, *node, platform);
+        if (!profile.empty()) say("profile: {}", profile);
+        process.ready(
+            {node->context().module.cluster_directory, node->context().archive.archive_directory});
+        process.wait();
+        if (!node->ended() || !is_restart_needed.exchange(false) || ++restarts > kMaxRestarts) {
+            return close_node(*node, process);
+        }
+        stop.lower();  // From here on, only a signal raises it.
+        say("restarting the node");
+        node->close();
+        if (stop.is_raised()) break;
+        if (context.container)
+            context.container->service = node::make_builtin_service(options.service);
     }
     say("node closed");
 }

@@ -539,6 +539,13 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.close.timeout",
      "Sets how long a consensus module or backup waits for its archive's acknowledgements while it "
      "closes."},
+    {"tern.cluster.founding.needs.all",
+     "If true, a new cluster is founded only when all its members are present, or by `cluster-tool "
+     "bootstrap`. Otherwise a majority of empty members founds one after the startup canvass "
+     "timeout."},
+    {"tern.cluster.recovering.member.votes",
+     "If true, a member that has lost its data votes at once, as in Aeron. The cluster then stays "
+     "available while another member is down, but can lose acknowledged commands."},
     {"tern.cluster.new.log",
      "If true, the member starts a new log even though its archive holds a log that recording.log "
      "does not list. Otherwise it refuses to start, because recording.log may have been lost."},

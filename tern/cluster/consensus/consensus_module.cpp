@@ -16,9 +16,10 @@
 #include "tern/cluster/consensus/invariants.hpp"
 #include "tern/cluster/consensus/leader.hpp"
 #include "tern/cluster/consensus/member_messages.hpp"
+#include "tern/cluster/consensus/member_startup.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/node_requests.hpp"
-#include "tern/cluster/consensus/recovery.hpp"
+#include "tern/cluster/consensus/peers/status_exchange.hpp"
 #include "tern/cluster/consensus/service_messages.hpp"
 #include "tern/cluster/consensus/snapshotting.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -72,11 +73,16 @@ class ConsensusModule::Impl {
     [[nodiscard]] archive::ArchiveClientContext archive_context();
     int drive_client();
     int slow_tick();
+    void report_each_second();
+    void save_committed_position();
+    [[nodiscard]] std::optional<StatusExchange::OwnLog> own_log() const;
+    [[nodiscard]] RecoveryStage recovery_stage() const;
     int consensus_work();
     int follow();
     int begin_election();
     void on_unavailable_counter(std::int64_t registration_id);
     void on_error(const std::exception& error);
+    void prepare_restart(const std::exception& error);
 
     void close_step(const char* what, const std::function<void()>& step);
     void idle();
@@ -101,9 +107,11 @@ class ConsensusModule::Impl {
     CatchupReplays catchups_;
     TerminationDuty termination_;
     std::optional<Leader> leader_;  // from the end of an election that it has won to the next one
-    std::unique_ptr<Recovery> recovery_;
+    RecordingCleanup cleanup_{core_};
+    std::optional<MemberStartup> startup_;
     std::unique_ptr<Election> election_;
     MemberMessages member_messages_;
+    StatusExchange exchange_{core_, [this] { return own_log(); }};
     BackupSessions backups_;
     NodeRequests requests_;
     ConsensusInvariants invariants_;
@@ -194,10 +202,10 @@ void ConsensusModule::Impl::open_resources() {
     service_publication_.begin(
         aeron, aeron.async_add_publication(ctx.control_channel, ctx.service_stream_id));
     core_.links = std::make_unique<MemberLinks>(
-        aeron, ctx, core_.members, core_.own_index, core_.errors,
+        aeron, ctx, core_.members, core_.own_index, core_.errors, core_.standing.state().identity,
         [this](ConstBytes message, const client::Header& header) {
             if (backups_.on_message(message, header) || core_.is_single_member()) return;
-            member_messages_.on_message(message);
+            if (!exchange_.on_message(message)) member_messages_.on_message(message);
         });
 }
 
@@ -258,6 +266,7 @@ archive::ArchiveClientContext ConsensusModule::Impl::archive_context() {
             core_.recording->on_stopped(signal.subscription_id);
         }
         if (election_ != nullptr) election_->on_recording_signal(signal);
+        if (startup_) startup_->on_signal(signal);
         requests_.on_signal(signal);
     };
     return context;
@@ -275,14 +284,18 @@ int ConsensusModule::Impl::connect_archive() {
 
 int ConsensusModule::Impl::recover() {
     service_messages_.poll(*control_.get());
-    if (!requests_.poll_start()) return 0;
-    if (recovery_ == nullptr) recovery_ = std::make_unique<Recovery>(core_);
-    if (!recovery_->poll()) return 0;
+    core_.links->poll_connect(core_.now_ns());
+    const int work = core_.is_single_member() ? 0 : core_.links->poll() + exchange_.poll();
+    report_each_second();
+    core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
+    if (!requests_.poll_start()) return work;
+    if (!startup_) startup_.emplace(core_, cleanup_);
+    if (!startup_->poll()) return work;
     core_.terms = {rules::Term(core_.files.node_state().candidate_term_id()),
-                   rules::Term(recovery_->plan().last_leadership_term_id)};
+                   rules::Term(startup_->plan().last_leadership_term_id)};
     election_ = std::make_unique<Election>(
-        core_, Election::Parts{ingress_, reader_, follower_, catchups_}, recovery_->plan(), -1);
-    recovery_.reset();
+        core_, Election::Parts{ingress_, reader_, follower_, catchups_}, startup_->plan(), -1);
+    startup_.reset();
     core_.tell_of_election("node started");
     core_.set_state(ModuleState::active);
     phase_ = Phase::running;
@@ -323,6 +336,7 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
     if (phase_ != Phase::running || is_fatal) {
         core_.errors.report(error);
         lost_ = error.what();
+        prepare_restart(error);
         try {
             core_.terminate_unexpectedly(*lost_);
         } catch (const AgentTermination& termination) {
@@ -336,6 +350,24 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
     } else {
         core_.errors.report(error);
     }
+}
+
+/// A member with damaged data replaces it at its next start, once the others can do without it.
+void ConsensusModule::Impl::prepare_restart(const std::exception& error) {
+    if (dynamic_cast<const DamagedData*>(&error) != nullptr && !core_.is_single_member()) {
+        try {
+            core_.standing.set_pending(PendingInstall::everything);
+        } catch (const Error& failure) {
+            return core_.errors.report(failure);
+        }
+        lost_ = RestartNeeded(fmt::format("{}. It will replace its data with a copy from the other "
+                                          "members",
+                                          error.what()))
+                    .what();
+    } else if (dynamic_cast<const RestartNeeded*>(&error) == nullptr) {
+        return;
+    }
+    if (core_.ctx.on_restart_needed) core_.ctx.on_restart_needed();
 }
 
 int ConsensusModule::Impl::drive_client() {
@@ -380,6 +412,7 @@ int ConsensusModule::Impl::run() {
         work += ticked;
     }
     if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
+    work += exchange_.poll();
     work += begin_election();
     work += service_messages_.poll(*control_.get());
     work += snapshotting_.poll();
@@ -415,12 +448,13 @@ int ConsensusModule::Impl::follow() {
 
 int ConsensusModule::Impl::slow_tick() {
     const auto now = core_.now();
-    if (now.monotonic_ns >= mark_file_deadline_ns_) {
-        core_.files.update_activity();
-        mark_file_deadline_ns_ = now.monotonic_ns + kMarkFileUpdateIntervalNs;
-        const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
-        if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
+    report_each_second();
+    if (!core_.standing.is_voter()) {
+        exchange_.review();
+    } else if (election_ == nullptr) {
+        cleanup_.poll();
     }
+    core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);
     const bool is_serving = election_ == nullptr && core_.state == ModuleState::active;
@@ -439,6 +473,45 @@ int ConsensusModule::Impl::slow_tick() {
     return work;
 }
 
+void ConsensusModule::Impl::report_each_second() {
+    if (core_.now_ns() < mark_file_deadline_ns_) return;
+    mark_file_deadline_ns_ = core_.now_ns() + kMarkFileUpdateIntervalNs;
+    core_.files.update_activity();
+    const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
+    if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
+    save_committed_position();
+}
+
+/// A failure is no reason for an election, or against one.
+void ConsensusModule::Impl::save_committed_position() {
+    if (phase_ != Phase::running) return;
+    try {
+        core_.save_committed_position();
+    } catch (const platform::StorageError& failure) {
+        core_.errors.report(failure);
+    }
+}
+
+std::optional<StatusExchange::OwnLog> ConsensusModule::Impl::own_log() const {
+    if (phase_ != Phase::running || election_ != nullptr) {
+        const auto end = election_ != nullptr ? election_->known_log_end()
+                                              : startup_.and_then(&MemberStartup::log_end);
+        return end ? std::optional(StatusExchange::OwnLog{*end}) : std::nullopt;
+    }
+    const auto position = leader_ ? core_.log_publisher.position() : core_.append_position();
+    if (!position) return std::nullopt;
+    return {{{core_.terms.term(), rules::Position(*position)},
+             leader_ ? rules::Office::leader : rules::Office::follower}};
+}
+
+RecoveryStage ConsensusModule::Impl::recovery_stage() const {
+    const auto& standing = core_.standing;
+    if (!standing.is_admitted()) return RecoveryStage::awaiting_admission;
+    if (startup_ && startup_->is_installing()) return RecoveryStage::copying_snapshot;
+    if (!standing.is_voter()) return RecoveryStage::catching_up;
+    return standing.is_unrecognised() ? RecoveryStage::unrecognised : RecoveryStage::voter;
+}
+
 // --- what happens to a running module
 
 int ConsensusModule::Impl::begin_election() {
@@ -448,6 +521,7 @@ int ConsensusModule::Impl::begin_election() {
     // A leader that tells the end of its log leaves as it should.
     if (cause.closed_leader_id == -1) core_.errors.event(cause.reason);
     core_.tell_of_election(cause.reason);
+    save_committed_position();
     core_.termination.reset();
     leader_.reset();
     election_ =
@@ -554,7 +628,9 @@ void ConsensusModule::Impl::leave_log() {
         if (core_.archive != nullptr) catchups_.stop_all();
     });
     close_step("recovery and snapshot", [&] {
-        recovery_.reset();
+        startup_.reset();
+        cleanup_.cancel();
+        core_.log_extent.cancel();
         requests_.cancel();
         snapshotting_.cancel();
     });
@@ -602,7 +678,7 @@ void ConsensusModule::Impl::close() {
     }
     // What belongs to the client is given up in any case, and before the client.
     election_.reset();
-    recovery_.reset();
+    startup_.reset();
     requests_.cancel();
     snapshotting_.cancel();
     core_.leader_log.reset();
@@ -622,6 +698,10 @@ void ConsensusModule::Impl::close() {
     if (core_.owns_aeron && core_.aeron != nullptr) {
         close_step("Aeron client", [&] { core_.aeron->close(); });
     }
+    close_step("member state", [&] {
+        save_committed_position();
+        core_.standing.close();
+    });
     core_.files.close();
     core_.aeron.reset();
 }
@@ -645,7 +725,8 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
             .error_count = core_.errors.count(),
             .open_session_count = core_.sessions.session_count(),
             .timer_count = core_.timers->size(),
-            .is_closed = is_closed_};
+            .is_closed = is_closed_,
+            .is_voter = core_.standing.is_voter()};
 }
 
 void ConsensusModule::Impl::check_invariants() {

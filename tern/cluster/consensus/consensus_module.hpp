@@ -50,6 +50,7 @@ struct ConsensusModuleStatus {
     std::size_t open_session_count = 0;
     std::size_t timer_count = 0;
     bool is_closed = false;
+    bool is_voter = true;  ///< false while the member is recovering
 };
 
 class ConsensusModule final : public Agent {

@@ -145,9 +145,18 @@ struct ConsensusModuleContext {
     std::shared_ptr<client::Aeron> aeron;
     /// Once a second while it replays, fetches or catches up; on the module's thread.
     std::function<void(const LogProgress&)> on_progress{};
-    /// Called at startup, on the module's thread, with each fact about the configuration that an
-    /// operator should know and that is not an error.
+    /// Called on the module's thread with each fact that an operator should know and that is not an
+    /// error, such as why the member is waiting.
     std::function<void(std::string_view)> on_notice{};
+    /// Called on the module's thread when the module is about to end with an error that starting it
+    /// and its services again will cure, because it can then fetch a snapshot from its peers.
+    std::function<void()> on_restart_needed{};
+
+    /// A new cluster is founded only when all its members are present, or by `cluster-tool
+    /// bootstrap`. Otherwise a majority is enough after the startup canvass timeout.
+    bool does_founding_need_all = false;
+    /// A member that has lost its data votes at once, as in Aeron. This can lose committed entries.
+    bool does_recovering_member_vote = false;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -96,6 +96,15 @@ std::string consensus_publication_channel(std::string_view consensus_channel,
     return uri.to_string();
 }
 
+ReplicationChannels member_replication_channels(std::string_view replication_channel,
+                                                std::string_view response_endpoint) {
+    if (response_endpoint.empty()) return {std::string(replication_channel), {}};
+    auto uri = ChannelUri::parse(replication_channel);
+    uri.remove(key::kEndpoint);
+    uri.put(key::kControl, response_endpoint).put(key::kControlMode, wire::control_mode::kResponse);
+    return {uri.to_string(), uri.to_string()};
+}
+
 std::string ingress_subscription_channel(std::string_view ingress_channel,
                                          std::string_view own_ingress_endpoint) {
     auto uri = ChannelUri::parse(ingress_channel);

@@ -52,6 +52,14 @@ struct LeaderLogChannel {
                                                         std::string_view endpoint,
                                                         std::string_view own_endpoint);
 
+struct ReplicationChannels {
+    std::string replication;
+    std::string response;  ///< empty: the local archive's default
+};
+/// For copying a recording from another member, whose archive may have a response endpoint.
+[[nodiscard]] ReplicationChannels member_replication_channels(std::string_view replication_channel,
+                                                              std::string_view response_endpoint);
+
 /// Of a member's ingress subscription.
 [[nodiscard]] std::string ingress_subscription_channel(std::string_view ingress_channel,
                                                        std::string_view own_ingress_endpoint);

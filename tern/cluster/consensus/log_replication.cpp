@@ -6,6 +6,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/cluster/archive_refusal.hpp"
+#include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/recording_counter.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -18,21 +19,16 @@ constexpr std::int32_t kSignalReplicateEnd = 7;
 
 archive::ReplicationParams replication_params(ReplicaState& replica, const ClusterMember& leader,
                                               std::int64_t stop_position) {
-    archive::ReplicationParams params{
+    auto channels = member_replication_channels(replica.ctx.replication_channel,
+                                                leader.endpoints.archive_response);
+    return {
         .destination_recording_id = replica.log_recording_id,
         .stop_position = stop_position,
-        .replication_channel = replica.ctx.replication_channel,
+        .replication_channel = std::move(channels.replication),
+        .source_response_channel = std::move(channels.response),
         // Correlation ids begin anew with the driver: one could be that of a replay before a
         // restart, which still lingers at the leader.
         .replication_session_id = static_cast<std::int32_t>(replica.platform.random.next_u64())};
-    if (!leader.endpoints.archive_response.empty()) {
-        auto channel = wire::ChannelUri::parse(replica.ctx.replication_channel);
-        channel.remove(wire::uri_key::kEndpoint);
-        channel.put(wire::uri_key::kControl, leader.endpoints.archive_response);
-        channel.put(wire::uri_key::kControlMode, wire::control_mode::kResponse);
-        params.replication_channel = params.source_response_channel = channel.to_string();
-    }
-    return params;
 }
 
 }  // namespace

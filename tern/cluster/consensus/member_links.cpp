@@ -13,10 +13,11 @@ namespace tern::cluster {
 
 MemberLinks::MemberLinks(client::Aeron& aeron, const ConsensusModuleContext& context,
                          const ClusterMembers& members, std::size_t own_index, ModuleErrors& errors,
-                         client::FragmentHandler on_message)
+                         const ClusterIdentity& identity, client::FragmentHandler on_message)
     : aeron_(aeron),
       ctx_(context),
       errors_(errors),
+      identity_(identity),
       delay_(1'000'000, members.size() > 1 ? 100'000'000 : 30'000'000'000),
       assembler_(std::move(on_message)) {
     const auto& own = members[own_index];

@@ -20,6 +20,7 @@
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/cluster/consensus/module_errors.hpp"
+#include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/wire/sbe.hpp"
 
 namespace tern::cluster {
@@ -29,10 +30,11 @@ class MemberLinks {
     static constexpr int kAttempts = 3;
     static constexpr int kFragmentLimit = 10;
 
-    /// The arguments outlive this object. `on_message` gets whole messages out of poll().
+    /// The arguments outlive this object. Every message is stamped with `identity`. `on_message`
+    /// gets whole messages out of poll().
     MemberLinks(client::Aeron& aeron, const ConsensusModuleContext& context,
                 const ClusterMembers& members, std::size_t own_index, ModuleErrors& errors,
-                client::FragmentHandler on_message);
+                const ClusterIdentity& identity, client::FragmentHandler on_message);
 
     /// Adds what is not there yet; true when this member can be told something, or is alone. Throws
     /// Error when it never will.
@@ -63,8 +65,9 @@ class MemberLinks {
 
     template <typename Message>
     void encode(const Message& message) {
-        scratch_.resize(wire::encoded_length(message));
-        (void)wire::encode(scratch_, message);
+        scratch_.resize(wire::encoded_length(message) + sizeof(Stamp));
+        const auto length = wire::encode(scratch_, message);
+        store(scratch_.data() + length, Stamp{identity_});
     }
     bool offer(std::int32_t member_id) const;
     bool offer(const Link& link) const;
@@ -73,6 +76,7 @@ class MemberLinks {
     client::Aeron& aeron_;
     const ConsensusModuleContext& ctx_;
     ModuleErrors& errors_;
+    const ClusterIdentity& identity_;
     std::deque<Link> links_;  // they do not move
     std::string own_channel_;
     client::AsyncResource<client::Subscription> subscription_;

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <type_traits>
+
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/election/announcement_message.hpp"
@@ -13,11 +15,36 @@ namespace msg = wire::cluster;
 namespace {
 /// Of heartbeats, after which a leader that others have lost is believed to be gone.
 constexpr std::int64_t kSilentIntervals = 2;
+
+/// Messages that do not name their sender come from the leader.
+template <typename Message>
+std::int32_t sender_of(const Message& message, std::int32_t leader_id) {
+    if constexpr (std::is_same_v<Message, msg::StopCatchup>) {
+        return leader_id;
+    } else if constexpr (requires { message.follower_member_id; }) {
+        return message.follower_member_id;
+    } else if constexpr (requires { message.candidate_member_id; }) {
+        return message.candidate_member_id;
+    } else if constexpr (requires { message.leader_member_id; }) {
+        return message.leader_member_id;
+    } else if constexpr (requires { message.member_id; }) {
+        return message.member_id;
+    } else {
+        return leader_id;
+    }
+}
 }  // namespace
 
 template <typename Message>
 void MemberMessages::decode_and_handle(ConstBytes bytes) {
     if (const auto message = wire::decode<Message>(bytes)) {
+        const auto sender_id = sender_of(*message, core_.leader_member_id);
+        const auto stamp = read_stamp(bytes);
+        if (!core_.standing.accepts(sender_id, stamp)) return;
+        if (auto* sender = find_member(core_.members, sender_id); sender != nullptr && !stamp) {
+            sender->abstains = false;
+        }
+        if (core_.state == ModuleState::init) return;  // The member is still starting.
         core_.events.on_message(*message);
         handle(*message);
     } else {
@@ -76,6 +103,7 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
     if (planted(Fault::older_terms_counted)) {
         member->progress.on_report({rules::Position(message.log_position), true});
     }
+    if (core_.log_extent.begins_after(message.log_leadership_term_id)) return;
     core_.send(*member,
                make_announcement(core_, message.log_leadership_term_id,
                                  {.term_base = core_.base_of_term(core_.leadership_term_id),

@@ -23,6 +23,16 @@ ModuleCore::ModuleCore(ConsensusModuleContext context, platform::Platform host)
                               is_single_member() ? kMaxElectionDelayNs : ctx.election_timeout_ns)) {
 }
 
+std::optional<rules::LogEnd> ModuleCore::committed_log() const {
+    const auto base = base_of_term(terms.term().value());
+    if (base == kNullPosition || commit_position <= base) return std::nullopt;
+    return rules::LogEnd{terms.term(), rules::Position(commit_position)};
+}
+
+void ModuleCore::save_committed_position() {
+    if (const auto committed = committed_log()) standing.on_committed(committed->position.value());
+}
+
 void ModuleCore::enter_election(std::string reason, std::int32_t closed_leader_id) {
     if (is_electing || election_cause) return;
     election_cause = ElectionCause{std::move(reason), closed_leader_id};

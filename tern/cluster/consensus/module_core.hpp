@@ -15,6 +15,8 @@
 #include "tern/cluster/consensus/leader_log.hpp"
 #include "tern/cluster/consensus/log_recording.hpp"
 #include "tern/cluster/consensus/member_links.hpp"
+#include "tern/cluster/consensus/peers/log_extent.hpp"
+#include "tern/cluster/consensus/peers/member_standing.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/rules/term_state.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
@@ -41,6 +43,8 @@ struct ElectionCause {
 struct ModuleCore : ReplicaState {
     ModuleCore(ConsensusModuleContext context, platform::Platform host);
 
+    MemberStanding standing{*this};
+    LogExtent log_extent{*this};
     std::unique_ptr<MemberLinks> links;  ///< once there is a client
     std::optional<LogRecording> recording;
     std::optional<LeaderLog> leader_log;
@@ -65,6 +69,12 @@ struct ModuleCore : ReplicaState {
     [[nodiscard]] std::int64_t notified_commit_position() const {
         return terms.notified_commit_position().value();
     }
+
+    /// The part of the log that no leader can truncate, once an entry of this member's term is in
+    /// it.
+    [[nodiscard]] std::optional<rules::LogEnd> committed_log() const;
+    /// Writes that position to tern-state.dat.
+    void save_committed_position();
 
     void enter_election(std::string reason, std::int32_t closed_leader_id = -1);
     /// Keeps this member from becoming a candidate until the others have had time to elect one.

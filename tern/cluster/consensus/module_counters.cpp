@@ -45,6 +45,7 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
          "Total max snapshot duration in ns"},
         {snapshot_threshold_exceeded, types::kClusterTotalSnapshotThresholdExceeded,
          "Total max snapshot duration exceeded count: threshold=" + snapshot},
+        {recovery_stage, kRecoveryStageTypeId, "Cluster member recovery stage"},
         {leader_commit_position, kLeaderCommitPositionTypeId, "Cluster leader commit position"},
     }};
 }

@@ -14,6 +14,16 @@
 
 namespace tern::cluster {
 
+/// How far a member is from being a voter. The values are those of a counter.
+enum class RecoveryStage : std::uint8_t {
+    voter,
+    awaiting_admission,
+    copying_snapshot,
+    catching_up,
+    unrecognised,  ///< Its log has no cluster identity, and the other members' logs have one.
+};
+inline constexpr std::int32_t kRecoveryStageTypeId = 292;
+
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
     errors,
@@ -31,9 +41,10 @@ enum class ModuleCounter : std::uint8_t {
     cycle_threshold_exceeded,
     max_snapshot_duration,
     snapshot_threshold_exceeded,
+    recovery_stage,          ///< Tern's own: a RecoveryStage
     leader_commit_position,  ///< Tern's own: as announced to a follower; on a leader, its own
 };
-inline constexpr std::size_t kModuleCounterCount = 16;
+inline constexpr std::size_t kModuleCounterCount = 17;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 

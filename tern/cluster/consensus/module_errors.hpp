@@ -17,6 +17,13 @@ namespace tern::cluster {
     return Error(message, kGenericError, Severity::fatal);
 }
 
+/// This member's stored data cannot be used. If the member has peers, it replaces the data with
+/// theirs; otherwise it exits.
+class DamagedData : public Error {
+  public:
+    explicit DamagedData(const std::string& what) : Error(what, kGenericError, Severity::fatal) {}
+};
+
 class ModuleErrors {
   public:
     using Record = std::function<void(const std::exception&)>;

@@ -1,6 +1,9 @@
 #include "tern/cluster/consensus/module_files.hpp"
 
+#include <ranges>
+
 #include "tern/client/context.hpp"
+#include "tern/cluster/whole_file.hpp"
 #include "tern/memory/component_files.hpp"
 
 namespace tern::cluster {
@@ -33,9 +36,10 @@ memory::ClusterMarkFields mark_fields(const ConsensusModuleContext& ctx,
 
 ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platform platform,
                          std::int32_t file_page_size)
-    : platform_(platform) {
+    : platform_(platform), file_sync_level_(context.file_sync_level) {
     auto& storage = platform_.storage;
     const MarkFilePlaces places(storage, context.cluster_directory, context.mark_file_directory);
+    directory_ = places.cluster_directory;
     const auto mark_file_path =
         platform::join_path(places.mark_file_directory, memory::kClusterMarkFileName);
     const auto now_ms = platform_.clock.epoch_ms();
@@ -68,6 +72,39 @@ void ModuleFiles::migrate_candidate_term() {
     if (node_state_->candidate_term_id() == -1 && legacy != -1) {
         node_state_->update(legacy, kNullPosition, platform_.clock.epoch_ms());
     }
+}
+
+void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entries) {
+    constexpr std::int32_t kSyncWithMetadata = 2;
+    auto& storage = platform_.storage;
+    const auto path = platform::join_path(directory_, kRecordingLogFileName);
+    const auto staging = path + ".new";
+    storage.remove_all(staging);
+    storage.create_directories(staging, platform::Visibility::shared);
+    RecordingLog next(storage, staging, RecordingLog::Open::create_or_read_write,
+                      kSyncWithMetadata);
+    for (const auto& entry : entries | std::views::reverse) {
+        if (entry.type == RecordingLogEntry::Type::term) {
+            next.append_term(entry.recording_id, entry.leadership_term_id,
+                             entry.term_base_log_position, entry.timestamp);
+        } else {
+            next.append_snapshot(entry.recording_id, entry.leadership_term_id,
+                                 entry.term_base_log_position, entry.log_position, entry.timestamp,
+                                 entry.service_id);
+        }
+    }
+    next.force();
+    next.close();
+    if (!recording_log_->entries().empty()) {
+        replace_whole_file(storage, directory_, path + ".replaced", read_whole_file(storage, path));
+    }
+    storage.rename(platform::join_path(staging, kRecordingLogFileName), path);
+    storage.sync_directory(directory_);
+    storage.remove_all(staging);
+    // If this throws, the member exits with the old object, which it no longer writes to.
+    RecordingLog reopened(storage, directory_, RecordingLog::Open::create_or_read_write,
+                          file_sync_level_);
+    recording_log_.emplace(std::move(reopened));
 }
 
 void ModuleFiles::signal_ready() { mark_file_->signal_ready(platform_.clock.epoch_ms()); }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <exception>
 #include <optional>
+#include <span>
 #include <string>
 
 #include "tern/cluster/consensus/consensus_module_context.hpp"
@@ -29,10 +30,15 @@ class ModuleFiles {
     ModuleFiles(const ModuleFiles&) = delete;
     ModuleFiles& operator=(const ModuleFiles&) = delete;
 
+    [[nodiscard]] const std::string& directory() const { return directory_; }
     /// Only while open.
     [[nodiscard]] NodeStateFile& node_state() { return *node_state_; }
     [[nodiscard]] RecordingLog& recording_log() { return *recording_log_; }
     [[nodiscard]] const RecordingLog& recording_log() const { return *recording_log_; }
+
+    /// Makes these terms and snapshots the only ones, durably and in one step. The previous file is
+    /// kept as recording.log.replaced.
+    void replace_recording_log(std::span<const RecordingLogEntry> entries);
 
     void signal_ready();
     /// About once a second.
@@ -48,6 +54,8 @@ class ModuleFiles {
     void migrate_candidate_term();
 
     platform::Platform platform_;
+    std::string directory_;
+    std::int32_t file_sync_level_;
     std::optional<memory::ClusterMarkFile> mark_file_;
     std::optional<memory::DistinctErrorLog> error_log_;
     std::optional<NodeStateFile> node_state_;

@@ -35,6 +35,11 @@ Recovery::~Recovery() {
     if (request_id_ != -1) core_.archive->abandon(request_id_);
 }
 
+bool Recovery::poll_plan() {
+    if (state_ < State::planned) (void)poll();
+    return state_ >= State::planned;
+}
+
 bool Recovery::poll() {
     switch (state_) {
         case State::stop_stale_recording:
@@ -45,6 +50,10 @@ bool Recovery::poll() {
             break;
         case State::plan:
             make_plan();
+            break;
+        case State::planned:
+            begin_recovery_counter();
+            state_ = State::await_recovery_counter;
             break;
         case State::await_recovery_counter:
             await_recovery_counter();
@@ -120,11 +129,11 @@ void Recovery::begin_plan() {
 void Recovery::make_plan() {
     if (!query_->poll(core_.now_ns())) return;
     plan_ = query_->plan();
+    extent_ = query_->extent().value_or(LogRecordingExtent{});
     query_.reset();
     check_log_reaches_snapshot();
     if (plan_.log) core_.log_recording_id = plan_.log->recording_id;
-    begin_recovery_counter();
-    state_ = State::await_recovery_counter;
+    state_ = State::planned;
 }
 
 /// After a power failure, or with an old copy of the archive, it may not.

@@ -35,15 +35,19 @@ class Recovery {
     Recovery(const Recovery&) = delete;
     Recovery& operator=(const Recovery&) = delete;
 
+    /// Goes as far as the plan, of which the services notice nothing.
+    [[nodiscard]] bool poll_plan();
     [[nodiscard]] bool poll();
-    /// Once poll() was true.
+    /// Once poll_plan() was true.
     [[nodiscard]] const RecoveryPlan& plan() const { return plan_; }
+    [[nodiscard]] const LogRecordingExtent& extent() const { return extent_; }
 
   private:
     enum class State : std::uint8_t {
         stop_stale_recording,
         look_for_lost_log,
         plan,
+        planned,
         await_recovery_counter,
         load_snapshot,
         await_services,
@@ -69,6 +73,7 @@ class Recovery {
     std::optional<archive::RecordingDescriptor> lost_log_;
     std::optional<RecoveryPlanQuery> query_;
     RecoveryPlan plan_;
+    LogRecordingExtent extent_;
     client::AsyncResource<client::Counter> recovery_counter_;
     std::unique_ptr<SnapshotLoader> loader_;
 };

@@ -7,6 +7,16 @@
 
 namespace tern::cluster {
 
+LogRecordingExtent extent_of(const archive::RecordingDescriptor& descriptor) {
+    return {.recording_id = descriptor.recording_id,
+            .start_position = descriptor.start_position,
+            .stop_position = descriptor.stop_position,
+            .initial_term_id = descriptor.initial_term_id,
+            .term_buffer_length = descriptor.term_buffer_length,
+            .mtu_length = descriptor.mtu_length,
+            .session_id = descriptor.session_id};
+}
+
 RecoveryPlanQuery::RecoveryPlanQuery(archive::AsyncArchiveClient& archive,
                                      RecordingLog& recording_log, std::int32_t service_count,
                                      std::int64_t recording_id, std::int64_t deadline_ns)
@@ -27,16 +37,10 @@ RecoveryPlanQuery::~RecoveryPlanQuery() {
 
 void RecoveryPlanQuery::describe() {
     extent_.reset();
-    request_id_ = archive_.list_recording(
-        recording_id_, [this](const archive::RecordingDescriptor& descriptor) {
-            extent_ = LogRecordingExtent{.recording_id = descriptor.recording_id,
-                                         .start_position = descriptor.start_position,
-                                         .stop_position = descriptor.stop_position,
-                                         .initial_term_id = descriptor.initial_term_id,
-                                         .term_buffer_length = descriptor.term_buffer_length,
-                                         .mtu_length = descriptor.mtu_length,
-                                         .session_id = descriptor.session_id};
-        });
+    request_id_ = archive_.list_recording(recording_id_,
+                                          [this](const archive::RecordingDescriptor& descriptor) {
+                                              extent_ = extent_of(descriptor);
+                                          });
 }
 
 bool RecoveryPlanQuery::poll(std::int64_t now_ns) {

@@ -14,6 +14,8 @@
 
 namespace tern::cluster {
 
+[[nodiscard]] LogRecordingExtent extent_of(const archive::RecordingDescriptor& descriptor);
+
 class RecoveryPlanQuery {
   public:
     /// `recording_id` of the log, or -1 for that of the last term row. Throws TimeoutError out of

@@ -24,7 +24,7 @@ bool StallDetector::is_stalled(const Sample& sample, std::span<const ClusterMemb
 bool StallDetector::can_others_serve(std::int64_t now_ns,
                                      std::span<const ClusterMember> members) const {
     const auto ready = std::ranges::count_if(members, [&](const ClusterMember& member) {
-        return member.id != leader_id_ && !member.is_busy &&
+        return member.id != leader_id_ && !member.is_busy && !member.abstains &&
                member.is_active(now_ns, heartbeat_timeout_ns_ / 2);
     });
     return std::cmp_greater_equal(ready, quorum_threshold(members.size()));

@@ -6,29 +6,10 @@
 
 #include "tern/base/math.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/whole_file.hpp"
 
 namespace tern::cluster {
 namespace {
-
-std::vector<std::byte> read(platform::Storage& storage, const std::string& path) {
-    const auto file = storage.open(path, platform::Access::read_only);
-    std::vector<std::byte> bytes(static_cast<std::size_t>(file->size()));
-    bytes.resize(file->read_at(0, bytes));
-    return bytes;
-}
-
-/// Under another name first: a crash leaves the old file or the new one.
-void replace(platform::Storage& storage, const std::string& directory, const std::string& path,
-             ConstBytes content) {
-    const std::string temporary = path + ".tmp";
-    {
-        const auto file = storage.create(temporary, {.exclusive = false});
-        file->write_at(0, content);
-        file->sync(true);
-    }
-    storage.rename(temporary, path);
-    storage.sync_directory(directory);
-}
 
 std::int64_t length(const RecordingLogEntry& row) {
     constexpr auto kFixed = RecordingLog::kMaxEntryLength - RecordingLog::kMaxEndpointLength;
@@ -69,16 +50,17 @@ bool sort_recording_log(platform::Storage& storage, const std::string& directory
     const auto path = platform::join_path(directory, kRecordingLogFileName);
     const RecordingLog log(storage, directory, RecordingLog::Open::read_only, 0);
     if (is_sorted(log.entries())) return false;
-    replace(storage, directory, path, in_order(log.entries(), read(storage, path)));
+    replace_whole_file(storage, directory, path,
+                       in_order(log.entries(), read_whole_file(storage, path)));
     return true;
 }
 
 void seed_recording_log_from_snapshot(platform::Storage& storage, const std::string& directory) {
     const auto path = platform::join_path(directory, kRecordingLogFileName);
-    const auto old = read(storage, path);
+    const auto old = read_whole_file(storage, path);
     auto rows =
         newest_snapshots(RecordingLog(storage, directory, RecordingLog::Open::read_only, 0));
-    replace(storage, directory, path + ".bak", old);
+    replace_whole_file(storage, directory, path + ".bak", old);
     storage.remove(path);
     storage.sync_directory(directory);
     if (rows.empty()) return;

@@ -486,6 +486,11 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_backup_snapshots", MetricType::counter,
       "Snapshots that the backup has fetched"},
      LabelSource::cluster},
+    {cluster::kRecoveryStageTypeId,
+     {"aeron_cluster_recovery_stage", MetricType::gauge,
+      "0 for a voter; 1 waiting for the other members, 2 copying a snapshot, 3 catching up, 4 "
+      "refused because its data has no cluster identity"},
+     LabelSource::cluster},
     {cluster::kLeaderCommitPositionTypeId,
      {"aeron_cluster_leader_commit_position_bytes", MetricType::gauge,
       "Highest commit position that the member's leader has announced"},

@@ -14,9 +14,11 @@ namespace tern::cluster {
 /// Members are named by their index in the member list.
 class Ballot {
   public:
-    Ballot(rules::Term term, std::size_t member_count, std::size_t own_index)
+    /// A candidate that is still recovering needs a quorum without its own vote.
+    Ballot(rules::Term term, std::size_t member_count, std::size_t own_index, bool is_voter)
         : term_(term), voters_(member_count) {
-        voters_[own_index] = {.is_asked = true, .vote = true};
+        voters_[own_index] = {.is_asked = true,
+                              .vote = is_voter ? std::optional(true) : std::nullopt};
     }
 
     [[nodiscard]] rules::Term term() const { return term_; }

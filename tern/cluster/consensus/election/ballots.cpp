@@ -49,6 +49,7 @@ int Election::publish_canvass() {
 int Election::canvass() {
     if (truncation_position_ != kNullPosition) return truncate();
     const int work = publish_canvass();
+    if (work > 0) check_log_can_continue();
     if (!may_nominate()) return work;
     // Whoever is first needs no luck, unless luck is all that is left.
     const auto most_ns = static_cast<std::uint64_t>(core_.ctx.election_timeout_ns) / 2 + 1;
@@ -62,12 +63,13 @@ bool Election::may_nominate() const {
     const auto& ctx = core_.ctx;
     if (ctx.appointed_leader_id != -1 && ctx.appointed_leader_id != ctx.member_id) return false;
     const auto now_ns = core_.now_ns();
-    if (core_.is_standing_aside()) return false;
+    if (core_.is_standing_aside() || !core_.standing.is_voter()) return false;
     const auto& own = core_.own_member();
     if (is_unanimous_candidate(core_.members, own, closed_leader_id_)) return true;
     const auto heard_ns = core_.time_of_last_leader_update_ns;
+    const auto waiting_ns = core_.standing.waiting_since_ns().value_or(state_entry_ns_);
     const bool is_time = is_canvass_extended_
-                             ? now_ns >= state_entry_ns_ + ctx.startup_canvass_timeout_ns
+                             ? now_ns >= waiting_ns + ctx.startup_canvass_timeout_ns
                              : !heard_ns || now_ns >= *heard_ns + ctx.leader_heartbeat_timeout_ns;
     return is_time &&
            (is_quorum_candidate(core_.members, own) || planted(Fault::vote_for_shorter_log));
@@ -77,7 +79,8 @@ bool Election::may_nominate() const {
 bool Election::is_first_choice() const {
     const auto& own = core_.own_member();
     return std::ranges::none_of(core_.members, [&](const ClusterMember& other) {
-        if (other.id == own.id || other.log_position == kNullPosition) return false;
+        if (other.id == own.id || other.log_position == kNullPosition || other.abstains)
+            return false;
         const int compared = compare_log(other.leadership_term_id, other.log_position,
                                          own.leadership_term_id, own.log_position);
         return compared > 0 || (compared == 0 && other.id < own.id);
@@ -93,7 +96,8 @@ int Election::nominate() {
     if (core_.now_ns() < nomination_ns_) return publish_canvass();
     const bool is_reused = planted(Fault::candidate_term_reused) && has_lost_ballot_;
     if (!is_reused) core_.terms.nominate(persister());
-    ballot_.emplace(core_.terms.candidate_term(), core_.members.size(), core_.own_index);
+    ballot_.emplace(core_.terms.candidate_term(), core_.members.size(), core_.own_index,
+                    core_.standing.is_voter());
     core_.set_role(Role::candidate);
     set_state(ElectionState::candidate_ballot);
     return 1 + request_votes();
@@ -164,6 +168,7 @@ void Election::on_request_vote(const ClusterMember& candidate, const msg::Reques
                                 rules::Position(request.log_position)};
     if (planted(Fault::longer_log_wins)) theirs.term = log_end().term;
     if (planted(Fault::vote_for_shorter_log)) theirs = log_end();
+    if (!core_.standing.may_vote_for(theirs)) return;
     const bool is_free = state_ == ElectionState::canvass || state_ == ElectionState::nominate ||
                          state_ == ElectionState::candidate_ballot ||
                          state_ == ElectionState::follower_ballot;

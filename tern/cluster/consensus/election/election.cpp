@@ -316,6 +316,7 @@ void Election::complete() {
                        static_cast<std::int64_t>(NodeControlToggle::neutral));
     core_.advance_commit_position(log_position_);
     core_.terms.on_commit_position(rules::Position(log_position_));
+    core_.standing.update(log_end(), core_.committed_log());
     parts_.ingress.connect();
     set_state(ElectionState::closed);
     if (core_.ctx.on_elected) core_.ctx.on_elected(core_.role, term_id());

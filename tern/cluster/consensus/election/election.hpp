@@ -66,6 +66,12 @@ class Election {
                                 const wire::cluster::NewLeadershipTerm& message);
     void on_commit_position(const wire::cluster::CommitPosition& message);
     void on_recording_signal(const archive::RecordingSignal& signal);
+    /// Where this member's log ends; empty while that is being determined or changed.
+    [[nodiscard]] std::optional<rules::LogEnd> known_log_end() const {
+        const bool is_known =
+            state_ != ElectionState::init && truncation_position_ == kNullPosition;
+        return is_known ? std::optional(log_end()) : std::nullopt;
+    }
     /// Nullopt unless it waits for a part of the log.
     [[nodiscard]] std::optional<LogProgress> progress() const;
 
@@ -124,6 +130,7 @@ class Election {
     // Follower.
     void begin_following(ClusterMember& leader, const wire::cluster::NewLeadershipTerm& message);
     [[nodiscard]] bool is_leader_silent() const;
+    void check_log_can_continue();
     void check_truncation(std::int64_t position) const;
     void begin_truncation(std::int64_t position);
     int truncate();
@@ -173,6 +180,7 @@ class Election {
     std::int32_t closed_leader_id_;
     ElectionState state_ = ElectionState::init;
     InitStep init_step_;
+    std::int64_t begin_ns_ = core_.now_ns();
     std::int64_t state_entry_ns_ = 0;
     std::int64_t retry_ns_ = 0;  // INIT only withdraws before
     std::int64_t next_due_ns_ = 0;

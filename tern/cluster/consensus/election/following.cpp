@@ -9,6 +9,7 @@
 #include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/election/announcement_message.hpp"
 #include "tern/cluster/consensus/election/election.hpp"
+#include "tern/cluster/consensus/install/snapshot_sources.hpp"
 
 namespace tern::cluster {
 
@@ -72,6 +73,7 @@ void Election::on_recording_signal(const archive::RecordingSignal& signal) {
 
 /// What the leader says of the term after this log's last one tells what is missing, or too much.
 void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTerm& message) {
+    check_log_can_continue();
     if (message.log_leadership_term_id != log_leadership_term_id_) {
         // It has not answered for this log yet: ask.
         begin_canvass();
@@ -111,10 +113,36 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
         case rules::FollowStep::Kind::ask_again:
             return begin_canvass();
         case rules::FollowStep::Kind::invalid:
+            if (!core_.standing.is_voter()) {  // A power failure has left only a part of the log.
+                throw DamagedData("the log ends before the last term that recording.log lists");
+            }
             throw Error(
                 fmt::format("invalid newLeadershipTerm - this.appendPosition={} < "
                             "termBaseLogPosition={} and nextLeadershipTermId=-1",
                             append_position_, message.term_base_log_position));
+    }
+}
+
+/// Services load a snapshot only when they start, so a member that needs one has to restart.
+void Election::check_log_can_continue() {
+    const auto* leader = core_.standing.peers().first([&](const PeerStatus& peer) {
+        return peer.has(status_flags::kElected) && peer.asked_ns >= begin_ns_ &&
+               peer.identity == core_.standing.state().identity;
+    });
+    if (leader == nullptr || planted(Fault::snapshot_not_installed)) return;
+    if (is_before_log_of(*leader, log_end())) {
+        core_.standing.set_pending(PendingInstall::snapshot);
+        throw RestartNeeded(fmt::format(
+            "its log ends at position {}, and the leader's begins at {}. It will copy a snapshot "
+            "from the other members",
+            append_position_, leader->log.start_position));
+    }
+    const auto start_position = core_.log_extent.get().start_position;
+    if (start_position > core_.commit_position &&
+        leader->testimony.office == rules::Office::leader) {
+        throw DamagedData(fmt::format(
+            "the log begins at position {}, but the services have only got as far as {}",
+            start_position, core_.commit_position));
     }
 }
 
@@ -130,6 +158,18 @@ void Election::check_truncation(std::int64_t position) const {
             "snapshot at {}: the other members have lost what was committed. Put their "
             "directories back, or go on without it, with cluster-tool invalidate-latest-snapshot",
             position, snapshots.front().log_position));
+    }
+    core_.save_committed_position();
+    if (const auto committed = core_.standing.committed_position(); position < committed) {
+        throw fatal_error(fmt::format(
+            "the leader's log has other entries from position {} on, but this member knows that "
+            "its own log is committed up to {}. The other members have lost committed entries, and "
+            "nothing was truncated here. To keep this log, stop all members, run `tern "
+            "cluster-tool "
+            "{} recover --accept-loss`, and start the others with empty directories. To give it "
+            "up, "
+            "move this member's cluster and archive directories away",
+            position, committed, core_.files.directory()));
     }
     if (position < core_.commit_position) {
         throw fatal_error(fmt::format(

@@ -94,7 +94,10 @@ msg::NewLeadershipTerm Election::announcement(std::int64_t log_term_id) const {
 
 /// Not before the log's session is known, which followers ask for.
 void Election::answer(const ClusterMember& member, std::int64_t log_term_id) {
-    if (core_.leader_log->publication() != nullptr) core_.send(member, announcement(log_term_id));
+    if (core_.leader_log->publication() == nullptr) return;
+    // This log cannot show where that member's log went astray, so the member needs a snapshot.
+    if (core_.log_extent.begins_after(log_term_id)) return;
+    core_.send(member, announcement(log_term_id));
 }
 
 /// Who leads, and what a quorum has: now and then, and when there is news.

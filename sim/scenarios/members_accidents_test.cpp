@@ -1,0 +1,432 @@
+// Accidents to the directories of one member: a lost disk, another cluster's data, an old copy, a
+// power failure without fsync. The cluster must give the right answer or none.
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+
+#include "sim/scenarios/members_story.hpp"
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/tool/member_state_edits.hpp"
+#include "tern/cluster/whole_file.hpp"
+
+namespace tern::sim {
+namespace {
+
+using StagedMember = MembersStage::Member;
+
+/// A serving cluster of three, with its members named by their roles at the start.
+struct Trio : ServingCluster {
+    explicit Trio(Run& run, const MembersSpec& spec = {}) : ServingCluster(run, spec), run(run) {
+        await_all_active();
+        leader = &await_leader();
+        first = &members()[static_cast<std::size_t>((leader->id + 1) % 3)];
+        second = &members()[static_cast<std::size_t>((leader->id + 2) % 3)];
+    }
+
+    /// `second` stops, and the other two commit entries that it lacks.
+    void leave_second_behind() {
+        lose(*second, true);
+        for (int i = 0; i < 10; ++i) serve_again("without one follower");
+    }
+    void expect_no_leader(const char* when) {
+        for (int i = 0; i < 150; ++i) {  // longer than a restart after a kill, and every timeout
+            pass(100 * kNanosPerMilli);
+            if (ServingCluster::leader() != nullptr)
+                run.violation(fmt::format("a leader {}", when));
+        }
+    }
+    void stop(StagedMember& member) {
+        member.node->ask_to_end();
+        run.await("it to stop", kStoryPatienceNs, [&] { return !member.node->is_running(); });
+    }
+    void await_voters() {
+        await_all_active();
+        run.await("all to be voters", kStoryPatienceNs, [&] {
+            return std::ranges::all_of(members(), [](auto& one) { return one.node->is_voter; });
+        });
+    }
+    void end() {
+        bring_back();
+        await_voters();
+        serve_again("by all");
+        finish();
+    }
+
+    Run& run;
+    StagedMember* leader;
+    StagedMember* first;
+    StagedMember* second;
+};
+
+/// Runs `action` as a tool on the member's host.
+auto on_host(StagedMember& member, auto&& action) {
+    return action(member.host->start("tool").platform(), member.node->layout().cluster_directory());
+}
+
+cluster::MemberState state_of(StagedMember& member) {
+    return on_host(member, [](platform::Platform platform, const std::string& directory) {
+        return cluster::MemberStateFile(platform.storage, directory)
+            .state()
+            .value_or(cluster::MemberState{});
+    });
+}
+
+void remove_state(StagedMember& member) {
+    on_host(member, [](platform::Platform platform, const std::string& directory) {
+        platform.storage.remove(platform::join_path(directory, cluster::kMemberStateFileName));
+    });
+}
+
+void set_boot_id(StagedMember& member, std::string_view id) {
+    on_host(member, [&](platform::Platform platform, const std::string&) {
+        const std::string directory = "/proc/sys/kernel/random";
+        platform.storage.create_directories(directory, platform::Visibility::shared);
+        cluster::replace_whole_file(platform.storage, directory, directory + "/boot_id",
+                                    std::as_bytes(std::span(id)));
+    });
+}
+
+bool has_line(const std::vector<std::string>& lines, std::string_view part) {
+    return std::ranges::any_of(lines, [&](const std::string& line) { return line.contains(part); });
+}
+
+void await_error(Run& run, StagedMember& member, const std::string& part) {
+    member.node->set_may_fail(true);
+    run.await("the error: " + part, kStoryPatienceNs, [&] {
+        if (has_line(member.node->findings(), part)) return true;
+        if (!member.node->is_running()) member.node->start();
+        return false;
+    });
+}
+
+std::int64_t snapshots_taken(StagedMember& member) {
+    return member.node->node()->module()->status().snapshot_count;
+}
+
+/// The story must end badly with the fault planted, for one of the seeds with which it ends well.
+void expect_to_depend_on(Fault fault, void (*story)(Run& run)) {
+    expect_to_work(story);
+#ifdef TERN_PLANTED_FAULTS
+    const PlantedFault planted(fault);
+    bool is_found = false;
+    for (std::uint64_t seed = 1; seed <= 3 && !is_found; ++seed) {
+        is_found = !play({"", "", "", story}, {.seed = seed}).is_good();
+    }
+    EXPECT_TRUE(is_found) << to_string(fault);
+#else
+    (void)fault;
+#endif
+}
+
+// --- lost disks
+
+TEST(ALostDisk, DoesNotMakeAQuorumWithAMemberThatIsBehind) {
+    expect_to_depend_on(Fault::recovering_member_votes, [](sim::Run& run) {
+        Trio trio(run);
+        trio.leave_second_behind();
+        trio.lose(*trio.leader, true);
+        trio.wipe(*trio.first);
+        trio.start_all();
+        trio.expect_no_leader("without the acknowledged entries");
+        if (!has_line(trio.first->node->notices, "may have forgotten")) run.violation("no notice");
+        trio.end();
+    });
+}
+
+TEST(ALostDisk, IsRememberedAcrossARestartDuringTheCatchUp) {
+    expect_to_depend_on(Fault::standing_forgotten, [](sim::Run& run) {
+        Trio trio(run);
+        trio.lose(*trio.leader, true);  // The next term's entries come by catch-up.
+        trio.serve_again("in a second term");
+        trio.bring_back();
+        trio.await_voters();
+        auto& leader = trio.await_leader();
+        auto& wiped = *trio.follower();
+        trio.wipe(wiped);
+        wiped.node->start();
+        run.await("it to have a part of the log", kStoryPatienceNs, [&] {
+            auto* node = wiped.node->node();
+            return node != nullptr && node->module()->status().last_recorded_term_id >= 0;
+        });
+        wiped.node->kill();
+        trio.lose(leader, true);
+        trio.start_all();
+        trio.pass(kNanosPerSecond);
+        trio.expect_no_leader("with the vote of a member that has not caught up");
+        trio.end();
+    });
+}
+
+TEST(ALostDisk, OfOneMemberOfTwoIsReplacedFromTheOther) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.members = 2});
+        cluster.snapshot(run);
+        cluster.wipe(cluster.await_leader());
+        cluster.serve_again("after the loss");
+        cluster.finish();
+    });
+}
+
+TEST(ALostDisk, VotesAtOnceIfTheSettingSaysSo) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, {.settings = {{"tern.cluster.recovering.member.votes", "true"}}});
+        trio.leave_second_behind();
+        trio.wipe(*trio.first);
+        trio.serve_again("by the last that has the log, and an empty one");
+        trio.end();
+    });
+}
+
+TEST(ALostQuorum, StopsTheClusterUntilAnOperatorAcceptsTheLoss) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.snapshot(run);
+        const auto identity = state_of(*trio.leader).identity;
+        trio.wipe(*trio.first);
+        trio.wipe(*trio.second);
+        trio.start_all();
+        trio.pass(2 * kNanosPerSecond);
+        trio.expect_no_leader("after the loss of a quorum");
+        EXPECT_TRUE(has_line(trio.first->node->notices, "recover --accept-loss"));
+        trio.stop(*trio.leader);
+        const auto next = on_host(*trio.leader, cluster::accept_loss);
+        trio.serve_again("from the last log");
+        trio.await_voters();
+        trio.pass(kNanosPerSecond);
+        EXPECT_NE(next, identity);
+        for (auto& member : trio.members()) EXPECT_EQ(state_of(member).identity, next);
+        EXPECT_FALSE(state_of(*trio.leader).accepts_loss);
+        trio.end();
+    });
+}
+
+TEST(ANewCluster, WaitsForAllItsMembersOrForABootstrap) {
+    expect_to_work([](sim::Run& run) {
+        MembersStage stage(in_fair_weather(run),
+                           {.settings = {{"tern.cluster.founding.needs.all", "true"}}});
+        stage.lose(stage.members()[0], true);
+        stage.start_all();
+        stage.pass(4 * kNanosPerSecond);
+        EXPECT_EQ(stage.leader(), nullptr);
+        on_host(stage.members()[2], [](platform::Platform platform, const std::string& directory) {
+            (void)platform.storage.create(
+                platform::join_path(directory, cluster::kBootstrapFileName), {});
+        });
+        stage.serve_again("by a majority");
+        stage.bring_back();
+        stage.finish();
+    });
+}
+
+// --- power failures and old copies
+
+TEST(APowerFailureWithoutFsync, MakesTheMemberCatchUpBeforeItVotes) {
+    expect_to_depend_on(Fault::power_loss_unnoticed, [](sim::Run& run) {
+        Trio trio(run);
+        const auto on_disk = trio.first->host->disk().keep("/tern");
+        trio.leave_second_behind();
+        trio.lose(*trio.leader, true);
+        trio.first->node->kill();
+        trio.first->host->disk().bring_back("/tern", on_disk);
+        set_boot_id(*trio.first, "the next boot");
+        trio.start_all();
+        trio.expect_no_leader("without the acknowledged entries");
+        trio.end();
+    });
+}
+
+TEST(APowerFailureWithoutFsync, OfAllMembersEndsWhenAllAreBack) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        for (auto& member : trio.members()) {
+            member.node->kill();
+            set_boot_id(member, "the next boot");
+        }
+        trio.lose(*trio.second, true);
+        trio.start_all();
+        trio.expect_no_leader("while a member is missing");
+        trio.end();
+    });
+}
+
+TEST(AnOldCopy, ThatNobodyMarksCannotMakeAMemberTruncateCommittedEntries) {
+    expect_to_depend_on(Fault::committed_position_forgotten, [](sim::Run& run) {
+        Trio trio(run);
+        trio.stop(*trio.first);
+        const auto copy = trio.first->host->disk().keep("/tern");
+        trio.await_all_active();
+        trio.leave_second_behind();
+        for (auto& client : trio.clients()) client->kill();
+        trio.stop(*trio.leader);
+        trio.stop(*trio.first);
+        trio.first->host->disk().bring_back("/tern", copy);
+        trio.first->node->start();
+        trio.second->node->start();
+        // One of the two wins a ballot. The other then stops, so that nothing is committed.
+        const auto is_elected = [](const StagedMember* member) {
+            auto* node = member->node->node();
+            return node != nullptr && node->module()->status().role == cluster::Role::leader;
+        };
+        run.await("a ballot to be won", kStoryPatienceNs,
+                  [&] { return is_elected(trio.first) || is_elected(trio.second); });
+        (is_elected(trio.first) ? trio.second : trio.first)->node->kill();
+        await_error(run, *trio.leader, "nothing was truncated here");
+    });
+}
+
+// --- other clusters
+
+TEST(AnotherClustersDirectory, IsRefusedAndLeftAsItIs) {
+    expect_to_depend_on(Fault::foreign_message_accepted, [](sim::Run& run) {
+        Trio trio(run);
+        auto& stranger = *trio.first;
+        trio.stop(stranger);
+        const auto ours = state_of(stranger).identity;
+        // Its data becomes that of a cluster that has seen more elections.
+        const auto theirs =
+            on_host(stranger, [](platform::Platform platform, const auto& directory) {
+                cluster::RecordingLog log(platform.storage, directory,
+                                          cluster::RecordingLog::Open::create_or_read_write, 1);
+                const auto last = *log.find_last_term();
+                log.ensure_coherent(last.recording_id, 0, 0, last.leadership_term_id + 5,
+                                    last.term_base_log_position, -1, 0);
+                return cluster::accept_loss(platform, directory);
+            });
+        trio.stop(*trio.leader);
+        stranger.node->set_may_fail(true);
+        stranger.node->start();
+        trio.pass(4 * kNanosPerSecond);
+        if (trio.ServingCluster::leader() != nullptr) run.violation("the stranger took part");
+        trio.leader->node->start();
+        await_error(run, stranger,
+                    fmt::format("has cluster identity {}, but the other members have {}",
+                                cluster::to_string(theirs), cluster::to_string(ours)));
+        if (state_of(stranger).identity != theirs) run.violation("its identity was changed");
+        trio.wipe(stranger);
+        trio.end();
+    });
+}
+
+TEST(AClusterWithoutAnIdentity, GetsOneAndThenRefusesALogThatHasNone) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.end_all(run);
+        for (auto& member : trio.members()) remove_state(member);
+        const auto backup = trio.first->host->disk().keep("/tern");
+        trio.lose(*trio.second, true);
+        trio.serve_again("by two members, which need no identity");
+        EXPECT_FALSE(state_of(*trio.first).identity.is_set());
+        trio.bring_back();
+        trio.await_voters();
+        trio.pass(kNanosPerSecond);
+        const auto identity = state_of(*trio.first).identity;
+        EXPECT_TRUE(identity.is_set());
+        for (auto& member : trio.members()) EXPECT_EQ(state_of(member).identity, identity);
+
+        trio.stop(*trio.first);
+        trio.first->host->disk().bring_back("/tern", backup);
+        await_error(run, *trio.first, "mark-recovering");
+        run.await("it to exit", kStoryPatienceNs, [&] { return !trio.first->node->is_running(); });
+        on_host(*trio.first, [](platform::Platform platform, const std::string& directory) {
+            cluster::mark_recovering(platform.storage, directory);
+        });
+        trio.end();
+        EXPECT_EQ(state_of(*trio.first).identity, identity);
+    });
+}
+
+// --- snapshots
+
+TEST(AnEmptyMember, CopiesTheLatestSnapshotInsteadOfRetakingEach) {
+    expect_to_depend_on(Fault::snapshot_not_installed, [](sim::Run& run) {
+        Trio trio(run);
+        for (int i = 0; i < 3; ++i) trio.snapshot(run);
+        trio.wipe(*trio.first);
+        trio.await_voters();
+        if (snapshots_taken(*trio.first) != 0) return run.violation("it has retaken snapshots");
+        EXPECT_TRUE(
+            has_line(trio.first->node->notices, fmt::format("from member {}", trio.second->id)));
+        trio.end();
+    });
+}
+
+TEST(AMemberBehindTheLeadersLog, RestartsCopiesASnapshotAndDeletesItsOldLog) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        // `second` is left behind while both others are replaced, so neither has the early log.
+        trio.stop(*trio.second);
+        const auto early = trio.second->host->disk().keep("/tern");
+        trio.await_all_active();
+        trio.serve_again("for a while");
+        trio.snapshot(run);
+        for (auto* member : {trio.first, trio.leader}) {
+            trio.wipe(*member);
+            trio.await_voters();
+        }
+        trio.stop(*trio.second);
+        trio.second->host->disk().bring_back("/tern", early);
+        const auto old_log = trio.second->node->log_recording_id();
+        trio.await_voters();
+        trio.pass(2 * kNanosPerSecond);
+        EXPECT_TRUE(has_line(trio.second->node->notices, "copying the snapshot"));
+        EXPECT_NE(trio.second->node->log_recording_id(), old_log);
+        on_host(*trio.second, [&](platform::Platform platform, const std::string&) {
+            const auto files =
+                platform.storage.list(trio.second->node->layout().archive_directory());
+            EXPECT_TRUE(std::ranges::none_of(files, [&](const std::string& name) {
+                return name.starts_with(fmt::format("{}-", old_log));
+            }));
+        });
+        trio.end();
+    });
+}
+
+TEST(ADamagedStateFile, MakesTheMemberReplaceItsData) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        for (const bool has_snapshot : {false, true}) {
+            if (has_snapshot) trio.snapshot(run);
+            trio.stop(*trio.first);
+            on_host(*trio.first, [](platform::Platform platform, const std::string& directory) {
+                const auto path = platform::join_path(directory, cluster::kMemberStateFileName);
+                auto bytes = cluster::read_whole_file(platform.storage, path);
+                bytes[20] ^= std::byte{1};
+                cluster::replace_whole_file(platform.storage, directory, path, bytes);
+            });
+            const auto old_log = trio.first->node->log_recording_id();
+            trio.await_voters();
+            EXPECT_NE(trio.first->node->log_recording_id(), old_log);
+        }
+        trio.end();
+    });
+}
+
+/// The power fails after a growing number of the member's changes to its disk, until it gets
+/// through.
+TEST(AnInstallation, SurvivesAPowerFailureAtAnyPoint) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, {.sync_level = 1});
+        trio.snapshot(run);
+        auto& disk = trio.first->host->disk();
+        for (auto writes = run.prng().between({1, 9});; writes += 9) {
+            trio.wipe(*trio.first);
+            auto left = writes;
+            disk.on_change([&](const std::string& path) {
+                if (!path.contains("mark") && left > 0 && --left == 0) disk.lose_power();
+            });
+            trio.first->node->start();
+            run.await("the power failure", kStoryPatienceNs,
+                      [&] { return left == 0 || trio.first->node->is_voter; });
+            disk.on_change({});
+            if (left > 0 || run.is_violated()) break;
+            trio.first->host->crash();
+            trio.await_voters();
+        }
+        trio.end();
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim

@@ -1,0 +1,33 @@
+#pragma once
+// Deletes the recordings that an installation has left behind: the parts of a copy that failed, and
+// the data that a copy has replaced (CON-20.3). A recording that recording.log lists is never
+// deleted.
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+
+#include "tern/cluster/consensus/module_core.hpp"
+
+namespace tern::cluster {
+
+class RecordingCleanup {
+  public:
+    static constexpr int kMaxAttempts = 10;
+
+    explicit RecordingCleanup(ModuleCore& core) : core_(core) {}
+
+    /// Returns true when nothing is left to delete.
+    bool poll();
+    void cancel();
+
+  private:
+    void drop_first();
+
+    ModuleCore& core_;
+    std::int64_t request_id_ = -1;
+    std::int64_t retry_ns_ = INT64_MIN;
+    int attempts_ = 0;
+};
+
+}  // namespace tern::cluster

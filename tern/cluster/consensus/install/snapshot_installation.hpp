@@ -1,0 +1,51 @@
+#pragma once
+// Replaces this member's data with a peer's snapshot (CON-20.2): copies the snapshot's recordings,
+// starts an empty recording of the log at the snapshot's position, and replaces recording.log. Only
+// that last step changes what the member would start from. The election then fetches the log.
+//
+// A state machine; failures are thrown as Error. Thread safety: the module's thread.
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "tern/client/async_resource.hpp"
+#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/recording_replication.hpp"
+
+namespace tern::cluster {
+
+class SnapshotInstallation {
+  public:
+    /// `source` has a snapshot.
+    SnapshotInstallation(ModuleCore& core, const Peer& source);
+    ~SnapshotInstallation();
+    SnapshotInstallation(const SnapshotInstallation&) = delete;
+    SnapshotInstallation& operator=(const SnapshotInstallation&) = delete;
+
+    void on_signal(const archive::RecordingSignal& signal);
+    /// Returns true when recording.log has been replaced.
+    [[nodiscard]] bool poll();
+
+  private:
+    [[nodiscard]] bool copy_next_recording();
+    [[nodiscard]] bool start_log();
+    void stage(std::int64_t recording_id);
+    void report_progress();
+
+    ModuleCore& core_;
+    const ClusterMember& member_;
+    PeerStatus source_;
+    std::vector<RecordingLogEntry> entries_;  // of the new recording.log
+    std::optional<RecordingReplication> replication_;
+    client::AsyncResource<client::ExclusivePublication> log_publication_;
+    std::optional<LogRecording> log_recording_;
+    std::int64_t log_deadline_ns_ = 0;
+    std::int64_t copied_bytes_ = 0;
+    std::int64_t next_report_ns_;
+};
+
+/// Replaces recording.log. The recordings that it listed are deleted once the member has caught up.
+void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entries);
+
+}  // namespace tern::cluster

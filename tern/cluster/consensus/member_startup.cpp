@@ -1,0 +1,156 @@
+#include "tern/cluster/consensus/member_startup.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/install/snapshot_sources.hpp"
+
+namespace tern::cluster {
+
+MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup)
+    : core_(core),
+      cleanup_(cleanup),
+      retry_delay_(
+          core.ctx.election_status_interval_ns,
+          std::max(core.ctx.election_status_interval_ns, core.ctx.leader_heartbeat_timeout_ns)),
+      begin_ns_(core.now_ns()),
+      next_explanation_ns_(begin_ns_ + kNanosPerSecond) {
+    if (core_.standing.state().pending == PendingInstall::everything) {
+        log_end_ = kEmptyLog;
+        step_ = Step::await_admission;
+    } else {
+        recovery_.emplace(core_);
+    }
+}
+
+bool MemberStartup::poll() {
+    if (step_ == Step::plan) read_plan();
+    if (step_ == Step::await_admission) await_admission();
+    if (step_ == Step::install) install();
+    return step_ == Step::load && recovery_->poll();
+}
+
+void MemberStartup::on_signal(const archive::RecordingSignal& signal) {
+    if (installation_) installation_->on_signal(signal);
+}
+
+void MemberStartup::read_plan() {
+    if (!recovery_->poll_plan()) return;
+    log_end_ = {rules::Term(plan().last_leadership_term_id),
+                rules::Position(plan().appended_log_position)};
+    core_.log_extent.set(recovery_->extent());
+    step_ = has_installed_ ? Step::load : Step::await_admission;
+}
+
+void MemberStartup::await_admission() {
+    const auto& standing = core_.standing;
+    if (!standing.is_admitted()) {
+        if (core_.now_ns() >= next_explanation_ns_) explain(reason_to_wait());
+        return;
+    }
+    const bool needs_data =
+        standing.state().pending != PendingInstall::none || !standing.has_data();
+    step_ = needs_data && !core_.is_single_member() ? Step::install : Step::load;
+}
+
+void MemberStartup::install() {
+    if (!installation_) return choose_source();
+    try {
+        if (installation_->poll()) plan_again();
+    } catch (const Error& failure) {
+        // After a storage error, recording.log may be the old one or the new one.
+        if (failure.severity() == Severity::fatal ||
+            dynamic_cast<const platform::StorageError*>(&failure) != nullptr) {
+            throw;
+        }
+        installation_.reset();
+        ++failures_;
+        retry_ns_ = core_.now_ns() + retry_delay_.next(core_.now_ns());
+        core_.errors.event(
+            fmt::format("could not copy the snapshot: {}. Trying again, from another "
+                        "member if one has a snapshot",
+                        failure.what()));
+    }
+}
+
+bool MemberStartup::is_useful(const PeerStatus& source) const {
+    if (planted(Fault::snapshot_not_installed)) return false;
+    if (core_.standing.state().pending == PendingInstall::snapshot) {
+        return snapshot_end(source) > *log_end_;
+    }
+    // An Aeron member can only catch up from a leader that has the log from its beginning.
+    return !core_.standing.is_cluster_mixed() || source.log.start_position > 0 ||
+           source.snapshot.front().log_position == 0;
+}
+
+void MemberStartup::choose_source() {
+    if (core_.now_ns() < retry_ns_) return;
+    auto& standing = core_.standing;
+    const auto pending = standing.state().pending;
+    const auto sources = snapshot_sources(standing.peers(), standing.state().identity,
+                                          [&](const auto& source) { return is_useful(source); });
+    if (!sources.empty()) {
+        if (cleanup_.poll()) installation_.emplace(core_, sources[failures_ % sources.size()]);
+    } else if (pending == PendingInstall::everything) {
+        replace_data(core_, {});  // The whole log will come from the leader.
+        plan_again();
+    } else if (pending == PendingInstall::none ||
+               core_.now_ns() >= begin_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {
+        // If the member with the snapshot has gone, the others may need this one's vote.
+        standing.set_pending(PendingInstall::none);
+        step_ = Step::load;
+    }
+}
+
+void MemberStartup::plan_again() {
+    installation_.reset();
+    has_installed_ = true;
+    log_end_.reset();
+    recovery_.emplace(core_);
+    step_ = Step::plan;
+}
+
+std::string MemberStartup::reason_to_wait() const {
+    const auto& standing = core_.standing;
+    const auto& peers = standing.peers();
+    std::vector<std::int32_t> silent;
+    for (const auto& peer : peers.all()) {
+        if (!peer.status) silent.push_back(peer.id);
+    }
+    const auto missing = silent.empty()
+                             ? std::string()
+                             : fmt::format(" No reply from member {}.", fmt::join(silent, " or "));
+    const auto holds_data = [](const PeerStatus& peer) { return peer.testimony.has_data; };
+    if (!standing.has_data() && peers.count(holds_data) == 0) {
+        return fmt::format(
+            "this member has no data, and is waiting for the others to start.{} To found a new "
+            "cluster with only a majority of its members, run `tern cluster-tool {} bootstrap`",
+            missing, core_.files.directory());
+    }
+    const auto is_lost = [](const PeerStatus& peer) {
+        return peer.testimony.standing == rules::Standing::lost;
+    };
+    const bool is_own_lost = standing.state().standing == rules::Standing::lost;
+    if (peers.count(is_lost) + (is_own_lost ? 1U : 0U) >= peers.quorum()) {
+        return "a majority of the members have lost their data, so acknowledged commands may be "
+               "gone. To go on from the best remaining log, stop the member that has it and run "
+               "`tern cluster-tool DIR recover --accept-loss` there";
+    }
+    return fmt::format(
+        "this member may have forgotten votes or log entries, so it is waiting until a quorum of "
+        "the other members has a leader.{}",
+        missing);
+}
+
+/// Each reason is logged once.
+void MemberStartup::explain(const std::string& reason) {
+    next_explanation_ns_ = core_.now_ns() + kNanosPerSecond;
+    if (std::exchange(explanation_, reason) != reason) core_.notify(reason);
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,62 @@
+#pragma once
+// From a connected archive to a member that can hold an election (CON-2, CON-19, CON-20):
+//
+//     read the recovery plan -> be admitted -> install a snapshot -> load it, start the services
+//
+// A voter with usable data skips the two steps in the middle. They come before the services start,
+// because a service container loads a snapshot only then.
+//
+// A state machine; failures are thrown as Error and end the start. Thread safety: the module's
+// thread.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tern/base/retry_delay.hpp"
+#include "tern/cluster/consensus/install/recording_cleanup.hpp"
+#include "tern/cluster/consensus/install/snapshot_installation.hpp"
+#include "tern/cluster/consensus/recovery.hpp"
+
+namespace tern::cluster {
+
+class MemberStartup {
+  public:
+    MemberStartup(ModuleCore& core, RecordingCleanup& cleanup);
+
+    [[nodiscard]] bool poll();
+    void on_signal(const archive::RecordingSignal& signal);
+    /// Empty until the plan has been read.
+    [[nodiscard]] std::optional<rules::LogEnd> log_end() const { return log_end_; }
+    [[nodiscard]] bool is_installing() const { return step_ == Step::install; }
+    /// Once poll() has returned true.
+    [[nodiscard]] const RecoveryPlan& plan() const { return recovery_->plan(); }
+
+  private:
+    enum class Step : std::uint8_t { plan, await_admission, install, load };
+
+    void read_plan();
+    void await_admission();
+    void install();
+    void choose_source();
+    void plan_again();
+    [[nodiscard]] bool is_useful(const PeerStatus& source) const;
+    [[nodiscard]] std::string reason_to_wait() const;
+    void explain(const std::string& reason);
+
+    ModuleCore& core_;
+    RecordingCleanup& cleanup_;
+    Step step_ = Step::plan;
+    std::optional<Recovery> recovery_;
+    std::optional<rules::LogEnd> log_end_;
+    std::optional<SnapshotInstallation> installation_;
+    bool has_installed_ = false;
+    std::size_t failures_ = 0;
+    RetryDelay retry_delay_;
+    std::int64_t retry_ns_ = INT64_MIN;
+    std::int64_t begin_ns_;
+    std::int64_t next_explanation_ns_;
+    std::string explanation_;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,41 @@
+#pragma once
+// Where this member's recording of the log begins, and how its stream is laid out. Anybody can
+// purge the recording through the archive, so the archive is asked again when the answer matters.
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+
+#include "tern/cluster/consensus/replica_state.hpp"
+
+namespace tern::cluster {
+
+class LogExtent {
+  public:
+    explicit LogExtent(ReplicaState& replica) : replica_(replica) {}
+    LogExtent(const LogExtent&) = delete;
+    LogExtent& operator=(const LogExtent&) = delete;
+
+    /// The latest answer. Its recording id is -1 while there is no log.
+    [[nodiscard]] const LogRecordingExtent& get() const { return extent_; }
+    /// The earliest term in recording.log, or -1.
+    [[nodiscard]] std::int64_t first_term_id() const;
+    /// Whether this log has lost its beginning, and with it the end of that term.
+    [[nodiscard]] bool begins_after(std::int64_t term_id) const {
+        return extent_.start_position > 0 && term_id < first_term_id();
+    }
+
+    void set(const LogRecordingExtent& extent) { extent_ = extent; }
+    void refresh() { is_wanted_ = true; }
+    void poll();
+    void cancel();
+
+  private:
+    ReplicaState& replica_;
+    LogRecordingExtent extent_;
+    std::int64_t request_id_ = -1;
+    std::int64_t next_request_ns_ = INT64_MIN;
+    bool is_wanted_ = false;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,93 @@
+#pragma once
+// Which cluster this member belongs to, and whether it may vote (CON-19). This class owns
+// tern-state.dat, and applies the rules of identity and admission to what the peers report.
+//
+// The member of a single-member cluster has no such file, and is always a voter.
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tern/cluster/consensus/peers/identity_rules.hpp"
+#include "tern/cluster/consensus/replica_state.hpp"
+
+namespace tern::cluster {
+
+/// The member has stored what its next start must do, and has to stop so that its services do.
+class RestartNeeded : public Error {
+  public:
+    explicit RestartNeeded(const std::string& reason)
+        : Error("the member must restart: " + reason, kGenericError, Severity::fatal) {}
+};
+
+class MemberStanding {
+  public:
+    /// Works out what this member may have forgotten since it last ran.
+    explicit MemberStanding(ReplicaState& replica);
+
+    [[nodiscard]] const MemberState& state() const { return state_; }
+    [[nodiscard]] const PeerTable& peers() const { return peers_; }
+    /// Increases with every change that the peers should learn about at once.
+    [[nodiscard]] std::int32_t revision() const { return revision_; }
+    [[nodiscard]] bool has_data() const;
+    [[nodiscard]] bool is_voter() const { return state_.standing == rules::Standing::voter; }
+    /// Whether it may start its services and look for a leader.
+    [[nodiscard]] bool is_admitted() const { return is_voter() || admission_; }
+    [[nodiscard]] bool may_vote_for(rules::LogEnd candidate) const {
+        return is_voter() || (admission_ && admission_->may_vote_for(candidate));
+    }
+    /// If it had to be admitted: when it began to wait for the other members.
+    [[nodiscard]] std::optional<std::int64_t> waiting_since_ns() const {
+        return admission_ ? std::optional(start_ns_) : std::nullopt;
+    }
+    /// Whether a member runs Aeron, or a release of Tern without these rules.
+    [[nodiscard]] bool is_cluster_mixed() const;
+    /// The other members belong to a cluster that does not know this member's log.
+    [[nodiscard]] bool is_unrecognised() const;
+    /// What to put into the reply to the process that has this nonce.
+    [[nodiscard]] std::uint8_t status_flags_for(std::int64_t nonce) const;
+
+    /// Whether a message that claims to be from `sender_id` comes from this cluster.
+    [[nodiscard]] bool accepts(std::int32_t sender_id, std::optional<ClusterIdentity> stamp);
+    void on_query(std::int32_t sender_id, ClusterIdentity stamp);
+    void on_status(std::int32_t sender_id, PeerStatus status);
+
+    /// Draws the conclusions from the replies. `committed` is the part of `log` that is final.
+    /// Throws a fatal Error if this member's data is another cluster's, and RestartNeeded.
+    void update(rules::LogEnd log, std::optional<rules::LogEnd> committed);
+
+    /// Durable. A member that is to replace `everything` is no longer a voter.
+    void set_pending(PendingInstall pending);
+    void set_disposable_recordings(std::vector<std::int64_t> ids);
+
+    /// The log is known to be committed up to this position, from this run or an earlier one.
+    [[nodiscard]] std::int64_t committed_position() const;
+    void on_committed(std::int64_t position);
+    /// The member stops gracefully.
+    void close();
+
+  private:
+    [[nodiscard]] MemberState state_at_start() const;
+    [[nodiscard]] OwnView view() const;
+    [[nodiscard]] Founders founders();
+    void check_identity();
+    void seek_admission();
+    void settle_identity();
+    void report_foreign(std::int32_t sender_id, ClusterIdentity stamp);
+    void change(auto&& edit);
+
+    ReplicaState& replica_;
+    std::optional<MemberStateFile> file_;  // empty in a single-member cluster
+    MemberState state_;
+    PeerTable peers_;
+    std::optional<rules::Admission> admission_;
+    std::vector<std::int64_t> founder_nonces_;
+    std::int64_t start_ns_;
+    std::int64_t next_report_ns_ = INT64_MIN;
+    std::int32_t revision_ = 0;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,87 @@
+#include "tern/cluster/consensus/peers/peer_messages.hpp"
+
+#include <bit>
+#include <utility>
+
+namespace tern::cluster {
+namespace {
+
+/// Far beyond any real term, and low enough that counting on from it cannot overflow.
+constexpr std::int64_t kMaxTermId = INT64_MAX / 2;
+constexpr std::int64_t kLogFrameAlignment = 32;
+
+bool is_term_id(std::int64_t id) { return id >= -1 && id <= kMaxTermId; }
+
+/// The entries form one snapshot, in order, and the log can be continued from it.
+bool is_installable(const PeerStatus& status) {
+    if (status.snapshot.empty()) return true;
+    const auto& first = status.snapshot.front();
+    std::int32_t service_id = kConsensusModuleServiceId;
+    for (const auto& entry : status.snapshot) {
+        if (entry.service_id != service_id++ || entry.recording_id < 0 ||
+            entry.leadership_term_id != first.leadership_term_id ||
+            entry.term_base_log_position != first.term_base_log_position ||
+            entry.log_position != first.log_position) {
+            return false;
+        }
+    }
+    const bool has_log =
+        first.log_position == 0 ||
+        (status.log.term_buffer_length > 0 && status.log.mtu_length > 0 &&
+         std::has_single_bit(static_cast<unsigned>(status.log.term_buffer_length)));
+    return has_log && first.leadership_term_id >= 0 && is_term_id(first.leadership_term_id) &&
+           first.term_base_log_position >= 0 &&
+           first.log_position >= first.term_base_log_position &&
+           first.log_position % kLogFrameAlignment == 0;
+}
+
+}  // namespace
+
+std::optional<ClusterIdentity> read_stamp(ConstBytes message) {
+    const auto header = wire::MessageHeader::read(message);
+    if (!header ||
+        message.size() < wire::MessageHeader::kLength + header->block_length + sizeof(Stamp)) {
+        return std::nullopt;
+    }
+    const auto stamp = load<Stamp>(message.last(sizeof(Stamp)).data());
+    return stamp.magic == Stamp::kMagic ? std::optional(stamp.identity) : std::nullopt;
+}
+
+std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity identity) {
+    if (reply.standing > std::to_underlying(rules::Standing::lost) ||
+        reply.office > std::to_underlying(rules::Office::leader) ||
+        !is_term_id(reply.candidate_term_id) || !is_term_id(reply.log_term_id) ||
+        reply.log_position < 0 || reply.log_start_position < 0) {
+        return std::nullopt;
+    }
+    PeerStatus status{
+        .identity = identity,
+        .testimony = {.is_given = true,
+                      .accepts_loss = (reply.flags & status_flags::kAcceptsLoss) != 0,
+                      .has_data = (reply.flags & status_flags::kHasData) != 0,
+                      .standing = static_cast<rules::Standing>(reply.standing),
+                      .office = static_cast<rules::Office>(reply.office),
+                      .candidate_term = rules::Term(reply.candidate_term_id),
+                      .log = {rules::Term(reply.log_term_id), rules::Position(reply.log_position)}},
+        .nonce = reply.nonce,
+        .asked_ns = reply.query_sent_ns,
+        .flags = reply.flags,
+        .first_term_id = reply.first_term_id,
+        .log = {.start_position = reply.log_start_position,
+                .initial_term_id = reply.initial_term_id,
+                .term_buffer_length = reply.term_length,
+                .mtu_length = reply.mtu_length}};
+    for (const auto& entry : reply.snapshot) {
+        if (std::cmp_greater(status.snapshot.size(), kMaxServiceCount)) return std::nullopt;
+        status.snapshot.push_back({.recording_id = entry.recording_id,
+                                   .leadership_term_id = entry.leadership_term_id,
+                                   .term_base_log_position = entry.term_base_log_position,
+                                   .log_position = entry.log_position,
+                                   .timestamp = entry.timestamp,
+                                   .service_id = entry.service_id,
+                                   .type = RecordingLogEntry::Type::snapshot});
+    }
+    return is_installable(status) ? std::optional(std::move(status)) : std::nullopt;
+}
+
+}  // namespace tern::cluster

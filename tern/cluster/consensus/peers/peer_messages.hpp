@@ -1,0 +1,114 @@
+#pragma once
+// What Tern adds to the consensus stream (CLF-20): a stamp after every message, and a pair of
+// messages with which members ask for each other's status. Aeron ignores all three.
+
+#include <cstdint>
+#include <optional>
+#include <vector>
+
+#include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/recording_log.hpp"
+#include "tern/wire/cluster_backup_messages.hpp"
+
+namespace tern::cluster {
+
+/// Follows a message, and says which cluster its sender belongs to.
+struct Stamp {
+    static constexpr std::uint64_t kMagic = 0x3150'5453'4E52'4554;  // "TERNSTP1"
+
+    ClusterIdentity identity;
+    std::uint64_t magic = kMagic;
+};
+
+/// Empty if the sender runs Aeron, or a release of Tern that does not stamp its messages.
+[[nodiscard]] std::optional<ClusterIdentity> read_stamp(ConstBytes message);
+
+struct StatusQuery {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30000};
+
+    std::int64_t nonce = 0;    ///< chosen at random when the sender starts
+    std::int64_t sent_ns = 0;  ///< on the sender's monotonic clock
+    std::int32_t member_id = -1;
+    std::int32_t revision = 0;    ///< changes when the sender's identity or standing does
+    std::uint8_t is_looking = 0;  ///< The sender has no leader, and may need a snapshot.
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("nonce", m.nonce);
+        visit("sentNs", m.sent_ns);
+        visit("memberId", m.member_id);
+        visit("revision", m.revision);
+        visit("isLooking", m.is_looking);
+    }
+};
+
+/// StatusReply.flags.
+namespace status_flags {
+inline constexpr std::uint8_t kHasData = 1;
+inline constexpr std::uint8_t kAcceptsLoss = 2;
+inline constexpr std::uint8_t kSealed = 4;
+inline constexpr std::uint8_t kMixed = 8;      ///< The sender hears a member that does not stamp.
+inline constexpr std::uint8_t kFounder = 16;   ///< The asker was present when the cluster began.
+inline constexpr std::uint8_t kAbstains = 32;  ///< The sender does not vote.
+inline constexpr std::uint8_t kElected = 64;   ///< It leads, or has won a ballot and is about to.
+}  // namespace status_flags
+
+struct StatusReply {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30001};
+
+    std::int64_t query_nonce = 0;
+    std::int64_t query_sent_ns = 0;
+    std::int64_t nonce = 0;
+    std::int64_t candidate_term_id = -1;
+    std::int64_t log_term_id = -1;
+    std::int64_t log_position = 0;
+    std::int64_t first_term_id = -1;  ///< the earliest term in recording.log
+    std::int64_t log_start_position = 0;
+    std::int32_t initial_term_id = 0;  ///< of the log's stream, like the next two
+    std::int32_t term_length = 0;
+    std::int32_t mtu_length = 0;
+    std::int32_t member_id = -1;
+    std::uint8_t standing = 0;
+    std::uint8_t office = 0;
+    std::uint8_t flags = 0;
+    wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("queryNonce", m.query_nonce);
+        visit("querySentNs", m.query_sent_ns);
+        visit("nonce", m.nonce);
+        visit("candidateTermId", m.candidate_term_id);
+        visit("logTermId", m.log_term_id);
+        visit("logPosition", m.log_position);
+        visit("firstTermId", m.first_term_id);
+        visit("logStartPosition", m.log_start_position);
+        visit("initialTermId", m.initial_term_id);
+        visit("termLength", m.term_length);
+        visit("mtuLength", m.mtu_length);
+        visit("memberId", m.member_id);
+        visit("standing", m.standing);
+        visit("office", m.office);
+        visit("flags", m.flags);
+        visit.group("snapshot", m.snapshot);
+    }
+};
+
+/// The latest reply of another member.
+struct PeerStatus {
+    ClusterIdentity identity{};
+    rules::Testimony testimony{};
+    std::int64_t nonce = 0;
+    std::int64_t asked_ns = 0;
+    std::uint8_t flags = 0;
+    std::int64_t first_term_id = -1;
+    LogRecordingExtent log{};
+    /// The consensus module's entry first, then each service's. Empty if there is none.
+    std::vector<RecordingLogEntry> snapshot{};
+
+    [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
+};
+
+/// Empty if the reply holds values that no member sends.
+[[nodiscard]] std::optional<PeerStatus> read_status(const StatusReply& reply,
+                                                    ClusterIdentity identity);
+
+}  // namespace tern::cluster

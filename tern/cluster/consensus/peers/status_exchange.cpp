@@ -1,0 +1,133 @@
+#include "tern/cluster/consensus/peers/status_exchange.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+
+namespace tern::cluster {
+
+StatusExchange::StatusExchange(ModuleCore& core, std::function<std::optional<OwnLog>()> own_log)
+    : core_(core),
+      own_log_(std::move(own_log)),
+      nonce_(core.is_single_member() ? 0
+                                     : static_cast<std::int64_t>(core.platform.random.next_u64())),
+      start_ns_(core.now_ns()) {}
+
+bool StatusExchange::on_message(ConstBytes message) {
+    const auto header = wire::MessageHeader::read(message);
+    if (!header || header->schema_id != wire::cluster::kSchema.id) return false;
+    if (header->template_id != StatusQuery::kId && header->template_id != StatusReply::kId) {
+        return false;
+    }
+    const auto stamp = read_stamp(message);
+    if (const auto query = wire::decode<StatusQuery>(message); query && stamp) {
+        on_query(*query, *stamp);
+    } else if (const auto reply = wire::decode<StatusReply>(message); reply && stamp) {
+        on_reply(*reply, *stamp);
+    } else {
+        core_.errors.event("ignoring a malformed status message from another member");
+    }
+    return true;
+}
+
+/// The reply goes to the configured address of that member, so a stranger learns nothing.
+void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
+    const auto* member = find_member(core_.members, query.member_id);
+    if (member == nullptr || member->id == core_.ctx.member_id) return;
+    core_.standing.on_query(member->id, stamp);
+    if (query.is_looking != 0) core_.log_extent.refresh();
+    if (const auto own = own_log_()) answer(*member, query, *own);
+    const std::pair version(query.nonce, query.revision);
+    if (std::exchange(versions_[member->id], version) != version)
+        core_.send(*member, this->query());
+}
+
+void StatusExchange::answer(const ClusterMember& member, const StatusQuery& query,
+                            const OwnLog& own) {
+    const auto& extent = core_.log_extent.get();
+    std::vector<wire::cluster::SnapshotEntry> snapshot;
+    if (query.is_looking != 0) {
+        for (const auto& entry :
+             core_.files.recording_log().latest_snapshots(core_.ctx.service_count)) {
+            if (entry.log_position > 0 && extent.recording_id == -1) break;
+            snapshot.push_back({.recording_id = entry.recording_id,
+                                .leadership_term_id = entry.leadership_term_id,
+                                .term_base_log_position = entry.term_base_log_position,
+                                .log_position = entry.log_position,
+                                .timestamp = entry.timestamp,
+                                .service_id = entry.service_id});
+        }
+    }
+    core_.send(member,
+               StatusReply{.query_nonce = query.nonce,
+                           .query_sent_ns = query.sent_ns,
+                           .nonce = nonce_,
+                           .candidate_term_id = std::max(
+                               core_.files.node_state().candidate_term_id(), own.end.term.value()),
+                           .log_term_id = own.end.term.value(),
+                           .log_position = own.end.position.value(),
+                           .first_term_id = core_.log_extent.first_term_id(),
+                           .log_start_position = extent.start_position,
+                           .initial_term_id = extent.initial_term_id,
+                           .term_length = extent.term_buffer_length,
+                           .mtu_length = extent.mtu_length,
+                           .member_id = core_.ctx.member_id,
+                           .standing = std::to_underlying(core_.standing.state().standing),
+                           .office = std::to_underlying(own.office),
+                           .flags = core_.standing.status_flags_for(query.nonce),
+                           .snapshot = snapshot});
+}
+
+void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp) {
+    auto* member = find_member(core_.members, reply.member_id);
+    const bool is_for_us = reply.query_nonce == nonce_ && reply.query_sent_ns >= start_ns_ &&
+                           reply.query_sent_ns <= core_.now_ns();
+    if (member == nullptr || member->id == core_.ctx.member_id || !is_for_us) return;
+    auto status = read_status(reply, stamp);
+    if (!status) {
+        return core_.errors.event(
+            fmt::format("ignoring the status of member {}, which has invalid values", member->id));
+    }
+    // While a cluster is being founded, its first election waits for every member.
+    member->abstains = status->has(status_flags::kAbstains) && core_.standing.has_data();
+    core_.standing.on_status(member->id, std::move(*status));
+    has_news_ = true;
+}
+
+bool StatusExchange::is_looking() const {
+    return core_.is_electing || core_.state == ModuleState::init;
+}
+
+StatusQuery StatusExchange::query() const {
+    return {.nonce = nonce_,
+            .sent_ns = core_.now_ns(),
+            .member_id = core_.ctx.member_id,
+            .revision = core_.standing.revision(),
+            .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0)};
+}
+
+/// A member that has just started asks more often, because its streams are still connecting.
+std::int64_t StatusExchange::query_interval_ns() const {
+    if (!is_looking()) return core_.ctx.leader_heartbeat_interval_ns;
+    return std::min(core_.ctx.election_status_interval_ns,
+                    kNanosPerMilli + (core_.now_ns() - start_ns_) / 4);
+}
+
+int StatusExchange::poll() {
+    if (core_.is_single_member()) return 0;
+    const bool is_due = core_.now_ns() >= next_query_ns_;
+    if (is_due) next_query_ns_ = core_.now_ns() + query_interval_ns();
+    if (std::exchange(has_news_, false) || is_due) {
+        core_.log_extent.poll();
+        if (const auto own = own_log_()) core_.standing.update(own->end, core_.committed_log());
+    }
+    if (!is_due && announced_revision_ == core_.standing.revision()) return 0;
+    announced_revision_ = core_.standing.revision();
+    core_.broadcast(query());
+    return 1;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,51 @@
+#pragma once
+// Asks the other members for their status, and answers them (CON-19.1).
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "tern/cluster/consensus/module_core.hpp"
+
+namespace tern::cluster {
+
+class StatusExchange {
+  public:
+    struct OwnLog {
+        rules::LogEnd end;
+        rules::Office office = rules::Office::none;
+    };
+    /// `own_log` returns nothing while the member does not know where its log ends.
+    StatusExchange(ModuleCore& core, std::function<std::optional<OwnLog>()> own_log);
+
+    /// Returns false if the message is neither a query nor a reply.
+    bool on_message(ConstBytes message);
+    /// Makes the next poll() review the member's standing, although no reply has arrived.
+    void review() { has_news_ = true; }
+    /// Sends the queries that are due, and lets the member's standing follow the replies.
+    int poll();
+
+  private:
+    void on_query(const StatusQuery& query, ClusterIdentity stamp);
+    void on_reply(const StatusReply& reply, ClusterIdentity stamp);
+    void answer(const ClusterMember& member, const StatusQuery& query, const OwnLog& own);
+    [[nodiscard]] StatusQuery query() const;
+    [[nodiscard]] bool is_looking() const;
+    [[nodiscard]] std::int64_t query_interval_ns() const;
+
+    ModuleCore& core_;
+    std::function<std::optional<OwnLog>()> own_log_;
+    std::int64_t nonce_;
+    std::int64_t start_ns_;
+    std::int64_t next_query_ns_ = INT64_MIN;
+    std::int32_t announced_revision_ = 0;
+    bool has_news_ = false;
+    /// The nonce and the revision in the latest query of each member.
+    std::map<std::int32_t, std::pair<std::int64_t, std::int32_t>> versions_;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,152 @@
+#include "tern/cluster/member_state_file.hpp"
+
+#include <fmt/format.h>
+
+#include <array>
+#include <cstring>
+#include <utility>
+
+#include "tern/archive/checksum.hpp"
+#include "tern/base/assert.hpp"
+#include "tern/base/error.hpp"
+#include "tern/cluster/whole_file.hpp"
+
+namespace tern::cluster {
+namespace {
+
+constexpr std::uint32_t kMemberStateVersion = 1;
+constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
+
+/// The first page of the file (CLF-19.1).
+struct StatePage {
+    std::int32_t checksum;  // of the rest of the page
+    std::uint32_t version;
+    std::array<char, 8> magic;
+    ClusterIdentity identity;
+    std::int32_t member_id;
+    std::uint8_t standing;
+    std::uint8_t pending;
+    std::uint8_t is_sealed;
+    std::uint8_t accepts_loss;
+    std::uint32_t boot_id_length;
+    std::uint32_t recording_count;
+    std::array<char, MemberState::kMaxBootIdLength> boot_id;
+    std::array<std::int64_t, MemberState::kMaxDisposableRecordings> recordings;
+    std::array<std::byte, 784> reserved;
+};
+static_assert(sizeof(StatePage) == 4096);
+
+/// It has a page of its own, so that a torn write cannot damage the state.
+struct CommittedSlot {
+    std::int32_t checksum;  // of the rest of the slot
+    std::int32_t reserved;
+    CommittedLog log;
+};
+
+struct StateFileImage {
+    StatePage page;
+    CommittedSlot slot;
+};
+
+template <typename Record>
+std::int32_t record_checksum(const Record& record) {
+    const auto bytes = std::as_bytes(std::span(&record, 1));
+    return archive::compute_checksum(archive::Checksum::crc32c,
+                                     bytes.subspan(sizeof record.checksum));
+}
+
+CommittedSlot committed_slot(CommittedLog committed) {
+    CommittedSlot slot{.checksum = 0, .reserved = 0, .log = committed};
+    slot.checksum = record_checksum(slot);
+    return slot;
+}
+
+std::optional<MemberState> read_state_page(const StatePage& page) {
+    if (page.standing > std::to_underlying(rules::Standing::lost) ||
+        page.pending > std::to_underlying(PendingInstall::everything) ||
+        page.boot_id_length > page.boot_id.size() ||
+        page.recording_count > page.recordings.size()) {
+        return std::nullopt;
+    }
+    return MemberState{.member_id = page.member_id,
+                       .identity = page.identity,
+                       .standing = static_cast<rules::Standing>(page.standing),
+                       .pending = static_cast<PendingInstall>(page.pending),
+                       .is_sealed = page.is_sealed != 0,
+                       .accepts_loss = page.accepts_loss != 0,
+                       .boot_id = {page.boot_id.data(), page.boot_id_length},
+                       .disposable_recordings = {page.recordings.begin(),
+                                                 page.recordings.begin() + page.recording_count}};
+}
+
+StatePage state_page(const MemberState& state) {
+    StatePage page{};
+    TERN_ASSERT(state.boot_id.size() <= page.boot_id.size() &&
+                    state.disposable_recordings.size() <= page.recordings.size(),
+                "the state fits its page");
+    page.version = kMemberStateVersion;
+    page.magic = kMemberStateMagic;
+    page.identity = state.identity;
+    page.member_id = state.member_id;
+    page.standing = std::to_underlying(state.standing);
+    page.pending = std::to_underlying(state.pending);
+    page.is_sealed = state.is_sealed ? 1 : 0;
+    page.accepts_loss = state.accepts_loss ? 1 : 0;
+    page.boot_id_length = static_cast<std::uint32_t>(state.boot_id.size());
+    page.recording_count = static_cast<std::uint32_t>(state.disposable_recordings.size());
+    std::ranges::copy(state.boot_id, page.boot_id.begin());
+    std::ranges::copy(state.disposable_recordings, page.recordings.begin());
+    page.checksum = record_checksum(page);
+    return page;
+}
+
+}  // namespace
+
+std::string to_string(ClusterIdentity identity) {
+    return identity.is_set() ? fmt::format("{:016x}{:016x}", identity.high, identity.low) : "none";
+}
+
+std::string_view to_string(rules::Standing standing) {
+    constexpr std::array<std::string_view, 3> kNames{"voter", "incomplete", "lost"};
+    return kNames.at(std::to_underlying(standing));
+}
+
+MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directory)
+    : storage_(storage),
+      directory_(std::move(directory)),
+      path_(platform::join_path(directory_, kMemberStateFileName)) {
+    if (!storage_.exists(path_)) return;
+    StateFileImage image{};
+    storage_.open(path_, platform::Access::read_only)
+        ->read_at(0, std::as_writable_bytes(std::span(&image, 1)));
+    if (image.page.magic == kMemberStateMagic &&
+        image.page.checksum == record_checksum(image.page)) {
+        if (image.page.version != kMemberStateVersion) {
+            throw Error(fmt::format(
+                "{} has format version {}, but this release of Tern reads only version {}. Run the "
+                "release that wrote it",
+                path_, image.page.version, kMemberStateVersion));
+        }
+        state_ = read_state_page(image.page);
+    }
+    is_damaged_ = !state_;
+    if (state_ && image.slot.checksum == record_checksum(image.slot)) committed_ = image.slot.log;
+}
+
+void MemberStateFile::save(const MemberState& state) {
+    if (state == state_) return;
+    const StateFileImage image{state_page(state), committed_slot(committed_)};
+    replace_whole_file(storage_, directory_, path_, std::as_bytes(std::span(&image, 1)));
+    state_ = state;
+    is_damaged_ = false;
+}
+
+void MemberStateFile::save(CommittedLog committed) {
+    if (committed == committed_) return;
+    committed_ = committed;
+    const auto slot = committed_slot(committed);
+    storage_.open(path_, platform::Access::read_write)
+        ->write_at(sizeof(StatePage), std::as_bytes(std::span(&slot, 1)));
+}
+
+}  // namespace tern::cluster

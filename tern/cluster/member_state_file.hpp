@@ -1,0 +1,97 @@
+#pragma once
+// tern-state.dat: the durable state that Tern keeps about a member in addition to Aeron's files
+// (CLF-19). Aeron and earlier releases of Tern ignore the file.
+//
+// Errors: StorageError. Thread safety: none; one owner.
+
+#include <compare>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "tern/cluster/consensus/rules/admission.hpp"
+#include "tern/platform/platform.hpp"
+
+namespace tern::cluster {
+
+inline constexpr std::string_view kMemberStateFileName = "tern-state.dat";
+/// `cluster-tool bootstrap` creates this empty file, and the member removes it.
+inline constexpr std::string_view kBootstrapFileName = "bootstrap.request";
+
+/// 128 random bits that all members of one cluster share. All zeros means that there is none yet.
+struct ClusterIdentity {
+    std::uint64_t high = 0;
+    std::uint64_t low = 0;
+
+    [[nodiscard]] static ClusterIdentity generate(platform::Random& random) {
+        return {random.next_u64(), random.next_u64() | 1U};
+    }
+    [[nodiscard]] bool is_set() const { return high != 0 || low != 0; }
+    auto operator<=>(const ClusterIdentity&) const = default;
+};
+/// 32 hexadecimal digits, or "none".
+[[nodiscard]] std::string to_string(ClusterIdentity identity);
+[[nodiscard]] std::string_view to_string(rules::Standing standing);
+
+/// What a member must fetch from its peers before it starts its services. The values are stored.
+enum class PendingInstall : std::uint8_t {
+    none,
+    snapshot,    ///< Its log ends before the other members' logs begin.
+    everything,  ///< Its data is damaged.
+};
+
+struct MemberState {
+    static constexpr std::size_t kMaxDisposableRecordings = 400;
+    static constexpr std::size_t kMaxBootIdLength = 64;
+
+    std::int32_t member_id = -1;  ///< -1 if a tool has created the file
+    ClusterIdentity identity{};
+    rules::Standing standing = rules::Standing::voter;
+    PendingInstall pending = PendingInstall::none;
+    /// Every member is known to have the identity, so a log without one is not this cluster's.
+    bool is_sealed = false;
+    bool accepts_loss = false;
+    /// The machine's boot id while a member runs that does not sync its log; otherwise empty.
+    std::string boot_id{};
+    /// Recordings to delete, unless recording.log lists them.
+    std::vector<std::int64_t> disposable_recordings{};
+
+    bool operator==(const MemberState&) const = default;
+};
+
+/// The position up to which a recording of the log is known to be committed.
+struct CommittedLog {
+    std::int64_t recording_id = -1;
+    std::int64_t position = 0;
+
+    bool operator==(const CommittedLog&) const = default;
+};
+
+class MemberStateFile {
+  public:
+    /// Reads the file in `directory`, if there is one. Throws Error if a later release wrote it.
+    MemberStateFile(platform::Storage& storage, std::string directory);
+
+    [[nodiscard]] const std::string& path() const { return path_; }
+    /// Empty if the file is missing or damaged.
+    [[nodiscard]] const std::optional<MemberState>& state() const { return state_; }
+    [[nodiscard]] bool is_damaged() const { return is_damaged_; }
+    [[nodiscard]] CommittedLog committed() const { return committed_; }
+
+    /// Returns when the state is durable, at every sync level.
+    void save(const MemberState& state);
+    /// Does not sync, because an older value is still true. There must be a state.
+    void save(CommittedLog committed);
+
+  private:
+    platform::Storage& storage_;
+    std::string directory_;
+    std::string path_;
+    std::optional<MemberState> state_;
+    CommittedLog committed_;
+    bool is_damaged_ = false;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,20 @@
+#pragma once
+// What an operator can declare about a stopped member, by editing its tern-state.dat (CON-19.5).
+//
+// Errors: Error, StorageError. Thread safety: none.
+
+#include <string>
+
+#include "tern/cluster/member_state_file.hpp"
+#include "tern/platform/platform.hpp"
+
+namespace tern::cluster {
+
+/// Makes this member's log the log of a new cluster, which empty members may join without a quorum.
+/// Returns the new identity, which shuts out the members of the old cluster.
+ClusterIdentity accept_loss(platform::Platform platform, const std::string& directory);
+
+/// The directory is an old copy, so its member must catch up before it votes.
+void mark_recovering(platform::Storage& storage, const std::string& directory);
+
+}  // namespace tern::cluster

@@ -1,0 +1,95 @@
+// The commands of ClusterTool that read or change a member's identity and standing (CON-19.5).
+
+#include <fmt/format.h>
+
+#include "tern/base/duration.hpp"
+#include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/tool/member_state_edits.hpp"
+#include "tern/tools/cluster_tool.hpp"
+#include "tern/tools/command_line.hpp"
+
+namespace tern::tools {
+namespace {
+
+constexpr std::int64_t kBootstrapTimeoutNs = 10 * kNanosPerSecond;
+
+}  // namespace
+
+int ClusterTool::member_state() {
+    const cluster::MemberStateFile file(platform_.storage, directory_.path());
+    if (file.is_damaged()) {
+        return fail(
+            fmt::format("{} is damaged. At its next start, the member will replace its data "
+                        "with a copy from the other members.",
+                        file.path()));
+    }
+    const auto state = file.state().value_or(cluster::MemberState{});
+    const auto identity = cluster::to_string(state.identity);
+    const auto standing = cluster::to_string(state.standing);
+    print(fmt::format("cluster identity    {}", identity));
+    print(fmt::format("standing            {}", standing));
+    json_["identity"] = state.identity.is_set() ? nlohmann::ordered_json(identity) : nullptr;
+    json_["standing"] = standing;
+    json_["last_term_id"] = -1;
+    json_["committed_position"] = file.committed().position;
+    if (platform_.storage.exists(
+            platform::join_path(directory_.path(), cluster::kRecordingLogFileName))) {
+        const cluster::RecordingLog log(platform_.storage, directory_.path(),
+                                        cluster::RecordingLog::Open::read_only, 0);
+        if (const auto* term = log.find_last_term()) {
+            print(fmt::format("last term           {}", term->leadership_term_id));
+            json_["last_term_id"] = term->leadership_term_id;
+        }
+    }
+    print(fmt::format("committed position  {} or later", file.committed().position));
+    return kExitSuccess;
+}
+
+int ClusterTool::bootstrap() {
+    auto& storage = platform_.storage;
+    const auto is_founded = [&] {
+        const cluster::MemberStateFile file(storage, directory_.path());
+        return !file.state() || file.state()->identity.is_set() ||
+               file.state()->standing != cluster::rules::Standing::lost;
+    };
+    json_["founded"] = false;
+    if (!is_node_running()) {
+        return fail(
+            fmt::format("No member is running in {}. Start a majority of the members first.",
+                        directory_.path()));
+    }
+    if (is_founded()) return fail("This member already belongs to a cluster. Nothing was changed.");
+    const auto request = platform::join_path(directory_.path(), cluster::kBootstrapFileName);
+    (void)storage.create(request, {.exclusive = false});
+    const bool is_done = await(timeout_ns_ > 0 ? timeout_ns_ : kBootstrapTimeoutNs, is_founded);
+    storage.remove(request);
+    if (!is_done && !is_founded()) {
+        return fail(
+            "No cluster was founded. A majority of the members must be running, and none of them "
+            "may have any data. The member's log says what it is waiting for.");
+    }
+    json_["founded"] = true;
+    return member_state();
+}
+
+int ClusterTool::recover() {
+    if (!options_.accepts_loss) {
+        return fail(
+            "Nothing was changed. `recover` starts a new cluster from this member's log, and any "
+            "acknowledged command that only other members had is lost. Run it on the member with "
+            "the most recent log (see member-state), and confirm with --accept-loss.");
+    }
+    if (is_node_running()) return refuse_while_running(cluster::kMemberStateFileName);
+    cluster::accept_loss(platform_, directory_.path());
+    const int exit_code = member_state();
+    print("Start this member, and start every other member with empty directories.");
+    return exit_code;
+}
+
+int ClusterTool::mark_recovering() {
+    if (is_node_running()) return refuse_while_running(cluster::kMemberStateFileName);
+    cluster::mark_recovering(platform_.storage, directory_.path());
+    return member_state();
+}
+
+}  // namespace tern::tools
