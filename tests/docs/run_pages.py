@@ -13,6 +13,9 @@ cluster, the script tests/docs/setup/PAGE.sh runs before its first block.
 
 A command that cannot run here is in a block of another language, such as "console" or "text". Each
 block has to name one, so that nobody leaves a command out by mistake.
+
+Each block of the language "cpp" must compile by itself. The complete programs among them are also
+linked and run, by tests/install/link_test.py.
 """
 
 import concurrent.futures
@@ -32,6 +35,7 @@ FENCE = re.compile(r"^```(\S*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 PAGE_SECONDS = 300  # a busy machine may need much of it
 OUTPUT_SECONDS = 30  # for what a process in the background still has to say
 SKIPPED = 77  # exit code
+CHECK_CPP = ["g++", "-std=c++23", "-fsyntax-only", f"-I{ROOT}", "-xc++", "-"]
 ON_OWN_MACHINE = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 OWN_MACHINE = """
 ip link set lo up
@@ -104,6 +108,22 @@ def broken_links(page: pathlib.Path) -> list[str]:
     return broken
 
 
+def compiler_errors(page: pathlib.Path) -> str:
+    """The errors in the page's C++ blocks, with the page's line numbers."""
+    text = page.read_text()
+    errors = ""
+    for block in FENCE.finditer(text):
+        if block[1] == "cpp":
+            line = text.count("\n", 0, block.start(2)) + 1
+            source = f'#line {line} "{page}"\n{block[2]}'
+            result = subprocess.run(
+                CHECK_CPP, check=False, input=source, capture_output=True, text=True
+            )
+            if result.returncode != 0:
+                errors += f"the C++ block at line {line} does not compile:\n{result.stderr}"
+    return errors
+
+
 def missing_line(expected: list[str], output: str) -> str | None:
     """The first expected line that does not come where it has to."""
     lines = iter(output.splitlines())
@@ -145,6 +165,8 @@ def run_page(page: pathlib.Path, programs: pathlib.Path) -> str:
     """What is wrong with the page; empty when nothing is."""
     if links := broken_links(page):
         return f"links that lead nowhere: {', '.join(links)}"
+    if errors := compiler_errors(page):
+        return errors
     try:
         blocks = read_page(page.read_text())
     except ValueError as error:

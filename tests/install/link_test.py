@@ -4,7 +4,8 @@
 Steps:
   headers  each public header compiles by itself, where only public ones are installed
   package  programs are built with find_package and pkg-config against the Debian packages, and run;
-           the README's service also meets a client that reads nothing
+           so are the programs of the README and of docs/publish-subscribe.md, and the README's
+           service also meets a client that reads nothing
   source   the same programs, where FetchContent brings the sources and builds what they need
 
 How they are built is read from the section "Link against it" of docs/api.md. The programs are
@@ -175,14 +176,21 @@ def run_programs(tern: pathlib.Path, programs: pathlib.Path, scratch: pathlib.Pa
         node.end()
 
 
+def build_as_documented(page: str, directory: pathlib.Path) -> None:
+    """Runs the compiler commands of a page in docs/, which are its one block of language "sh"."""
+    (commands,) = re.findall(r"```sh\n(.*?)```", (ROOT / "docs" / page).read_text(), re.DOTALL)
+    run("sh", "-ec", commands, cwd=directory)
+
+
 def serve_as_the_readme(tern: pathlib.Path, scratch: pathlib.Path) -> None:
     scratch.mkdir()
     sources = re.findall(r"```cpp\n(.*?)```", (ROOT / "README.md").read_text(), re.DOTALL)
-    sources.append((ROOT / "tests/install/deaf_client.cpp").read_text())
-    options = run("pkg-config", "--cflags", "--libs", "tern-cluster-service").split()
-    for name, source in zip(["service", "client", "deaf"], sources, strict=True):
+    for name, source in zip(["service", "client"], sources, strict=True):
         (scratch / f"{name}.cpp").write_text(source)
-        run("g++", "-std=c++23", f"{name}.cpp", "-o", name, *options, cwd=scratch)
+    build_as_documented("services.md", scratch)
+    options = run("pkg-config", "--cflags", "--libs", "tern-cluster-service").split()
+    deaf_client = ROOT / "tests/install/deaf_client.cpp"
+    run("g++", "-std=c++23", deaf_client, "-o", "deaf", *options, cwd=scratch)
     ports = free_ports(5)
     settings = node_settings(scratch, ports)
     members = f"0=localhost:{ports[0]}"
@@ -201,6 +209,26 @@ def serve_as_the_readme(tern: pathlib.Path, scratch: pathlib.Path) -> None:
             run(tern, "cluster-tool", scratch / "cluster", "shutdown", "--wait")
             service.end()
         node.end()
+
+
+def publish_as_the_guide(tern: pathlib.Path, scratch: pathlib.Path) -> None:
+    """Builds the programs of docs/publish-subscribe.md with its commands, and runs them."""
+    scratch.mkdir()
+    page = (ROOT / "docs" / "publish-subscribe.md").read_text()
+    page = page.replace(":40123", f":{free_ports(1)[0]}")
+    sources = re.findall(r"```cpp\n(.*?)```", page, re.DOTALL)
+    for name, source in zip(["publisher", "subscriber"], sources, strict=True):
+        (scratch / f"{name}.cpp").write_text(source)
+    build_as_documented("publish-subscribe.md", scratch)
+    on_its_driver = ["env", f"AERON_DIR={scratch}/aeron"]
+    with Running(*on_its_driver, tern, "driver") as driver:
+        driver.await_line("ready")
+        with (
+            Running(*on_its_driver, scratch / "subscriber") as subscriber,
+            Running(*on_its_driver, scratch / "publisher") as publisher,
+        ):
+            publisher.end()
+            subscriber.await_line("Hello World!")
 
 
 def check_headers(build: pathlib.Path, scratch: pathlib.Path) -> None:
@@ -235,6 +263,7 @@ def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:
         run("sh", "-ec", line, cwd=project)
     assert run(project / "embedded_driver", str(scratch / "embedded"), "hello") == "hello\n"
     serve_as_the_readme(prefix / "bin" / "tern", scratch / "readme")
+    publish_as_the_guide(prefix / "bin" / "tern", scratch / "guide")
 
 
 def fetch_source(build: pathlib.Path, scratch: pathlib.Path) -> None:
