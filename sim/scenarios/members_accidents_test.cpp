@@ -8,6 +8,7 @@
 
 #include "sim/scenarios/members_story.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
 #include "tern/cluster/whole_file.hpp"
 
@@ -32,6 +33,7 @@ struct Trio : ServingCluster {
     }
     void expect_no_leader(const char* when) {
         for (int i = 0; i < 150; ++i) {  // longer than a restart after a kill, and every timeout
+            start_all();
             pass(100 * kNanosPerMilli);
             if (ServingCluster::leader() != nullptr)
                 run.violation(fmt::format("a leader {}", when));
@@ -128,7 +130,6 @@ TEST(ALostDisk, DoesNotMakeAQuorumWithAMemberThatIsBehind) {
         trio.leave_second_behind();
         trio.lose(*trio.leader, true);
         trio.wipe(*trio.first);
-        trio.start_all();
         trio.expect_no_leader("without the acknowledged entries");
         if (!has_line(trio.first->node->notices, "may have forgotten")) run.violation("no notice");
         trio.end();
@@ -152,8 +153,6 @@ TEST(ALostDisk, IsRememberedAcrossARestartDuringTheCatchUp) {
         });
         wiped.node->kill();
         trio.lose(leader, true);
-        trio.start_all();
-        trio.pass(kNanosPerSecond);
         trio.expect_no_leader("with the vote of a member that has not caught up");
         trio.end();
     });
@@ -186,7 +185,6 @@ TEST(ALostQuorum, StopsTheClusterUntilAnOperatorAcceptsTheLoss) {
         const auto identity = state_of(*trio.leader).identity;
         trio.wipe(*trio.first);
         trio.wipe(*trio.second);
-        trio.start_all();
         trio.pass(2 * kNanosPerSecond);
         trio.expect_no_leader("after the loss of a quorum");
         EXPECT_TRUE(has_line(trio.first->node->notices, "recover --accept-loss"));
@@ -231,7 +229,6 @@ TEST(APowerFailureWithoutFsync, MakesTheMemberCatchUpBeforeItVotes) {
         trio.first->node->kill();
         trio.first->host->disk().bring_back("/tern", on_disk);
         set_boot_id(*trio.first, "the next boot");
-        trio.start_all();
         trio.expect_no_leader("without the acknowledged entries");
         trio.end();
     });
@@ -245,7 +242,6 @@ TEST(APowerFailureWithoutFsync, OfAllMembersEndsWhenAllAreBack) {
             set_boot_id(member, "the next boot");
         }
         trio.lose(*trio.second, true);
-        trio.start_all();
         trio.expect_no_leader("while a member is missing");
         trio.end();
     });
@@ -345,6 +341,7 @@ TEST(AnEmptyMember, CopiesTheLatestSnapshotInsteadOfRetakingEach) {
         for (int i = 0; i < 3; ++i) trio.snapshot(run);
         trio.wipe(*trio.first);
         trio.await_voters();
+        trio.pass(kNanosPerSecond);
         if (snapshots_taken(*trio.first) != 0) return run.violation("it has retaken snapshots");
         EXPECT_TRUE(
             has_line(trio.first->node->notices, fmt::format("from member {}", trio.second->id)));
@@ -409,12 +406,15 @@ TEST(AnInstallation, SurvivesAPowerFailureAtAnyPoint) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run, {.sync_level = 1});
         trio.snapshot(run);
+        for (auto& client : trio.clients()) client->set_quiet(true);
         auto& disk = trio.first->host->disk();
         for (auto writes = run.prng().between({1, 9});; writes += 9) {
             trio.wipe(*trio.first);
             auto left = writes;
             disk.on_change([&](const std::string& path) {
-                if (!path.contains("mark") && left > 0 && --left == 0) disk.lose_power();
+                if (path.contains("mark") || left == 0 || --left > 0) return;
+                trio.first->node->process()->pause();
+                run.world().scheduler().delay(1);
             });
             trio.first->node->start();
             run.await("the power failure", kStoryPatienceNs,
@@ -424,6 +424,7 @@ TEST(AnInstallation, SurvivesAPowerFailureAtAnyPoint) {
             trio.first->host->crash();
             trio.await_voters();
         }
+        for (auto& client : trio.clients()) client->set_quiet(false);
         trio.end();
     });
 }

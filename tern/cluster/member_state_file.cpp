@@ -17,7 +17,7 @@ namespace {
 constexpr std::uint32_t kMemberStateVersion = 1;
 constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
 
-/// The first page of the file (CLF-19.1).
+/// The first page of the file (CLF-22.1).
 struct StatePage {
     std::int32_t checksum;  // of the rest of the page
     std::uint32_t version;

@@ -1,6 +1,6 @@
 #pragma once
 // tern-state.dat: the durable state that Tern keeps about a member in addition to Aeron's files
-// (CLF-19). Aeron and earlier releases of Tern ignore the file.
+// (CLF-22). Aeron and earlier releases of Tern ignore the file.
 //
 // Errors: StorageError. Thread safety: none; one owner.
 

@@ -71,7 +71,7 @@ TEST_F(MemberStateFileTest, RefusesALaterVersion) {
     store(bytes_.data(), archive::compute_checksum(archive::Checksum::crc32c,
                                                    ConstBytes(bytes_).subspan(4, 4092)));
     EXPECT_THAT([&] { reopen(bytes_); },
-                testing::ThrowsMessage<Error>(testing::HasSubstr("has format version 2")));
+                ::testing::ThrowsMessage<Error>(::testing::HasSubstr("has format version 2")));
 }
 
 }  // namespace

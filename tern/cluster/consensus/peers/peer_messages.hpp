@@ -1,5 +1,5 @@
 #pragma once
-// What Tern adds to the consensus stream (CLF-20): a stamp after every message, and a pair of
+// What Tern adds to the consensus stream (CLF-23): a stamp after every message, and a pair of
 // messages with which members ask for each other's status. Aeron ignores all three.
 
 #include <cstdint>
