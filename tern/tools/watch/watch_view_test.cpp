@@ -106,7 +106,9 @@ TEST_P(BothSizes, TextOfOthersCannotBreakTheScreen) {
     const auto lines = view.lines(GetParam());
     for (const ScreenLine& line : lines) {
         EXPECT_LE(cells_of(line.text), GetParam().columns) << line.text;
-        for (const char c : line.text) EXPECT_TRUE(c < 0 || (c >= ' ' && c != 0x7f)) << line.text;
+        for (const char c : line.text) {
+            EXPECT_TRUE(static_cast<unsigned char>(c) >= ' ' && c != 0x7f) << line.text;
+        }
     }
     EXPECT_THAT(lines[0].text, EndsWith("driver alive"));
     EXPECT_THAT(lines[2].text, HasSubstr(R"(\x1b[2J\n\r\x07 bell)"));
