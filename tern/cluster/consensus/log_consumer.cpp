@@ -1,7 +1,6 @@
 #include "tern/cluster/consensus/log_consumer.hpp"
 
 #include <algorithm>
-#include <utility>
 
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -10,7 +9,7 @@ namespace tern::cluster {
 
 void LogConsumer::begin(client::Image& image) {
     image_ = &image;
-    read_position_ = kNullPosition;
+    read_position_ = requests_position_ = kNullPosition;
     reader_counters_.clear();
     const auto& counters = replica_.aeron->counters_reader();
     counters.for_each([&](std::int32_t id) {
@@ -24,19 +23,21 @@ void LogConsumer::begin(client::Image& image) {
 
 int LogConsumer::poll() {
     if (!replica_.may_apply()) return 0;
-    const bool is_caught_up = has_all_requests(image_->position());
-    const int fragments = reader_.poll(*image_, source_.committed_position(), is_caught_up);
+    track_services();
+    const int fragments = reader_.poll(*image_, source_.committed_position(), requests_position_);
     replica_.advance_commit_position(image_->position());
     return fragments;
 }
 
-/// Of the services, from before `position`: they had read up to it, and then nothing was left in
-/// the control stream.
-bool LogConsumer::has_all_requests(std::int64_t position) {
+/// A service's requests up to a position have arrived once it has read that far and the control
+/// stream has been drained since.
+void LogConsumer::track_services() {
+    if (replica_.is_control_drained) requests_position_ = read_position_;
     const auto& counters = replica_.aeron->counters_reader();
-    std::int64_t read = position;
-    for (const auto id : reader_counters_) read = std::min(read, counters.value(id));
-    return std::exchange(read_position_, read) >= position && replica_.is_control_drained;
+    read_position_ = image_->position();
+    for (const auto id : reader_counters_) {
+        read_position_ = std::min(read_position_, counters.value(id));
+    }
 }
 
 }  // namespace tern::cluster

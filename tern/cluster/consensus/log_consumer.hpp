@@ -23,9 +23,11 @@ class LogConsumer {
     void begin(client::Image& image);
     /// Reads a little, unless the module's state forbids it; returns the fragments read.
     int poll();
+    /// Whether the module and its services had read all of the committed log at the last poll.
+    [[nodiscard]] bool is_idle() const { return read_position_ >= source_.committed_position(); }
 
   private:
-    [[nodiscard]] bool has_all_requests(std::int64_t position);
+    void track_services();
 
     ReplicaState& replica_;
     LogReader& reader_;
@@ -33,6 +35,8 @@ class LogConsumer {
     client::Image* image_ = nullptr;
     std::vector<std::int32_t> reader_counters_;   // positions of all who read this log here
     std::int64_t read_position_ = kNullPosition;  // what all had read when it was last looked
+    /// The module has received every request that the services made up to this position.
+    std::int64_t requests_position_ = kNullPosition;
 };
 
 }  // namespace tern::cluster

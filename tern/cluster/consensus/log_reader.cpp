@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tern/base/error.hpp"
@@ -32,8 +33,9 @@ Message decode_log_message(ConstBytes bytes) {
 
 LogReader::LogReader(ReplicaState& core) : core_(core), assembler_(Handler{this}) {}
 
-int LogReader::poll(client::Image& image, std::int64_t limit_position, bool is_caught_up) {
-    is_caught_up_ = is_caught_up;
+int LogReader::poll(client::Image& image, std::int64_t limit_position,
+                    std::int64_t requests_position) {
+    requests_position_ = requests_position;
     has_acted_ = false;
     const int fragment_limit = core_.ctx.log_fragment_limit;
     return read_for_a_turn(core_.platform.clock, fragment_limit, [&] {
@@ -43,17 +45,14 @@ int LogReader::poll(client::Image& image, std::int64_t limit_position, bool is_c
 }
 
 ControlledAction LogReader::on_message(ConstBytes message, const client::Header& header) {
-    const bool is_caught_up = is_caught_up_;
-    if (is_caught_up) is_caught_up_ = false;  // not with what follows
     if (is_session_message(message) && session_header_of(message).cluster_session_id >= 0) {
         return ControlledAction::continue_;
     }
-    return on_event(message, header, is_caught_up);
+    return on_event(message, header);
 }
 
 [[gnu::noinline]] ControlledAction LogReader::on_event(ConstBytes message,
-                                                       const client::Header& frame,
-                                                       bool is_caught_up) {
+                                                       const client::Header& frame) {
     const auto header = wire::MessageHeader::read(message);
     if (!header || header->schema_id != msg::kSchema.id) {
         throw Error(fmt::format("expected schemaId={}, actual={}", msg::kSchema.id,
@@ -64,7 +63,7 @@ ControlledAction LogReader::on_message(ConstBytes message, const client::Header&
             on_session_message(message);
             break;
         case msg::TimerEvent::kId:
-            if (!on_timer(message, frame, is_caught_up)) return ControlledAction::abort;
+            if (!on_timer(message, frame)) return ControlledAction::abort;
             break;
         case msg::SessionOpenEvent::kId:
             on_session_open(message, frame.position());
@@ -98,12 +97,17 @@ void LogReader::on_session_message(ConstBytes message) {
     core_.trackers[static_cast<std::size_t>(swept)].sweep_logged(header.cluster_session_id);
 }
 
-bool LogReader::on_timer(ConstBytes message, const client::Header& frame, bool is_caught_up) {
+bool LogReader::on_timer(ConstBytes message, const client::Header& frame) {
     const auto timer = decode_log_message<msg::TimerEvent>(message);
     const bool is_due = core_.timers->is_due(timer.correlation_id, timer.timestamp);
     const std::int64_t begin = frame.position() - (frame.next_term_offset() - frame.term_offset());
     const bool is_in_batch = begin == last_timer_end_ && timer.timestamp == last_timer_timestamp_;
-    if (!is_caught_up && !(is_in_batch && is_due)) return false;
+    // The value lies beyond the event if the channel writes timestamps into the reserved value.
+    const std::int64_t requested_by = frame.reserved_value();
+    const bool has_request = requested_by > 0
+                                 ? requests_position_ >= std::min(requested_by, begin)
+                                 : requests_position_ >= begin || (is_in_batch && is_due);
+    if (!has_request) return false;
     last_timer_end_ = frame.position();
     last_timer_timestamp_ = timer.timestamp;
     // A timer with a later deadline was moved after the leader had appended this event. It is

@@ -3,15 +3,17 @@
 // and on a follower (CON-7.8). The reassembly of fragments belongs to the reader, not to an image,
 // so that a message begun in a replay may be finished in the live log.
 //
-// Polling stops after a cluster action, so that nothing past a snapshot point is consumed, and
-// before a timer event until the services have caught up: whether the event is that of a timer
-// which is still scheduled depends on all that they asked for before (CON-9.4).
+// Polling stops after a cluster action, so that nothing past a snapshot point is consumed.
 //
-// Adjacent timer events with one timestamp are a batch, and the reader waits only before the first.
-// A later event of the batch is applied at once if its timer is known to be due. Any request for
-// that timer which is still unread comes from a callback of the same batch. The leader received it
-// after appending the event, or it would have ended the batch (make_timer_service()). So the
-// request takes effect after the event here, as it did on the leader.
+// It also stops before a timer event until the module has the request that scheduled the timer.
+// Otherwise that request would arrive later and schedule the timer again (CON-9.4). Requests carry
+// no log position, so Tern's leader writes one into the reserved value of the event's frame: the
+// services had made the request by the time they had read that far. Any request for the timer that
+// is still unread after that reached the leader after the event, and takes effect after it here
+// too.
+//
+// An event without that position, such as one from Aeron's leader, waits for all requests before
+// it, unless its timer is due and it directly follows an event with the same timestamp.
 //
 // Malformed messages and incompatible ones throw Error, fatal where the member cannot go on.
 //
@@ -39,8 +41,8 @@ class LogReader {
     void set_on_new_term(OnNewTerm on_new_term) { on_new_term_ = std::move(on_new_term); }
 
     /// Reads for a turn (reading_turn.hpp) what begins below `limit_position`.
-    /// `is_caught_up`: all that services asked for before the image's position is known.
-    int poll(client::Image& image, std::int64_t limit_position, bool is_caught_up);
+    /// The module has every request that the services made up to `requests_position`.
+    int poll(client::Image& image, std::int64_t limit_position, std::int64_t requests_position);
 
   private:
     struct Handler {
@@ -54,11 +56,10 @@ class LogReader {
     [[nodiscard]] client::ControlledAction on_message(ConstBytes message,
                                                       const client::Header& header);
     /// All but the messages of clients, which are nothing to the module.
-    client::ControlledAction on_event(ConstBytes message, const client::Header& frame,
-                                      bool is_caught_up);
+    client::ControlledAction on_event(ConstBytes message, const client::Header& frame);
     void on_session_message(ConstBytes message);
     /// False when the event has to wait for the services.
-    [[nodiscard]] bool on_timer(ConstBytes message, const client::Header& frame, bool is_caught_up);
+    [[nodiscard]] bool on_timer(ConstBytes message, const client::Header& frame);
     void on_session_open(ConstBytes message, std::int64_t log_position);
     void on_session_close(ConstBytes message);
     void on_cluster_action(ConstBytes message);
@@ -66,7 +67,7 @@ class LogReader {
 
     ReplicaState& core_;
     OnNewTerm on_new_term_;
-    bool is_caught_up_ = false;
+    std::int64_t requests_position_ = kNullPosition;
     std::int64_t last_timer_end_ = kNullPosition;  // log position after the latest timer event
     std::int64_t last_timer_timestamp_ = 0;
     bool has_acted_ = false;  // on a cluster action, in this turn

@@ -41,8 +41,10 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
             on_service_message(message);
             break;
         case msg::ScheduleTimer::kId:
-            with.operator()<msg::ScheduleTimer>(
-                [&](const auto& m) { core_.timers->schedule(m.correlation_id, m.deadline); });
+            with.operator()<msg::ScheduleTimer>([&](const auto& m) {
+                // Services read no further than the commit position.
+                core_.timers->schedule(m.correlation_id, m.deadline, core_.commit_position);
+            });
             break;
         case msg::CancelTimer::kId:
             with.operator()<msg::CancelTimer>(

@@ -64,10 +64,15 @@ int PriorityHeapTimerService::poll(std::int64_t now, const Expire& expire) {
     return expired;
 }
 
-void PriorityHeapTimerService::schedule(std::int64_t correlation_id, std::int64_t deadline) {
+void PriorityHeapTimerService::schedule(std::int64_t correlation_id, std::int64_t deadline,
+                                        std::int64_t requested_by) {
     cancel(correlation_id);
     heap_.emplace_back();
-    sift_up(heap_.size() - 1, Timer{deadline, correlation_id});
+    sift_up(heap_.size() - 1, Timer{deadline, correlation_id, requested_by});
+}
+
+std::int64_t PriorityHeapTimerService::requested_by(std::int64_t correlation_id) const {
+    return heap_[index_by_id_.at(correlation_id)].requested_by;
 }
 
 bool PriorityHeapTimerService::cancel(std::int64_t correlation_id) {
@@ -150,12 +155,18 @@ int WheelTimerService::poll(std::int64_t now, const Expire& expire) {
     return expired;
 }
 
-void WheelTimerService::schedule(std::int64_t correlation_id, std::int64_t deadline) {
+void WheelTimerService::schedule(std::int64_t correlation_id, std::int64_t deadline,
+                                 std::int64_t requested_by) {
     cancel(correlation_id);
     const auto spoke = spoke_of(std::max(tick_of(deadline), current_tick_));
     const auto slot = take_slot(spokes_[spoke]);
-    spokes_[spoke].slots[slot] = Slot{deadline, correlation_id, true};
+    spokes_[spoke].slots[slot] = Slot{deadline, correlation_id, requested_by, true};
     place_by_id_[correlation_id] = Place{spoke, slot};
+}
+
+std::int64_t WheelTimerService::requested_by(std::int64_t correlation_id) const {
+    const Place place = place_by_id_.at(correlation_id);
+    return spokes_[place.spoke].slots[place.slot].requested_by;
 }
 
 bool WheelTimerService::cancel(std::int64_t correlation_id) {
@@ -190,7 +201,8 @@ void WheelTimerService::set_current_time(std::int64_t now) {
         }
     }
     current_tick_ = target;
-    for (const auto& timer : passed) schedule(timer.correlation_id, timer.deadline);
+    for (const auto& timer : passed)
+        schedule(timer.correlation_id, timer.deadline, timer.requested_by);
 }
 
 // --- batches
@@ -210,10 +222,14 @@ class BatchedTimerService final : public TimerService {
         if (expired > 0 && (!batch_ || batch_->time != now)) batch_ = Batch{.time = now};
         return expired;
     }
-    void schedule(std::int64_t correlation_id, std::int64_t deadline) override {
+    void schedule(std::int64_t correlation_id, std::int64_t deadline,
+                  std::int64_t requested_by) override {
         note_removal(correlation_id);
         if (batch_ && batch_->has_lost_timer && deadline <= batch_->time) batch_->is_ended = true;
-        timers_->schedule(correlation_id, deadline);
+        timers_->schedule(correlation_id, deadline, requested_by);
+    }
+    [[nodiscard]] std::int64_t requested_by(std::int64_t correlation_id) const override {
+        return timers_->requested_by(correlation_id);
     }
     bool cancel(std::int64_t correlation_id) override {
         note_removal(correlation_id);

@@ -33,7 +33,11 @@ class TimerService {
 
     /// Expires timers with deadline <= now, kPollLimit or little more; returns how many.
     virtual int poll(std::int64_t now, const Expire& expire) = 0;
-    virtual void schedule(std::int64_t correlation_id, std::int64_t deadline) = 0;
+    /// The service made the request at or before the log position `requested_by`; 0 if unknown.
+    virtual void schedule(std::int64_t correlation_id, std::int64_t deadline,
+                          std::int64_t requested_by = 0) = 0;
+    /// As given to schedule(), for a timer that is scheduled or is being offered to `expire`.
+    [[nodiscard]] virtual std::int64_t requested_by(std::int64_t correlation_id) const = 0;
     /// Whether it was scheduled.
     virtual bool cancel(std::int64_t correlation_id) = 0;
     /// Whether it is scheduled with a deadline <= now.
@@ -48,7 +52,9 @@ class TimerService {
 class PriorityHeapTimerService final : public TimerService {
   public:
     int poll(std::int64_t now, const Expire& expire) override;
-    void schedule(std::int64_t correlation_id, std::int64_t deadline) override;
+    void schedule(std::int64_t correlation_id, std::int64_t deadline,
+                  std::int64_t requested_by = 0) override;
+    [[nodiscard]] std::int64_t requested_by(std::int64_t correlation_id) const override;
     bool cancel(std::int64_t correlation_id) override;
     [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override;
     void for_each(const Visit& visit) const override;
@@ -59,6 +65,7 @@ class PriorityHeapTimerService final : public TimerService {
     struct Timer {
         std::int64_t deadline;
         std::int64_t correlation_id;
+        std::int64_t requested_by;
         [[nodiscard]] auto operator<=>(const Timer&) const = default;
     };
     void place(std::size_t index, Timer timer);
@@ -77,7 +84,9 @@ class WheelTimerService final : public TimerService {
     WheelTimerService(std::int64_t tick_resolution, std::int32_t ticks_per_wheel);
 
     int poll(std::int64_t now, const Expire& expire) override;
-    void schedule(std::int64_t correlation_id, std::int64_t deadline) override;
+    void schedule(std::int64_t correlation_id, std::int64_t deadline,
+                  std::int64_t requested_by = 0) override;
+    [[nodiscard]] std::int64_t requested_by(std::int64_t correlation_id) const override;
     bool cancel(std::int64_t correlation_id) override;
     [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override;
     void for_each(const Visit& visit) const override;
@@ -88,6 +97,7 @@ class WheelTimerService final : public TimerService {
     struct Slot {
         std::int64_t deadline = 0;
         std::int64_t correlation_id = 0;
+        std::int64_t requested_by = 0;
         bool used = false;
     };
     /// A new timer takes the first unused slot; timers expire, and are listed, in the order of

@@ -44,6 +44,17 @@ TEST_P(TimerServiceTest, SchedulingAgainReplacesTheDeadline) {
     EXPECT_EQ(poll(200), std::vector<std::int64_t>{7});
 }
 
+TEST_P(TimerServiceTest, KeepsTheLogPositionOfTheLatestRequestUntilTheTimerExpires) {
+    timers_->schedule(7, 100, 64);
+    timers_->schedule(7, 100, 128);
+    timers_->set_current_time(5000);
+    const auto expire = [&](std::int64_t id, std::int64_t) {
+        EXPECT_EQ(timers_->requested_by(id), 128);
+        return true;
+    };
+    EXPECT_EQ(timers_->poll(5000, expire), 1);
+}
+
 TEST_P(TimerServiceTest, ACancelledTimerDoesNotFire) {
     timers_->schedule(7, 100);
     EXPECT_TRUE(timers_->cancel(7));
