@@ -175,11 +175,15 @@ class PublicationImage {
         std::int64_t told_position = 0;             // by the one that it was asked about
         std::int64_t time_of_question_ns = kNever;  // kNever: not asked, or answered
         bool has_answered = false;                  // where it stands, its next frame tells
+        /// The sender is so far ahead that it cannot retransmit what this image needs next.
+        bool is_out_of_reach = false;
     };
 
     // Receiver.
     void on_heartbeat(std::int64_t position, std::uint8_t flags, ReceiveDestination& destination,
                       const platform::SocketAddress& source, std::int64_t now_ns);
+    void on_overrun(std::int64_t sender_position, const ReceiveDestination& destination,
+                    std::int64_t now_ns);
     void on_end_of_stream(Connection& connection, std::int64_t position, bool is_revoked);
     Connection& connection_of(ReceiveDestination& destination,
                               const platform::SocketAddress& source, std::int64_t now_ns);

@@ -53,6 +53,7 @@ void PublicationImage::on_data(const wire::DataHeaderView& header, ConstBytes da
     const std::int64_t beyond = is_heartbeat ? max_padding_length(log_.term_length()) : 0;
     if (position + length > overrun_threshold_ + beyond) {
         system_counters_[SystemCounter::flow_control_over_runs].increment();
+        on_overrun(position + length, destination, now_ns);
         return;
     }
     if (is_heartbeat) {
@@ -162,6 +163,21 @@ void PublicationImage::on_heartbeat(std::int64_t position, std::uint8_t flags,
     system_counters_[SystemCounter::heartbeats_received].increment();
 }
 
+// A sender retransmits only the last half term (NetworkPublication::resend). Once it is further
+// ahead, its transport no longer counts as active, so that subscribers can look for another source
+// without waiting for the liveness timeout.
+void PublicationImage::on_overrun(std::int64_t sender_position,
+                                  const ReceiveDestination& destination, std::int64_t now_ns) {
+    const std::int64_t received =
+        std::max(whole_limit_.load(std::memory_order_relaxed), counters_.receiver_position.get());
+    const std::int64_t reach = log_.term_length() / 2 + max_padding_length(log_.term_length());
+    if (sender_position <= received + reach) return;
+    for (Connection& connection : connections_) {
+        if (connection.destination == &destination) connection.is_out_of_reach = true;
+    }
+    update_transport_count(now_ns);
+}
+
 void PublicationImage::on_end_of_stream(Connection& connection, std::int64_t position,
                                         bool is_revoked) {
     connection.is_end_of_stream = true;
@@ -219,7 +235,9 @@ PublicationImage::Connection& PublicationImage::track(ReceiveDestination& destin
         connection.is_joined = connection.has_answered = false;
     }
     connection.time_of_last_activity_ns = now_ns;
-    connection.time_of_last_frame_ns = now_ns;
+    if (std::exchange(connection.time_of_last_frame_ns, now_ns) == kNever) {
+        update_transport_count(now_ns);
+    }
     return connection;
 }
 
@@ -232,10 +250,12 @@ PublicationImage::Connection& PublicationImage::track_data(std::int64_t position
                                                            const SocketAddress& source,
                                                            std::int64_t now_ns) {
     Connection& connection = track(destination, source, now_ns);
-    if (!connection.has_answered) [[likely]]
+    if (!connection.has_answered && !connection.is_out_of_reach) [[likely]]
         return connection;
-    connection.has_answered = false;
-    connection.is_joined = position <= connection.told_position + log_.term_length() / 2;
+    connection.is_out_of_reach = false;
+    if (std::exchange(connection.has_answered, false)) {
+        connection.is_joined = position <= connection.told_position + log_.term_length() / 2;
+    }
     update_transport_count(now_ns);
     return connection;
 }
@@ -272,7 +292,7 @@ void PublicationImage::update_transport_count(std::int64_t now_ns) {
     const auto count = static_cast<std::int32_t>(
         std::ranges::count_if(connections_, [&](const Connection& connection) {
             return (connection.is_joined || connections_.size() == 1) &&
-                   connection.time_of_last_frame_ns != kNever &&
+                   !connection.is_out_of_reach && connection.time_of_last_frame_ns != kNever &&
                    now_ns <= connection.time_of_last_frame_ns + params_.liveness_timeout_ns;
         }));
     if (log_.metadata().active_transport_count() != count) {

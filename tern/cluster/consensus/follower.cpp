@@ -4,15 +4,23 @@
 
 #include <algorithm>
 
+#include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
 
 namespace msg = wire::cluster;
 
+namespace {
+/// How long the live log must have no active transport before the follower gives it up. An idle
+/// log that was just joined has none until its next heartbeat, which is sent every 100 ms.
+constexpr std::int64_t kInactiveLogTimeoutNs = 300 * kNanosPerMilli;
+}  // namespace
+
 void Follower::begin() {
     consumer_.begin(*core_.follower_log->image());
     reported_position_ = kNullPosition;
+    log_inactive_since_ns_.reset();
     core_.followed_position = 0;
 }
 
@@ -72,6 +80,24 @@ void Follower::check_leader() {
     if (core_.may_apply() && is_late && !core_.is_in_snapshot_grace()) {
         core_.enter_election("leader heartbeat timeout");
     }
+    check_live_log();
+}
+
+/// The leader sends at the pace of its fastest follower, and may leave this one further behind than
+/// it can retransmit. An election then leads to a catchup in the same term. It waits until the
+/// services have applied what did arrive, because they could not join the catchup any earlier.
+void Follower::check_live_log() {
+    if (core_.follower_log->image()->active_transport_count() > 0) {
+        log_inactive_since_ns_.reset();
+        return;
+    }
+    if (!log_inactive_since_ns_) log_inactive_since_ns_ = core_.now_ns();
+    const bool is_lost = core_.now_ns() - *log_inactive_since_ns_ >= kInactiveLogTimeoutNs;
+    if (!is_lost || !core_.may_apply() || !consumer_.is_idle()) return;
+    core_.enter_election(fmt::format(
+        "this member fell behind the live log at position {} and will catch up from the leader's "
+        "archive. If this happens often, check the speed of its services, disk and network",
+        core_.followed_position));
 }
 
 }  // namespace tern::cluster

@@ -6,6 +6,7 @@
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <optional>
 
 #include "tern/cluster/consensus/log_consumer.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
@@ -36,12 +37,14 @@ class Follower final : public CommitSource {
 
   private:
     void look_for_end();
+    void check_live_log();
 
     ModuleCore& core_;
     LogConsumer consumer_;
     std::int64_t reported_position_ = kNullPosition;
     std::int64_t reported_ns_ = 0;
     std::uint8_t reported_flags_ = 0;
+    std::optional<std::int64_t> log_inactive_since_ns_;
 };
 
 }  // namespace tern::cluster
