@@ -12,8 +12,8 @@ namespace tern::cluster {
 namespace msg = wire::cluster;
 
 namespace {
-/// How long the live log must have no active transport before the follower gives it up. An idle
-/// log that was just joined has none until its next heartbeat, which is sent every 100 ms.
+/// How long the live log must have no active transport before the follower gives it up. The count
+/// can be zero for a moment, as Aeron's driver updates it only with each status message.
 constexpr std::int64_t kInactiveLogTimeoutNs = 300 * kNanosPerMilli;
 }  // namespace
 
@@ -87,7 +87,8 @@ void Follower::check_leader() {
 /// it can retransmit. An election then leads to a catchup in the same term. It waits until the
 /// services have applied what did arrive, because they could not join the catchup any earlier.
 void Follower::check_live_log() {
-    if (core_.follower_log->image()->active_transport_count() > 0) {
+    const bool is_behind = core_.followed_position < core_.notified_commit_position;
+    if (!is_behind || core_.follower_log->image()->active_transport_count() > 0) {
         log_inactive_since_ns_.reset();
         return;
     }
