@@ -102,6 +102,28 @@ TEST(TimerReplay, TakesFarFewerDutyCyclesThanThereAreEvents) {
     expect_to_work(replay_a_burst_of_timers);
 }
 
+/// Each timer expires in a millisecond of its own, so no two events share a timestamp.
+void replay_timers_that_are_spread_out(Run& run) {
+    constexpr std::int64_t kTimers = 1'000;
+    constexpr std::int64_t kMinEventsPerCycle = 10;
+    const auto schedule = [](cluster::Cluster& cluster) {
+        for (std::int64_t id = 0; id < kTimers; ++id) {
+            cluster.schedule_timer(id, cluster.time() + kBurstDelayMs + id);
+        }
+    };
+    ScriptedCluster members(run, 1, {schedule});
+    members.start_and_settle();
+    members.restart_and_settle();
+    const SeenByService& seen = members.seen(0);
+    members.expect("timer events", seen.timers.size(), kTimers);
+    members.expect("timers left", members.scheduled(0), 0);
+    EXPECT_LT(seen.cycle_of_last_timer - seen.cycle_of_first_timer, kTimers / kMinEventsPerCycle);
+}
+
+TEST(TimerReplay, DoesNotWaitForEachTimestamp) {
+    expect_to_work(replay_timers_that_are_spread_out);
+}
+
 /// Callbacks move timers that are about to expire, and schedule expired ones again. After the
 /// restart, a request that is applied on the wrong side of an event adds or loses a timer.
 void reschedule_between_timestamps(Run& run) {

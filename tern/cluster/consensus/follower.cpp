@@ -87,7 +87,7 @@ void Follower::check_leader() {
 /// it can retransmit. An election then leads to a catchup in the same term. It waits until the
 /// services have applied what did arrive, because they could not join the catchup any earlier.
 void Follower::check_live_log() {
-    const bool is_behind = core_.followed_position < core_.notified_commit_position;
+    const bool is_behind = core_.followed_position < core_.notified_commit_position();
     if (!is_behind || core_.follower_log->image()->active_transport_count() > 0) {
         log_inactive_since_ns_.reset();
         return;

@@ -29,8 +29,11 @@ int Leader::append() {
     int work = 0;
     const auto timestamp = core_.cluster_time();
     work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
-        const auto position =
-            core_.log_publisher.append_timer(correlation_id, core_.leadership_term_id, timestamp);
+        // A timer that was loaded from a snapshot or restored was requested before this term.
+        const auto requested_by = std::max(core_.timers->requested_by(correlation_id),
+                                           core_.base_of_term(core_.leadership_term_id));
+        const auto position = core_.log_publisher.append_timer(
+            correlation_id, core_.leadership_term_id, timestamp, requested_by);
         if (position) core_.uncommitted_timers.push(*position, {correlation_id, deadline});
         return position.has_value();
     });

@@ -65,12 +65,13 @@ std::optional<std::int64_t> LogPublisher::append_message(std::int64_t session_id
 }
 
 template <typename Message>
-std::optional<std::int64_t> LogPublisher::append(Message message) {
+std::optional<std::int64_t> LogPublisher::append(Message message, std::int64_t reserved_value) {
     if (publication_ == nullptr) return std::nullopt;
     scratch_.resize(wire::encoded_length(message));
     (void)wire::encode(scratch_, message);
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
-        const auto result = publication_->offer(ConstBytes(scratch_));
+        const auto result =
+            publication_->offer(ConstBytes(scratch_), [&](Bytes) { return reserved_value; });
         if (result > 0) return result;
         check(result, *publication_);
     }
@@ -117,10 +118,12 @@ std::optional<std::int64_t> LogPublisher::append_session_close(std::int64_t sess
 
 std::optional<std::int64_t> LogPublisher::append_timer(std::int64_t correlation_id,
                                                        std::int64_t leadership_term_id,
-                                                       std::int64_t timestamp) {
+                                                       std::int64_t timestamp,
+                                                       std::int64_t requested_by) {
     return append(msg::TimerEvent{.leadership_term_id = leadership_term_id,
                                   .correlation_id = correlation_id,
-                                  .timestamp = timestamp});
+                                  .timestamp = timestamp},
+                  requested_by);
 }
 
 std::optional<std::int64_t> LogPublisher::append_cluster_action(msg::ClusterAction action,

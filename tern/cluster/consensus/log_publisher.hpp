@@ -48,9 +48,10 @@ class LogPublisher {
     std::optional<std::int64_t> append_session_close(std::int64_t session_id, CloseReason reason,
                                                      std::int64_t leadership_term_id,
                                                      std::int64_t timestamp);
+    /// `requested_by` becomes the frame's reserved value, for LogReader.
     std::optional<std::int64_t> append_timer(std::int64_t correlation_id,
                                              std::int64_t leadership_term_id,
-                                             std::int64_t timestamp);
+                                             std::int64_t timestamp, std::int64_t requested_by);
     std::optional<std::int64_t> append_cluster_action(wire::cluster::ClusterAction action,
                                                       std::int32_t flags,
                                                       std::int64_t leadership_term_id,
@@ -62,7 +63,7 @@ class LogPublisher {
 
   private:
     template <typename Message>
-    std::optional<std::int64_t> append(Message message);
+    std::optional<std::int64_t> append(Message message, std::int64_t reserved_value = 0);
     /// `message.log_position` is set to the position after its own frame, anew for each attempt.
     template <typename Message>
     std::optional<std::int64_t> append_with_position(Message message);

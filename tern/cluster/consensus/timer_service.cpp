@@ -5,8 +5,6 @@
 #include <algorithm>
 #include <bit>
 #include <functional>
-#include <optional>
-#include <utility>
 
 #include "tern/base/error.hpp"
 #include "tern/base/math.hpp"
@@ -205,68 +203,14 @@ void WheelTimerService::set_current_time(std::int64_t now) {
         schedule(timer.correlation_id, timer.deadline, timer.requested_by);
 }
 
-// --- batches
-
-namespace {
-
-/// Ends the batch of expiries that share a timestamp before it could include a timer that one of
-/// the batch's own callbacks has rescheduled. See make_timer_service().
-class BatchedTimerService final : public TimerService {
-  public:
-    explicit BatchedTimerService(std::unique_ptr<TimerService> timers)
-        : timers_(std::move(timers)) {}
-
-    int poll(std::int64_t now, const Expire& expire) override {
-        if (batch_ && batch_->time == now && batch_->is_ended) return 0;
-        const int expired = timers_->poll(now, expire);
-        if (expired > 0 && (!batch_ || batch_->time != now)) batch_ = Batch{.time = now};
-        return expired;
-    }
-    void schedule(std::int64_t correlation_id, std::int64_t deadline,
-                  std::int64_t requested_by) override {
-        note_removal(correlation_id);
-        if (batch_ && batch_->has_lost_timer && deadline <= batch_->time) batch_->is_ended = true;
-        timers_->schedule(correlation_id, deadline, requested_by);
-    }
-    [[nodiscard]] std::int64_t requested_by(std::int64_t correlation_id) const override {
-        return timers_->requested_by(correlation_id);
-    }
-    bool cancel(std::int64_t correlation_id) override {
-        note_removal(correlation_id);
-        return timers_->cancel(correlation_id);
-    }
-    [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override {
-        return timers_->is_due(correlation_id, now);
-    }
-    void for_each(const Visit& visit) const override { timers_->for_each(visit); }
-    void set_current_time(std::int64_t now) override { timers_->set_current_time(now); }
-    [[nodiscard]] std::size_t size() const override { return timers_->size(); }
-
-  private:
-    struct Batch {
-        std::int64_t time = 0;
-        bool has_lost_timer = false;  ///< a timer that was due at `time` was cancelled or moved
-        bool is_ended = false;
-    };
-    void note_removal(std::int64_t correlation_id) {
-        if (batch_ && is_due(correlation_id, batch_->time)) batch_->has_lost_timer = true;
-    }
-
-    std::unique_ptr<TimerService> timers_;
-    std::optional<Batch> batch_;  // the latest one
-};
-
-}  // namespace
-
 std::unique_ptr<TimerService> make_timer_service(std::string_view supplier,
                                                  std::int64_t wheel_tick_resolution,
                                                  std::int32_t ticks_per_wheel) {
     if (supplier == "io.aeron.cluster.WheelTimerServiceSupplier") {
-        return std::make_unique<BatchedTimerService>(
-            std::make_unique<WheelTimerService>(wheel_tick_resolution, ticks_per_wheel));
+        return std::make_unique<WheelTimerService>(wheel_tick_resolution, ticks_per_wheel);
     }
     if (supplier == "io.aeron.cluster.PriorityHeapTimerServiceSupplier") {
-        return std::make_unique<BatchedTimerService>(std::make_unique<PriorityHeapTimerService>());
+        return std::make_unique<PriorityHeapTimerService>();
     }
     throw ConfigurationError(fmt::format("invalid TimerServiceSupplier: {}", supplier));
 }

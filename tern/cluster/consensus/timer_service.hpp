@@ -128,10 +128,6 @@ class WheelTimerService final : public TimerService {
 
 /// By upstream's supplier names "io.aeron.cluster.WheelTimerServiceSupplier" and
 /// "io.aeron.cluster.PriorityHeapTimerServiceSupplier"; throws ConfigurationError for others.
-///
-/// The result keeps one more rule, on which LogReader relies. Suppose that timers expire at time T,
-/// and a timer that is also due at T is cancelled or moved before its turn. If a deadline <= T is
-/// then requested, nothing more expires until the clock has left T.
 [[nodiscard]] std::unique_ptr<TimerService> make_timer_service(std::string_view supplier,
                                                                std::int64_t wheel_tick_resolution,
                                                                std::int32_t ticks_per_wheel);

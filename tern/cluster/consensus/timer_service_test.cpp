@@ -71,19 +71,6 @@ TEST_P(TimerServiceTest, ARefusedExpiryIsOfferedAgain) {
     EXPECT_EQ(poll(100), std::vector<std::int64_t>{7});
 }
 
-TEST_P(TimerServiceTest, ATimerThatIsRescheduledWhileDueExpiresAtALaterTimestamp) {
-    for (const bool is_cancelled_first : {false, true}) {
-        const std::int64_t now = is_cancelled_first ? 200 : 100;
-        timers_->schedule(1, now);
-        timers_->schedule(2, now);
-        ASSERT_EQ(timers_->poll(now, [](std::int64_t id, std::int64_t) { return id == 1; }), 1);
-        if (is_cancelled_first) timers_->cancel(2);
-        timers_->schedule(2, now);
-        EXPECT_TRUE(poll(now).empty());
-        EXPECT_EQ(poll(now + 1), std::vector<std::int64_t>{2});
-    }
-}
-
 TEST_P(TimerServiceTest, ATimerThatHasExpiredCanExpireAgainAtOnce) {
     for (int round = 0; round < 3; ++round) {
         timers_->schedule(1, 100);
