@@ -105,16 +105,24 @@ void write_mark_link(const ArchiveContext& context, platform::Platform platform,
     }
 }
 
-CatalogOptions catalog_options(const ArchiveContext& context, const ArchiveEvents& events) {
+CatalogOptions catalog_options(const ArchiveContext& context, const ArchiveEvents& events,
+                               std::function<void(std::string)> on_warning) {
+    const bool frame_checksums = context.frame_checksums.value_or(false);
+    // Aeron would refuse to replay frames that lack the configured replay checksum.
+    const bool follows_replay = frame_checksums && context.record_checksum == Checksum::none;
     return {.archive_directory = context.archive_directory,
             .capacity = context.catalog_capacity,
             .file_sync_level = context.catalog_file_sync_level,
-            .record_checksum = context.record_checksum,
+            .record_checksum = follows_replay ? context.replay_checksum : context.record_checksum,
             .io_buffer_length = context.file_io_max_length,
-            .on_resize = [&events](std::int64_t before, std::int64_t after) {
-                events.tell(ArchiveEvent::catalog_resize,
-                            [&] { return fmt::format("{} bytes => {} bytes", before, after); });
-            }};
+            .on_resize =
+                [&events](std::int64_t before, std::int64_t after) {
+                    events.tell(ArchiveEvent::catalog_resize,
+                                [&] { return fmt::format("{} bytes => {} bytes", before, after); });
+                },
+            .frame_checksums = frame_checksums,
+            .are_segments_synced = context.file_sync_level > 0,
+            .on_warning = std::move(on_warning)};
 }
 
 }  // namespace
@@ -131,7 +139,10 @@ class Archive::Impl {
         delete_old_archive(context_, platform.storage);
         save_previous_errors(mark_file_, context_, platform, events_);
         write_mark_link(context_, platform, events_);
-        catalog_.emplace(catalog_options(context_, archive_events_), platform);
+        const auto warn = [this, &clock = platform.clock](std::string text) {
+            events_.record(clock.epoch_ms(), std::move(text));
+        };
+        catalog_.emplace(catalog_options(context_, archive_events_, warn), platform);
         for (const auto& note : catalog_->open_notes()) {
             events_.record(platform.clock.epoch_ms(), note);
         }

@@ -149,6 +149,10 @@ void read_files(const Properties& p, ArchiveContext& c) {
         p.get_size("aeron.archive.low.storage.space.threshold", c.low_storage_space_threshold);
     c.record_checksum = parse_checksum(p.get("aeron.archive.record.checksum", ""));
     c.replay_checksum = parse_checksum(p.get("aeron.archive.replay.checksum", ""));
+    // The default depends on who launches the archive.
+    constexpr std::string_view kFrameChecksums = "tern.archive.frame.checksums";
+    const bool frame_checksums = p.get_bool(kFrameChecksums, true);
+    if (p.find(kFrameChecksums)) c.frame_checksums = frame_checksums;
 }
 
 void read_limits(const Properties& p, ArchiveContext& c) {
@@ -311,6 +315,7 @@ std::string describe(const ArchiveContext& c) {
     add("aeron.archive.error.buffer.length", c.error_buffer_length);
     add("aeron.archive.record.checksum", to_string(c.record_checksum));
     add("aeron.archive.replay.checksum", to_string(c.replay_checksum));
+    add("tern.archive.frame.checksums", c.frame_checksums.value_or(false));
     add("aeron.archive.max.concurrent.recordings", c.max_concurrent_recordings);
     add("aeron.archive.max.concurrent.replays", c.max_concurrent_replays);
     add("aeron.driver.timeout", c.driver_timeout_ns / kNanosPerMilli);

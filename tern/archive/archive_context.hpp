@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -114,6 +115,10 @@ struct ArchiveContext {
     /// An Aeron client in invoker mode to be used and not closed; empty: the archive connects its
     /// own and closes it. A given one must be driven by the archive alone while it runs.
     std::shared_ptr<client::Aeron> aeron;
+
+    /// Whether frames get a checksum even if `record_checksum` selects none. That checksum also
+    /// covers their headers. Unset means true in a cluster node or backup, and false elsewhere.
+    std::optional<bool> frame_checksums = {};
 
     /// Reads `aeron.archive.*` and the few `aeron.*` settings it shares with the driver. Each
     /// setting of upstream's archive is honoured, or refused by name. Throws ConfigurationError.

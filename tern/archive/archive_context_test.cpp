@@ -66,6 +66,7 @@ constexpr Setting kSettings[] = {
     {"aeron.archive.error.buffer.length", "1048576", "2m", "1023k", "2097152"},
     {"aeron.archive.record.checksum", "", "org.agrona.checksum.Crc32c", "MD5", "CRC-32C"},
     {"aeron.archive.replay.checksum", "", "CRC-32", "Crc64"},
+    {"tern.archive.frame.checksums", "false", "true", "x"},
     {"tern.archive.auth.file", "", "/etc/archive-users"},
 };
 

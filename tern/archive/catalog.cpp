@@ -37,7 +37,8 @@ std::byte printable(char c) { return static_cast<std::byte>(c >= ' ' && c <= '~'
 Catalog::Catalog(CatalogOptions options, platform::Platform platform)
     : options_(std::move(options)),
       platform_(platform),
-      path_(platform::join_path(options_.archive_directory, kCatalogFileName)) {
+      path_(platform::join_path(options_.archive_directory, kCatalogFileName)),
+      checksums_(platform_.storage, options_.archive_directory) {
     open_file();
     // Names of files that a killed archive had not synced: what is found is told to last.
     if (options_.file_sync_level > 0) {
@@ -45,6 +46,7 @@ Catalog::Catalog(CatalogOptions options, platform::Platform platform)
     }
     build_index();
     find_orphans();
+    refresh_checksum_ranges();
     recover();
 }
 
@@ -170,6 +172,7 @@ void Catalog::build_index() {
     const ConstBytes bytes = mapping_->bytes();
     const std::int64_t capacity = std::ssize(bytes);
     std::int64_t offset = layout::kHeaderLength;
+    std::vector<std::int64_t> not_purged;
     const auto refuse = [&](std::string_view field) {
         throw CatalogError(
             fmt::format("catalog {}: record at offset {}: bad {}; nothing was changed: restore the "
@@ -196,6 +199,9 @@ void Catalog::build_index() {
         } else if (static_cast<RecordingState>(state) == RecordingState::deleted) {
             purged_.push_back(summary.recording_id);
         }
+        if (static_cast<RecordingState>(state) != RecordingState::deleted) {
+            not_purged.push_back(summary.recording_id);
+        }
         last_id_in_file_ = summary.recording_id;
         offset += length;
     }
@@ -203,6 +209,7 @@ void Catalog::build_index() {
         refuse("length (a record follows)");
     }
     end_offset_ = offset;
+    checksums_.retain(not_purged);
     const auto trailing = bytes.subspan(static_cast<std::size_t>(std::min(offset, capacity)));
     const auto odd = std::ranges::find_if(trailing, [](std::byte b) { return b != std::byte{0}; });
     if (odd != trailing.end()) {
@@ -217,6 +224,22 @@ void Catalog::build_index() {
         }
         next_recording_id_ = last_id_in_file_ + 1;
     }
+}
+
+/// Reading a recording takes long, so one without an entry is read only if its record shows that it
+/// has checksums, and only by an archive that has lost its ranges or is a cluster member's.
+void Catalog::refresh_checksum_ranges() {
+    const bool is_damaged = !checksums_.damage().empty();
+    if (is_damaged) notes_.push_back(checksums_.damage() + "; it is rebuilt from the recordings");
+    for (const auto& [id, offset] : index_) {
+        const std::byte* at = mapping_->bytes().data() + offset;
+        const bool is_wanted = (is_damaged || options_.frame_checksums) &&
+                               !checksums_.contains(id) && has_record_checksum(at);
+        if (is_wanted || checksums_.is_outdated(id, record_stamp(at))) {
+            notes_.push_back(checksums_.rebuild(record_summary(at), record_stamp(at)));
+        }
+    }
+    save_checksum_ranges();
 }
 
 void Catalog::recover() {
@@ -240,7 +263,8 @@ void Catalog::recover() {
         auto& files = segments[entry.recording_id];
         std::ranges::sort(files);
         auto recovered = recover_stop_position(platform_.storage, options_.archive_directory,
-                                               summary, files, options_.record_checksum, buffer);
+                                               summary, files, options_.record_checksum, buffer,
+                                               checksums_.ranges(entry.recording_id));
         if (!recovered.note.empty()) notes_.push_back(std::move(recovered.note));
         recording_stopped(entry.recording_id, recovered.position, platform_.clock.epoch_ms());
     }
@@ -336,6 +360,14 @@ std::int64_t Catalog::find_last(std::int64_t min_id, std::int32_t session_id,
     return kNullValue;
 }
 
+RecordingMode Catalog::recording_mode() const noexcept {
+    const bool is_whole = options_.frame_checksums && options_.record_checksum == Checksum::none;
+    return {.checksum =
+                is_whole ? FrameChecksum::whole_frame : payload_checksum(options_.record_checksum),
+            .is_synced = options_.are_segments_synced,
+            .has_ordinary_flags = options_.frame_checksums && !is_whole};
+}
+
 // ---- Changes -----------------------------------------------------------------------------------
 
 void Catalog::sync() {
@@ -344,8 +376,38 @@ void Catalog::sync() {
 
 void Catalog::update_checksum(std::byte* at) {
     const auto length = static_cast<std::size_t>(load<std::int32_t>(at + layout::kRecordLength));
+    const bool is_whole = recording_mode().checksum == FrameChecksum::whole_frame;
     store(at + layout::kRecordChecksum,
-          compute_checksum(options_.record_checksum, {at + layout::kRecordHeaderLength, length}));
+          compute_checksum(is_whole ? Checksum::crc32c : options_.record_checksum,
+                           {at + layout::kRecordHeaderLength, length}));
+}
+
+void Catalog::update_checksum_ranges(const std::byte* at, const ChecksumRange& change) {
+    const auto id = load<std::int64_t>(at + layout::kRecordingId);
+    ChecksumEntry entry{record_stamp(at), checksums_.ranges(id)};
+    entry.ranges.assign(change);
+    checksums_.update(id, std::move(entry));
+    save_checksum_ranges();
+}
+
+/// A failure loses nothing: the ranges stay in memory, and the next start sees outdated stamps.
+void Catalog::save_checksum_ranges() {
+    try {
+        checksums_.save(options_.file_sync_level > 0);
+    } catch (const platform::StorageError& error) {
+        if (!options_.on_warning) return;
+        options_.on_warning(fmt::format(
+            "WARNING: {} was not saved, and the next change to the catalog tries again: {}",
+            kChecksumFileName, error.what()));
+    }
+}
+
+void Catalog::copy_checksum_ranges(std::int64_t from_id, std::int64_t to_id, std::int64_t start,
+                                   std::int64_t stop) {
+    ChecksumEntry entry{record_stamp(record(to_id)), checksums_.ranges(to_id)};
+    entry.ranges.copy_from(checksums_.ranges(from_id), start, stop);
+    checksums_.update(to_id, std::move(entry));
+    save_checksum_ranges();
 }
 
 void Catalog::grow(std::int64_t required) {
@@ -438,6 +500,8 @@ std::int64_t Catalog::add_recording(const RecordingDescriptor& descriptor) {
         index_.pop_back();
         throw;
     }
+    const auto end = numbered.stop_position == kNullValue ? ChecksumRange::kOpen : 0;
+    update_checksum_ranges(at, {numbered.start_position, end, recording_mode()});
     return numbered.recording_id;
 }
 
@@ -447,6 +511,7 @@ void Catalog::recording_stopped(std::int64_t recording_id, std::int64_t position
     store(at + layout::kStopTimestamp, timestamp_ms);
     store_release(at + layout::kStopPosition, position);
     update_checksum(at);
+    update_checksum_ranges(at, {position, ChecksumRange::kOpen, {}});
     sync();
 }
 
@@ -454,6 +519,7 @@ void Catalog::set_start_position(std::int64_t recording_id, std::int64_t positio
     std::byte* at = record(recording_id);
     store_release(at + layout::kStartPosition, position);
     update_checksum(at);
+    update_checksum_ranges(at);  // detached segments keep their ranges, to be attached again
     sync();
 }
 
@@ -461,18 +527,21 @@ void Catalog::set_stop_position(std::int64_t recording_id, std::int64_t position
     std::byte* at = record(recording_id);
     store_release(at + layout::kStopPosition, position);
     update_checksum(at);
+    update_checksum_ranges(at, {position, ChecksumRange::kOpen, {}});
     sync();
 }
 
 void Catalog::extend_recording(std::int64_t recording_id, std::int64_t control_session_id,
                                std::int64_t correlation_id, std::int32_t session_id) {
     std::byte* at = record(recording_id);
+    const auto position = load<std::int64_t>(at + layout::kStopPosition);
     store(at + layout::kControlSessionId, control_session_id);
     store(at + layout::kCorrelationId, correlation_id);
     store(at + layout::kStopTimestamp, std::int64_t{kNullValue});
     store(at + layout::kSessionId, session_id);
     store_release(at + layout::kStopPosition, std::int64_t{kNullValue});
     update_checksum(at);
+    update_checksum_ranges(at, {position, ChecksumRange::kOpen, recording_mode()});
     sync();
 }
 
@@ -483,6 +552,8 @@ void Catalog::set_state(std::int64_t recording_id, RecordingState state) {
         index_.erase(index_.begin() + static_cast<std::ptrdiff_t>(*index_of(recording_id)));
     }
     sync();
+    if (state == RecordingState::deleted) checksums_.erase(recording_id);
+    save_checksum_ranges();
 }
 
 /// A new file beside the old one, then renamed over it: no moment at which a crash loses records,
@@ -503,6 +574,7 @@ void Catalog::replace_recording(const RecordingDescriptor& descriptor) {
     mapping_ = std::move(copy);
     for (std::size_t i = position + 1; i < index_.size(); ++i) index_[i].offset += growth;
     end_offset_ += growth;
+    update_checksum_ranges(mapping_->bytes().data() + offset);
     if (options_.file_sync_level > 0) {
         platform_.storage.sync_directory(options_.archive_directory);
     }

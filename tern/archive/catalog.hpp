@@ -30,6 +30,7 @@
 #include <vector>
 
 #include "tern/archive/checksum.hpp"
+#include "tern/archive/checksum_file.hpp"
 #include "tern/archive/recording_descriptor.hpp"
 #include "tern/archive/segment_file.hpp"
 #include "tern/base/bytes.hpp"
@@ -55,6 +56,11 @@ struct CatalogOptions {
     std::int32_t io_buffer_length = 1024 * 1024;  ///< for scanning segments
     /// Told of the old and the new capacity when it has to grow; may be empty.
     std::function<void(std::int64_t before, std::int64_t after)> on_resize = {};
+    /// ArchiveContext::frame_checksums. Without a `record_checksum`, whole frames get checksums.
+    bool frame_checksums = false;
+    bool are_segments_synced = false;
+    /// Receives a line for the operator when the checksum ranges cannot be saved; may be empty.
+    std::function<void(std::string)> on_warning = {};
 };
 
 /// The fixed fields of a recording, without its texts: a cheap copy.
@@ -117,6 +123,12 @@ class Catalog {
                                          std::string_view channel_fragment) const;
     /// The id that the next recording will get.
     [[nodiscard]] std::int64_t next_recording_id() const noexcept { return next_recording_id_; }
+    /// How frames are recorded from now on.
+    [[nodiscard]] RecordingMode recording_mode() const noexcept;
+    /// Which frames of the recording carry which checksum; valid until the next change.
+    [[nodiscard]] const ChecksumRanges& checksum_ranges(std::int64_t recording_id) const noexcept {
+        return checksums_.ranges(recording_id);
+    }
 
     // Changes. Each is durable as the file sync level says when it returns.
     void recording_stopped(std::int64_t recording_id, std::int64_t position,
@@ -129,6 +141,9 @@ class Catalog {
     void set_state(std::int64_t recording_id, RecordingState state);
     /// Rewrites the whole entry but for its id (replication into an empty recording, new channel).
     void replace_recording(const RecordingDescriptor& descriptor);
+    /// The frames in [start, stop) are being moved from one recording to the other.
+    void copy_checksum_ranges(std::int64_t from_id, std::int64_t to_id, std::int64_t start,
+                              std::int64_t stop);
 
   private:
     struct IndexEntry {
@@ -141,6 +156,7 @@ class Catalog {
     void read_header();
     void build_index();
     void find_orphans();
+    void refresh_checksum_ranges();
     void recover();
     void grow(std::int64_t required);
     void map();
@@ -151,6 +167,9 @@ class Catalog {
     [[nodiscard]] const std::byte* record(std::int64_t recording_id) const;
     [[nodiscard]] std::optional<std::size_t> index_of(std::int64_t recording_id) const noexcept;
     void update_checksum(std::byte* record);
+    /// After a change of the record: applies `change` to its ranges, and stamps and saves them.
+    void update_checksum_ranges(const std::byte* record, const ChecksumRange& change = {});
+    void save_checksum_ranges();
     void write_record(std::byte* at, const RecordingDescriptor& descriptor, std::int64_t length);
     [[nodiscard]] std::string replacement_path() const;
     [[nodiscard]] std::unique_ptr<platform::Mapping> write_replacement(
@@ -160,6 +179,7 @@ class Catalog {
     CatalogOptions options_;
     platform::Platform platform_;
     std::string path_;
+    ChecksumFile checksums_;
     std::unique_ptr<platform::Mapping> mapping_;
     std::vector<IndexEntry> index_;     // ascending by id
     std::vector<std::int64_t> purged_;  // ids that were when the file was opened, ascending

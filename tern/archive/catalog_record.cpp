@@ -52,6 +52,15 @@ RecordingSummary record_summary(const std::byte* record) {
     return s;
 }
 
+std::int32_t record_stamp(const std::byte* record) {
+    return compute_checksum(Checksum::crc32c,
+                            {record + layout::kControlSessionId, record + layout::kStrings});
+}
+
+bool has_record_checksum(const std::byte* record) {
+    return load<std::int32_t>(record + layout::kRecordChecksum) != 0;
+}
+
 std::string_view check_strings(const std::byte* record, std::int64_t length) {
     std::int64_t at = layout::kStrings;
     for (int i = 0; i < 3; ++i) {

@@ -19,6 +19,11 @@ namespace tern::archive {
 /// Bytes from this record to the next.
 [[nodiscard]] std::int64_t stored_record_length(const std::byte* record, std::int32_t alignment);
 [[nodiscard]] RecordingSummary record_summary(const std::byte* record);
+/// A hash of the fixed fields. It changes whenever any archive extends, stops or cuts the
+/// recording.
+[[nodiscard]] std::int32_t record_stamp(const std::byte* record);
+/// Whether an archive that records checksums was the last one to give the record its own checksum.
+[[nodiscard]] bool has_record_checksum(const std::byte* record);
 
 /// Why the strings do not fit into a record of that length; empty when they do.
 [[nodiscard]] std::string_view check_strings(const std::byte* record, std::int64_t length);

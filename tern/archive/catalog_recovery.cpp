@@ -6,6 +6,7 @@
 #include <deque>
 #include <optional>
 
+#include "tern/archive/checksummed_tail.hpp"
 #include "tern/archive/file_window.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/archive/known_zeros.hpp"
@@ -190,12 +191,32 @@ void make_next_segment(platform::Storage& storage, const std::string& archive_di
     }
 }
 
+/// The range that the recording's last frames were written in, or null.
+const ChecksumRange* range_at_end(const RecordingSummary& recording, const ChecksumRanges& ranges) {
+    return ranges.find((recording.is_live() ? ChecksumRange::kOpen : recording.stop_position) - 1);
+}
+
+void inspect_checksummed(const RecordingSummary& recording, const ChecksumRange& range,
+                         const WriteEvidence& evidence, RecordingTail& tail) {
+    SegmentFrames frames(*tail.file, recording, tail.base);
+    const ChecksummedTail found = find_checksummed_tail(frames, recording, range, evidence);
+    tail.end = found.end + found.torn_length;
+    tail.is_empty = tail.end == frames.begin();
+    if (found.torn_length > 0) tail.suspect = {found.end, found.torn_length, TornBy::checksum};
+    if (found.first_damage) {
+        tail.damage =
+            fmt::format("the frame at position {} is damaged: it {}", found.first_damage->position,
+                        to_string(found.first_damage->fault));
+    }
+}
+
 }  // namespace
 
 RecordingTail inspect_tail(platform::Storage& storage, const std::string& archive_directory,
                            const RecordingSummary& recording,
                            std::span<const std::int64_t> segments, Checksum record_checksum,
-                           std::int64_t unsynced_length, Bytes buffer) {
+                           std::int64_t unsynced_length, Bytes buffer,
+                           const ChecksumRanges& ranges) {
     RecordingTail tail{.end = recording.start_position};
     const auto base = last_segment(recording, segments);
     if (!base) return tail;
@@ -204,22 +225,31 @@ RecordingTail inspect_tail(platform::Storage& storage, const std::string& archiv
     tail.file = storage.open(
         platform::join_path(archive_directory, segment_file_name(recording.recording_id, *base)),
         platform::Access::read_write);
+    const auto known_zeros = recording.is_live()
+                                 ? find_known_zeros(storage, archive_directory,
+                                                    recording.recording_id, recording.session_id)
+                                 : std::nullopt;
+    if (const ChecksumRange* range = range_at_end(recording, ranges)) {
+        inspect_checksummed(recording, *range,
+                            {known_zeros.value_or(recording.stop_position), unsynced_length}, tail);
+        return tail;
+    }
     FileWindow window(*tail.file, buffer);
     const SegmentGeometry geometry = recording.geometry();
     const std::int64_t begin = *base == geometry.start_term_base()
                                    ? geometry.term_offset(recording.start_position)
                                    : std::int64_t{0};
-    Walk walk = walk_frames(window, recording, *base, begin, tail.file->size(), unsynced_length);
+    // Frames with checksums are not this walk's to judge.
+    const std::int64_t unchecked = ranges.all().empty() ? 0 : ranges.all().back().end - *base;
+    const std::int64_t from =
+        unchecked <= recording.segment_file_length ? std::max(begin, unchecked) : begin;
+    Walk walk = walk_frames(window, recording, *base, from, tail.file->size(), unsynced_length);
     tail.end = std::max(*base + walk.end, recording.start_position);
     tail.is_empty = walk.end == begin;
     tail.file_ends = walk.file_ends;
     tail.note = std::move(walk.note);
     Witness witness{.checksum = record_checksum, .session_id = recording.session_id};
-    if (recording.is_live()) {
-        witness.known_zeros = find_known_zeros(storage, archive_directory, recording.recording_id,
-                                               recording.session_id);
-        if (witness.known_zeros) *witness.known_zeros -= *base;
-    }
+    if (known_zeros) witness.known_zeros = *known_zeros - *base;
     tail.suspect = find_suspect(*tail.file, walk, witness);
     if (tail.suspect) tail.suspect->position += *base;
     return tail;
@@ -235,10 +265,11 @@ RecoveredStop recover_stop_position(platform::Storage& storage,
                                     const std::string& archive_directory,
                                     const RecordingSummary& recording,
                                     std::span<const std::int64_t> segments,
-                                    Checksum record_checksum, Bytes buffer) {
+                                    Checksum record_checksum, Bytes buffer,
+                                    const ChecksumRanges& ranges) {
     RecordingTail tail =
         inspect_tail(storage, archive_directory, recording, segments, record_checksum,
-                     std::max(kDefaultIoLength, std::ssize(buffer)), buffer);
+                     std::max(kDefaultIoLength, std::ssize(buffer)), buffer, ranges);
     const bool is_unknown = tail.suspect && tail.suspect->torn_by == TornBy::unknown;
     if (tail.suspect && !is_unknown && !planted(Fault::torn_tail_trusted)) {
         tail.end = tail.suspect->position;
@@ -256,6 +287,11 @@ RecoveredStop recover_stop_position(platform::Storage& storage,
         }
         make_whole(recording, tail);
         make_next_segment(storage, archive_directory, recording, tail);
+    }
+    if (!tail.damage.empty()) {
+        tail.note =
+            fmt::format("{}. The recording is kept up to {}, and replays fail at that frame{}{}",
+                        tail.damage, tail.end, tail.note.empty() ? "" : "; ", tail.note);
     }
     if (!tail.note.empty()) {
         tail.note = fmt::format("recording {}: {}: {}", recording.recording_id, tail.file->path(),

@@ -1,6 +1,8 @@
 #pragma once
 // Where a recording ends whose archive was killed (ARF-8.5 of chapter 40, ARC-12 of chapter 41).
 //
+// If its last frames are known to carry checksums, checksummed_tail.hpp decides. Otherwise:
+//
 // The last segment is walked frame by frame. A frame belongs to the recording when its type, term
 // id, term offset and stream id fit its position and it ends within its term; the first that does
 // not ends the recording.
@@ -58,6 +60,7 @@ struct RecordingTail {
     bool file_ends = false;                     ///< within the frame that follows
     std::string note = {};  ///< why the bytes that follow are no frame; empty when there are none
     std::optional<SuspectFrame> suspect = {};  ///< before `end`
+    std::string damage = {};  ///< describes the first damaged frame before `end`, if there is one
 };
 
 /// `segments`: base positions of the recording's files, ascending. `unsynced_length`: the most that
@@ -69,7 +72,7 @@ struct RecordingTail {
                                          const RecordingSummary& recording,
                                          std::span<const std::int64_t> segments,
                                          Checksum record_checksum, std::int64_t unsynced_length,
-                                         Bytes buffer);
+                                         Bytes buffer, const ChecksumRanges& ranges = {});
 
 /// Cuts the last segment at `tail.end`, gives it its full length again, and syncs it.
 void cut_tail(const RecordingSummary& recording, RecordingTail& tail);
@@ -88,6 +91,7 @@ struct RecoveredStop {
                                                   const std::string& archive_directory,
                                                   const RecordingSummary& recording,
                                                   std::span<const std::int64_t> segments,
-                                                  Checksum record_checksum, Bytes buffer);
+                                                  Checksum record_checksum, Bytes buffer,
+                                                  const ChecksumRanges& ranges = {});
 
 }  // namespace tern::archive

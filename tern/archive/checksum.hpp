@@ -1,8 +1,8 @@
 #pragma once
 // Checksums of recorded frames and catalog records (ARF-9.5 of chapter 40).
 //
-// Off by default. Recording and replay are configured independently; nothing on disk tells which
-// algorithm was used. Thread safety: pure functions.
+// These are Aeron's algorithms, which cover payloads only and are off by default. The archive
+// stores which frames carry which checksum (ARF-9.8). Thread safety: pure functions.
 
 #include <cstdint>
 #include <string_view>

@@ -38,7 +38,7 @@ class RecordingFilesTest : public testing::Test {
         options.geometry = recording_.geometry();
         options.position = position;
         options.extending = extending;
-        options.checksum = checksum;
+        options.checksum = payload_checksum(checksum);
         options.max_block_length = kTerm;
         if (extending)
             RecordingWriter::prepare_extension(options, left_behind(position), storage());

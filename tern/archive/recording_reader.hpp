@@ -11,25 +11,31 @@
 #include <cstdint>
 #include <expected>
 #include <memory>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "tern/archive/catalog.hpp"
 #include "tern/archive/checksum.hpp"
+#include "tern/archive/frame_checksum.hpp"
 #include "tern/base/bytes.hpp"
 #include "tern/platform/storage.hpp"
+#include "tern/wire/data_header.hpp"
 
 namespace tern::archive {
 
 class RecordingReader {
   public:
+    /// Frames within `ranges` are verified as they were recorded. `checksum` applies to the others.
     RecordingReader(platform::Storage& storage, std::string archive_directory,
-                    const RecordingSummary& recording, std::int64_t position, Checksum checksum);
+                    const RecordingSummary& recording, std::int64_t position, Checksum checksum,
+                    ChecksumRanges ranges = {});
 
     /// Whether the segment of the position is there (a fresh recording's may come later).
     [[nodiscard]] bool segment_exists() const;
     /// Opens the segment of the position. False when it is not there.
     [[nodiscard]] bool open();
-    /// Whether a frame of the recording begins at the position. Open first.
+    /// Whether a frame of the recording, intact or damaged, begins at the position. Open first.
     [[nodiscard]] bool is_at_frame();
 
     /// A block's first bytes are not written, but told: in a log they are what readers wait for.
@@ -58,6 +64,10 @@ class RecordingReader {
     [[nodiscard]] std::string segment_name() const;
     /// "<n> (segmentFilePosition=.., segmentOffset=.., termOffset=.., frameOffset=..)".
     [[nodiscard]] std::string describe_position(std::int64_t frame_offset = 0) const;
+    /// Whether a checksum was recorded for the frames at the position.
+    [[nodiscard]] bool is_checksummed() const noexcept {
+        return ranges_.find(position_) != nullptr;
+    }
 
   private:
     [[nodiscard]] std::string unexpected_end(std::int64_t frame_offset) const;
@@ -76,7 +86,13 @@ class RecordingReader {
     [[nodiscard]] std::expected<Block, std::string> take_frames(const Found& found,
                                                                 std::int64_t stop,
                                                                 std::int64_t limit,
-                                                                const Identity& identity) const;
+                                                                const Identity& identity);
+    /// Checks the frame at `offset`, and returns the error text if it is damaged.
+    [[nodiscard]] std::optional<std::string> verify(const Found& found, std::int64_t offset,
+                                                    const RecordingMode& mode);
+    [[nodiscard]] std::string describe_fault(FrameFault fault, std::int64_t frame_offset) const;
+    [[nodiscard]] std::string describe_mismatch(std::int64_t frame_offset, std::int32_t recorded,
+                                                std::int32_t computed) const;
     /// Data frames of that length in a row, within `room` bytes. Returns how many bytes they are.
     static std::int64_t take_like(std::int32_t frame_length, std::byte* frames, std::int64_t room,
                                   Identity identity) noexcept;
@@ -89,6 +105,9 @@ class RecordingReader {
     std::int64_t open_base_ = -1;
     std::int64_t position_;
     Checksum checksum_;
+    ChecksumRanges ranges_;
+    std::vector<std::byte> payload_;  // of a frame that a read brought only in part
+    std::int64_t message_end_ = -1;   // after the last verified fragment that ended a message
 };
 
 }  // namespace tern::archive

@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
 #include <cerrno>
 
+#include "tern/archive/frame_checksum.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/base/assert.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -16,7 +16,7 @@ RecordingWriter::RecordingWriter(RecordingWriterOptions options, platform::Stora
       storage_(storage),
       segment_base_(options_.geometry.segment_base(options_.position)),
       position_(options_.position) {
-    if (options_.checksum != Checksum::none) {
+    if (options_.checksum != FrameChecksum::none) {
         copy_.resize(static_cast<std::size_t>(options_.max_block_length));
     }
 }
@@ -78,16 +78,8 @@ void RecordingWriter::create_segment(bool exclusive) {
 ConstBytes RecordingWriter::with_checksums(ConstBytes frames) {
     TERN_ASSERT(frames.size() <= copy_.size(), "a block fits the checksum buffer");
     if (planted(Fault::record_checksum_missing)) return frames;
-    std::ranges::copy(frames, copy_.begin());
     const auto copy = Bytes(copy_).first(frames.size());
-    for (auto rest = copy; !rest.empty();) {
-        const auto length = aligned_frame_length(load<std::int32_t>(rest.data()));
-        if (length < wire::kDataHeaderLength || length > std::ssize(rest)) throw_taken_back();
-        const auto frame = rest.first(static_cast<std::size_t>(length));
-        store(frame.data() + kChecksumOffset,
-              compute_checksum(options_.checksum, frame.subspan(wire::kDataHeaderLength)));
-        rest = rest.subspan(frame.size());
-    }
+    if (!copy_with_checksums(options_.checksum, frames, copy)) throw_taken_back();
     return copy;
 }
 
@@ -119,7 +111,8 @@ void RecordingWriter::write(ConstBytes frames, ConstBytes bytes) {
 }
 
 std::int32_t RecordingWriter::write_data(ConstBytes frames) {
-    const ConstBytes bytes = options_.checksum == Checksum::none ? frames : with_checksums(frames);
+    const ConstBytes bytes =
+        options_.checksum == FrameChecksum::none ? frames : with_checksums(frames);
     if (planted(Fault::position_told_before_sync)) file_->sync(false);  // of the one before
     // Before the write, which finds out whether the log was still the same afterwards.
     const bool has_zeros = have_unit_of_zeros(bytes, position_ - segment_base_, kPageLength);
@@ -140,7 +133,8 @@ void RecordingWriter::cut_back() noexcept {
 }
 
 std::int32_t RecordingWriter::write_padding(ConstBytes header, std::int32_t aligned_length) {
-    write(header, header.first(wire::kDataHeaderLength));
+    const ConstBytes bytes = header.first(wire::kDataHeaderLength);
+    write(header, options_.checksum == FrameChecksum::whole_frame ? with_checksums(bytes) : bytes);
     advance(aligned_length, false);
     return wire::kDataHeaderLength;
 }

@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "tern/archive/checksum.hpp"
+#include "tern/archive/checksum_ranges.hpp"
 #include "tern/archive/known_zeros.hpp"
 #include "tern/archive/segment_file.hpp"
 #include "tern/base/bytes.hpp"
@@ -42,7 +42,7 @@ struct RecordingWriterOptions {
     bool extending = false;     ///< the segment of `position` may hold frames before it
     int file_sync_level = 0;
     bool sync_directory = false;  ///< after creating a segment, when file_sync_level > 0
-    Checksum checksum = Checksum::none;
+    FrameChecksum checksum = FrameChecksum::none;
     std::int32_t max_block_length = 0;
 };
 

@@ -482,7 +482,7 @@ void Recordings::begin_session(ActiveRecording& recording,
                    .extending = recording.extending,
                    .file_sync_level = services_.context.file_sync_level,
                    .sync_directory = services_.context.catalog_file_sync_level > 0,
-                   .checksum = services_.context.record_checksum,
+                   .checksum = services_.catalog.recording_mode().checksum,
                    .max_block_length = services_.context.file_io_max_length};
     spec.events = events_;
     spec.archive_events = &services_.archive_events;

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tern/archive/archive_events.hpp"
+#include "tern/archive/damage_report.hpp"
 #include "tern/archive/error_codes.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -38,7 +39,7 @@ ReplaySession::ReplaySession(Spec spec, platform::Platform platform)
     : spec_(std::move(spec)),
       platform_(platform),
       reader_(platform_.storage, spec_.archive_directory, spec_.recording, spec_.start_position,
-              spec_.checksum),
+              spec_.checksum, spec_.checksum_ranges),
       deadline_ns_(platform_.clock.nano_time() + spec_.connect_timeout_ns),
       limit_(saturating_add(spec_.start_position, spec_.length)),
       stop_(spec_.start_position),
@@ -157,7 +158,7 @@ int ReplaySession::replay(std::int32_t io_length, IoStatistics& statistics) {
         reader_.read(space.first(std::min(space.size(), most)), stop_, limit_,
                      spec_.publication->session_id(), spec_.publication->stream_id());
     if (!block) {
-        fail(block.error(), error_code::kGeneric);
+        fail(block.error(), error_code::kGeneric, advice_on(block.error()));
         return 1;
     }
     segment_base_.store(reader_.segment_base(), std::memory_order_release);
@@ -215,13 +216,21 @@ void ReplaySession::finish() noexcept {
     state_ = State::done;
 }
 
+std::string ReplaySession::advice_on(std::string_view read_error) const {
+    const auto path = platform::join_path(spec_.archive_directory, reader_.segment_name());
+    if (reader_.is_checksummed()) return damage_advice(path);
+    if (!reports_damage(read_error)) return {};
+    return ". If the frame was recorded without a checksum, unset aeron.archive.replay.checksum" +
+           damage_advice(path);
+}
+
 /// Whoever asked it to stop may have cut off, meanwhile, what it was about to read: no failure
 /// then.
-void ReplaySession::fail(const std::string& text, std::int32_t code) {
+void ReplaySession::fail(const std::string& text, std::int32_t code, std::string_view advice) {
     if (stop_requested_.load(std::memory_order_acquire)) return end(true, "replay aborted");
-    error_ =
-        fmt::format("{}, recordingId={}, replaySessionId={}, segmentFile={}", text,
-                    spec_.recording.recording_id, spec_.replay_session_id, reader_.segment_name());
+    error_ = fmt::format("{}, recordingId={}, replaySessionId={}, segmentFile={}{}", text,
+                         spec_.recording.recording_id, spec_.replay_session_id,
+                         reader_.segment_name(), advice);
     error_code_ = code;
     if (spec_.archive_events != nullptr) {
         spec_.archive_events->tell(ArchiveEvent::replay_session_error, [&] {

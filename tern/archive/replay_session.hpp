@@ -49,7 +49,8 @@ class ReplaySession {
         std::int64_t start_position = 0;
         std::int64_t length = 0;              ///< from the start position; at most this much
         std::int32_t file_io_max_length = 0;  ///< 0: the archive's
-        Checksum checksum = Checksum::none;
+        Checksum checksum = Checksum::none;   ///< for frames outside the ranges
+        ChecksumRanges checksum_ranges;
         std::int64_t connect_timeout_ns = 0;
         std::shared_ptr<RecordedPosition> recorded;  ///< null when the recording had stopped
         ReplayBoundSource bound;                     ///< empty: not bounded by a counter
@@ -99,7 +100,8 @@ class ReplaySession {
     int on_refused(std::int64_t status);
     void refresh_limits();
     void end(bool revoke, std::string_view reason);
-    void fail(const std::string& text, std::int32_t code);
+    void fail(const std::string& text, std::int32_t code, std::string_view advice = {});
+    [[nodiscard]] std::string advice_on(std::string_view read_error) const;
 
     Spec spec_;
     platform::Platform platform_;

@@ -91,6 +91,7 @@ void Replays::start(ControlSession& session, const Request& request) {
     spec.replay_stream_id = request.stream_id;
     spec.file_io_max_length = std::max(request.file_io_max_length, 0);
     spec.checksum = services_.context.replay_checksum;
+    spec.checksum_ranges = services_.catalog.checksum_ranges(id);
     spec.connect_timeout_ns = services_.context.connect_timeout_ns;
     spec.archive_directory = services_.context.archive_directory;
     spec.archive_events = &services_.archive_events;

@@ -91,6 +91,8 @@ void SegmentMigrator::move_back(const SegmentMigration& migration,
 /// To the catalog, the recording first that has got them: each of the two is right at any moment.
 void SegmentMigrator::tell(const SegmentMigration& migration) {
     const auto to = *catalog_.find(migration.to_id);
+    catalog_.copy_checksum_ranges(migration.from_id, migration.to_id, migration.start,
+                                  migration.stop);
     if (migration.stop == to.start_position) {
         catalog_.set_start_position(migration.to_id, migration.start);
     } else if (migration.start == to.stop_position) {

@@ -8,6 +8,7 @@
 #include "tern/archive/error_codes.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/archive/replays.hpp"
+#include "tern/archive/segment_frames.hpp"
 #include "tern/archive/segment_migration.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -117,6 +118,11 @@ bool SegmentOperations::is_at_frame(const Request& request, const RecordingSumma
         const auto frame = read_frame_header(bytes);
         if (whole && frame.term_offset == geometry.term_offset(position) &&
             frame.term_id == geometry.term_id(position) && frame.stream_id == recording.stream_id) {
+            return true;
+        }
+        // A damaged frame can be cut off, too.
+        if (services_.catalog.checksum_ranges(request.recording_id).find(position) != nullptr &&
+            SegmentFrames(*file, recording, base).is_frame_boundary(position)) {
             return true;
         }
     } catch (const std::exception& error) {

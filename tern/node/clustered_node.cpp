@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "tern/archive/damage_report.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/driver/configuration.hpp"
@@ -224,6 +225,8 @@ void ClusteredNode::share_directories() {
             if (tell) tell(error);
             const auto* termination = dynamic_cast<const AgentTermination*>(&error);
             if (termination != nullptr && !termination->expected()) on_part_ended(*termination);
+            // The replay may be another member's, of which the module does not hear.
+            if (archive::reports_damage(error.what())) on_part_ended({error.what(), false});
         };
     add_handler(context_.module.error_handler);
     if (!context_.container) return;
@@ -271,6 +274,7 @@ void ClusteredNode::start() {
     share_event_log(context_.archive.event_log, "ARCHIVE", context_.driver, driver_);
     share_event_log(context_.module.event_log, "CLUSTER", context_.driver, driver_);
     driver_ = driver::MediaDriver::launch(context_.driver, platform_);
+    context_.archive.frame_checksums = context_.archive.frame_checksums.value_or(true);
     archive_ = archive::Archive::launch(context_.archive, platform_);
     give_module_client();
     start_cluster();

@@ -448,11 +448,15 @@ constexpr SettingMeaning kArchive[] = {
      "Controls whether changes to the catalog are synced to disk: 0 (no), or 1 or 2 (yes). It must "
      "be at least aeron.archive.file.sync.level."},
     {"aeron.archive.record.checksum",
-     "Selects the checksum that is stored with each recorded frame: CRC-32 or CRC-32C. By default "
-     "none is stored."},
+     "Selects one of Aeron's checksums, CRC-32 or CRC-32C, to store with each recorded frame. They "
+     "cover payloads only. If it is unset, tern.archive.frame.checksums applies."},
+    {"tern.archive.frame.checksums",
+     "If true, every recorded frame gets a checksum. It covers the header and the payload, unless "
+     "aeron.archive.record.checksum or aeron.archive.replay.checksum selects one of Aeron's.",
+     "true in a node or backup; otherwise false"},
     {"aeron.archive.replay.checksum",
-     "Selects the checksum that replays verify: CRC-32 or CRC-32C. It must be the one that the "
-     "recording was made with."},
+     "Selects the checksum, CRC-32 or CRC-32C, that replays require of frames for which the "
+     "archive knows of none. A checksum that the archive has recorded is always verified."},
     {"aeron.archive.segment.file.length",
      "Sets the size of the segment files of a recording, a power of two from 64k to 1g."},
     {"aeron.archive.file.io.max.length",

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "tern/archive/client/async_archive_client_impl.hpp"
+#include "tern/archive/damage_report.hpp"
 
 namespace tern::archive {
 namespace {
@@ -118,6 +119,9 @@ void AsyncArchiveClient::Impl::abandon_replay(std::int64_t correlation_id) {
 
 void AsyncArchiveClient::Impl::keep_error(const message::ControlResponse& response) {
     const auto code = static_cast<std::int32_t>(response.relevant_id);
+    if (reports_damage(response.error_message)) {
+        damaged_replay_ = {response.correlation_id, code, std::string(response.error_message)};
+    }
     if (context_.error_handler) {
         report(ArchiveError(fmt::format("response for correlationId={}, error: {}",
                                         response.correlation_id, response.error_message),

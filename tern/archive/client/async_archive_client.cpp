@@ -151,6 +151,10 @@ std::optional<Outcome> AsyncArchiveClient::take_outcome(std::int64_t correlation
 
 std::optional<ErrorResponse> AsyncArchiveClient::take_error() { return impl_->take_error(); }
 
+const std::optional<ErrorResponse>& AsyncArchiveClient::damaged_replay() const noexcept {
+    return impl_->damaged_replay();
+}
+
 void AsyncArchiveClient::abandon(std::int64_t correlation_id) {
     impl_->requests().abandon(correlation_id);
 }

@@ -164,6 +164,9 @@ class AsyncArchiveClient {
     /// The oldest error that no outcome carries, once. There are none when the context has an error
     /// handler, which is told instead.
     [[nodiscard]] std::optional<ErrorResponse> take_error();
+    /// The last error with which a replay of this client ended because its recording is damaged.
+    /// It is kept whether or not the context has an error handler.
+    [[nodiscard]] const std::optional<ErrorResponse>& damaged_replay() const noexcept;
 
     /// Starts an orderly close; do_work() until is_closed(). Harmless when repeated. A replay whose
     /// outcome was not taken is stopped; others, recordings and replications go on. Towards an

@@ -36,6 +36,7 @@ class AsyncArchiveClient::Impl {
     std::int64_t archive_id() const noexcept { return archive_id_; }
     PendingRequests& requests() noexcept { return requests_; }
     std::optional<ErrorResponse> take_error();
+    const std::optional<ErrorResponse>& damaged_replay() const noexcept { return damaged_replay_; }
     void abandon_replay(std::int64_t correlation_id);
     template <typename Message>
     std::int64_t start_replay(const char* name, Message message, std::int64_t subscription_id);
@@ -141,6 +142,7 @@ class AsyncArchiveClient::Impl {
     PendingRequests requests_;
     ResponseReplays response_replays_{aeron_, clock_, requests_, context_.message_timeout_ns};
     std::deque<ErrorResponse> kept_errors_;
+    std::optional<ErrorResponse> damaged_replay_;
     std::vector<std::byte> buffer_;
     client::FragmentAssembler<> assembler_{
         [this](ConstBytes message, const client::Header&) { on_message(message); }};

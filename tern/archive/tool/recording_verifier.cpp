@@ -77,6 +77,7 @@ RecordingVerifier::RecordingVerifier(platform::Platform platform, const ArchiveD
       options_(options),
       hooks_(std::move(hooks)),
       files_(directory.segment_files()),
+      checksums_(platform.storage, directory.path()),
       buffer_(kBufferLength) {}
 
 const RecordingFiles& RecordingVerifier::files_of(const CatalogEntry& entry) const {
@@ -135,10 +136,16 @@ RecordingVerifier::Fault RecordingVerifier::check(CatalogEntry& entry, VerifyRep
     leave_out_truncated(entry, report);
     if (auto fault = check_files(entry)) return fault;
 
+    refresh_checksum_ranges(entry, report);
+
     const auto& bases = files_of(entry).bases;
     // Which I/O length the archive had is not known, but no block goes beyond its term.
-    RecordingTail tail = inspect_tail(platform_.storage, directory_.path(), entry.summary, bases,
-                                      options_.checksum, entry.summary.term_buffer_length, buffer_);
+    RecordingTail tail =
+        inspect_tail(platform_.storage, directory_.path(), entry.summary, bases, options_.checksum,
+                     entry.summary.term_buffer_length, buffer_, checksums_.ranges(entry.id()));
+    if (!tail.damage.empty()) {
+        return fmt::format(", file={}) ERR: {}", tail.file->path(), tail.damage);
+    }
     const std::int64_t stop = repair_tail(entry, tail, report);
     if (options_.checksum != Checksum::none) {
         const std::int32_t expected = catalog_.compute_checksum(entry, options_.checksum);
@@ -153,6 +160,15 @@ RecordingVerifier::Fault RecordingVerifier::check(CatalogEntry& entry, VerifyRep
     }
     if (stop != entry.summary.stop_position) change_stop(entry, stop, report);
     return std::nullopt;
+}
+
+void RecordingVerifier::refresh_checksum_ranges(const CatalogEntry& entry, VerifyReport& report) {
+    const std::int32_t stamp = record_stamp(catalog_.record(entry).data());
+    const bool is_damaged = !checksums_.damage().empty();
+    if (is_damaged) report.notes.push_back(checksums_.damage());
+    if (is_damaged || checksums_.is_outdated(entry.id(), stamp)) {
+        (void)checksums_.rebuild(entry.summary, stamp);
+    }
 }
 
 /// A truncation cuts the segment that the recording then ends in, and deletes those behind it: what
@@ -261,9 +277,16 @@ RecordingVerifier::Fault RecordingVerifier::check_segments(const CatalogEntry& e
         SegmentToCheck segment{.path = path_of(entry, base),
                                .base = base,
                                .is_followed = is_own && base != tail.base,
-                               .checksum = options_.checksum};
+                               .checksum = options_.checksum,
+                               .ranges = checksums_.ranges(entry.id())};
+        RecordingSummary whole = entry.summary;
+        whole.stop_position = tail.end;
         auto fault =
-            check_segment(platform_.storage, entry.summary, segment, buffer_, hooks_.on_bytes);
+            check_recorded_checksums(platform_.storage, whole, segment.path, base, segment.ranges);
+        if (!fault) {
+            fault =
+                check_segment(platform_.storage, entry.summary, segment, buffer_, hooks_.on_bytes);
+        }
         if (fault) return fmt::format(", file={}) ERR: {}", segment.path, *fault);
     }
     return std::nullopt;

@@ -11,6 +11,8 @@
 //     positions are lost.
 //   - Segment files that a truncation has left, because a crash came before it had deleted them,
 //     are not taken for the recording's.
+//   - Frames that are known to carry checksums are verified without being asked to, and a damaged
+//     one marks the recording INVALID instead of shortening it.
 //   - A record checksum stays right when the stop position changes.
 //
 // Errors: platform::StorageError, for what is not the recording's fault. Thread safety: none.
@@ -65,6 +67,7 @@ class RecordingVerifier {
     [[nodiscard]] const RecordingFiles& files_of(const CatalogEntry& entry) const;
     [[nodiscard]] std::string path_of(const CatalogEntry& entry, std::int64_t base) const;
     [[nodiscard]] Fault check(CatalogEntry& entry, VerifyReport& report);
+    void refresh_checksum_ranges(const CatalogEntry& entry, VerifyReport& report);
     void leave_out_truncated(const CatalogEntry& entry, VerifyReport& report);
     [[nodiscard]] Fault check_files(const CatalogEntry& entry) const;
     [[nodiscard]] std::int64_t repair_tail(const CatalogEntry& entry, RecordingTail& tail,
@@ -80,6 +83,7 @@ class RecordingVerifier {
     VerifyOptions options_;
     VerifyHooks hooks_;
     std::map<std::int64_t, RecordingFiles> files_;
+    ChecksumFile checksums_;  // never saved: the archive does that when it starts
     std::vector<std::byte> buffer_;
 };
 

@@ -7,6 +7,7 @@
 #include "tern/archive/file_window.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/archive/segment_file.hpp"
+#include "tern/archive/segment_frames.hpp"
 
 namespace tern::archive {
 namespace {
@@ -79,7 +80,9 @@ std::optional<std::string> check_frame(FileWindow& window, const wire::DataHeade
     }
     const ConstBytes data = window.at(data_offset, data_length);
     if (std::ssize(data) < data_length) return unreadable;
-    if (segment.checksum == Checksum::none) return std::nullopt;
+    if (segment.checksum == Checksum::none || segment.ranges.find(position) != nullptr) {
+        return std::nullopt;
+    }
     const std::int32_t computed = compute_checksum(segment.checksum, data);
     if (computed == frame.session_id) return std::nullopt;
     return fmt::format("checksum failed recorded={} (expected={})", frame.session_id, computed);
@@ -115,6 +118,26 @@ std::optional<std::string> check_segment(platform::Storage& storage,
     if (segment.is_followed && offset < recording.segment_file_length) {
         return fmt::format("frames end at offset {}: positions {} to {} are lost", offset,
                            segment.base + offset, segment.base + recording.segment_file_length);
+    }
+    return std::nullopt;
+}
+
+std::optional<std::string> check_recorded_checksums(platform::Storage& storage,
+                                                    const RecordingSummary& recording,
+                                                    const std::string& path, std::int64_t base,
+                                                    const ChecksumRanges& ranges) {
+    if (ranges.all().empty()) return std::nullopt;
+    const auto file = storage.open(path, platform::Access::read_only);
+    SegmentFrames frames(*file, recording, base);
+    for (const auto& range : ranges.all()) {
+        const auto end = std::min({range.end, frames.end(), recording.stop_position});
+        for (auto at = std::max(range.begin, frames.begin()); at < end;) {
+            if (const auto fault = frames.check(at, range.mode)) {
+                return fmt::format("the frame at position {} is damaged: it {}", at,
+                                   to_string(*fault));
+            }
+            at += aligned_frame_length(frames.header(at).frame_length);
+        }
     }
     return std::nullopt;
 }

@@ -28,7 +28,8 @@ struct SegmentToCheck {
     std::int64_t base = 0;
     /// Frames have to go on to the segment's end, for more of the recording follows.
     bool is_followed = false;
-    Checksum checksum = Checksum::none;  ///< of each data frame, if any
+    Checksum checksum = Checksum::none;  ///< of each data frame outside the ranges, if any
+    ChecksumRanges ranges = {};
 };
 
 /// Up to a frame length of zero or the end of the file: each header fits its position, each payload
@@ -37,6 +38,14 @@ struct SegmentToCheck {
                                                        const RecordingSummary& recording,
                                                        const SegmentToCheck& segment, Bytes buffer,
                                                        const OnBytes& on_bytes);
+
+/// Checks the frames of the segment that lie within the ranges, up to the recording's stop
+/// position.
+[[nodiscard]] std::optional<std::string> check_recorded_checksums(platform::Storage& storage,
+                                                                  const RecordingSummary& recording,
+                                                                  const std::string& path,
+                                                                  std::int64_t base,
+                                                                  const ChecksumRanges& ranges);
 
 /// Stores the checksum of each data frame up to a frame length of zero or the end of the file, and
 /// syncs the file.

@@ -32,7 +32,15 @@ ArchiveReplay::~ArchiveReplay() {
     }
 }
 
+/// Any replay counts, because the error of an earlier attempt may arrive after its image closed.
+void ArchiveReplay::check_damage() const {
+    if (const auto& damage = archive_.damaged_replay()) {
+        throw Error(damage->message, kGenericError, Severity::fatal);
+    }
+}
+
 bool ArchiveReplay::poll() {
+    check_damage();
     if (state_ == State::await_replay) {
         const auto outcome = archive_.take_outcome(request_id_);
         if (!outcome) return false;

@@ -35,6 +35,8 @@ class ArchiveReplay {
 
     /// True when the image is there.
     [[nodiscard]] bool poll();
+    /// Throws a fatal Error if the archive has found a recording damaged. poll() does so, too.
+    void check_damage() const;
     /// Once poll() was true.
     [[nodiscard]] client::Image& image() const { return *image_; }
     /// What others subscribe to for the same replay.

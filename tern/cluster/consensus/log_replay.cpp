@@ -23,6 +23,7 @@ LogReplay::LogReplay(ReplicaState& replica, LogReader& reader, std::int64_t star
       consumer_(replica, reader, *this) {}
 
 bool LogReplay::poll() {
+    replay_.check_damage();
     switch (state_) {
         case State::await_image:
             await_image();

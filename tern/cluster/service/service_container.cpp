@@ -328,6 +328,7 @@ int ServiceContainer::Impl::close_snapshot() {
     if (loader_) {
         work = loader_->do_work();
         if (!loader_->is_finished()) return work;
+        if (!loader_->error().empty()) start_error_ = loader_->error();
         loader_.reset();
     }
     module_->queue_ack(log_position_, cluster_time_,

@@ -227,11 +227,20 @@ int ServiceSnapshotLoader::do_work() {
         error_ = error.what();
         begin_close();
     }
+    if (const auto& damage = archive_.damaged_replay()) {
+        error_ = damage->message;
+        begin_close();
+    }
     return work + (state_ != before ? 1 : 0);
 }
 
 void ServiceSnapshotLoader::begin_close() {
     if (state_ >= State::close_archive) return;
+    // To a service that reads until the image ends, a failed replay looks like a shorter snapshot.
+    if (state_ == State::ready && image_->is_publication_revoked()) {
+        error_ = fmt::format("the replay of the snapshot failed: recordingId={} position={}",
+                             spec_.recording_id, image_->position());
+    }
     stop_replay();
     if (subscription_id_ != kNullValue) {
         environment_.aeron.abandon(std::exchange(subscription_id_, kNullValue));

@@ -131,15 +131,31 @@ int ArchiveTool::checksum(Arguments words) {
         json_["recordings"].push_back({{"recording_id", entry.id()}, {"checksum", entry.checksum}});
     }
     catalog.sync();
+    archive::ChecksumFile recorded(platform_.storage, directory_.path());
+    const auto stamp_of = [&](const CatalogEntry& entry) {
+        return archive::record_stamp(catalog.record(entry).data());
+    };
     for (const auto& [entry, base] : segments) {
         directory_.refuse_while_running();
         const auto path =
             platform::join_path(directory_.path(), archive::segment_file_name(entry->id(), base));
-        const auto fault = archive::store_checksums(
-            platform_.storage, entry->summary, path, base, arguments.checksum,
-            [this](std::int64_t bytes) { progress_.advance(bytes); });
+        if (recorded.is_outdated(entry->id(), stamp_of(*entry))) {
+            (void)recorded.rebuild(entry->summary, stamp_of(*entry));
+        }
+        // A new checksum over a damaged frame would hide the damage.
+        auto fault = archive::check_recorded_checksums(platform_.storage, entry->summary, path,
+                                                       base, recorded.ranges(entry->id()));
+        if (!fault) {
+            fault = archive::store_checksums(
+                platform_.storage, entry->summary, path, base, arguments.checksum,
+                [this](std::int64_t bytes) { progress_.advance(bytes); });
+        }
         if (fault) complain(*entry, fmt::format(", file={}) ERR: {}", path, *fault));
+        if (!fault && recorded.contains(entry->id())) {
+            recorded.add_missing(entry->summary, base, arguments.checksum);
+        }
     }
+    if (recorded.damage().empty()) recorded.save(true);
     progress_.end();
     return exit_code;
 }
