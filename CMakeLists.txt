@@ -148,6 +148,7 @@ tern_fuzz_target(snapshot_records USES tern_cluster)
 tern_fuzz_target(mark_files       USES tern_memory)
 tern_fuzz_target(log_buffer       USES tern_logbuffer)
 tern_fuzz_target(catalog          USES tern_archive)
+tern_fuzz_target(checksum_table   USES tern_archive)
 tern_fuzz_target(recording_log    USES tern_cluster)
 
 tern_thread_tests(USES tern_client)

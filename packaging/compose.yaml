@@ -16,10 +16,9 @@ x-member: &member
 x-settings: &settings
   AERON_ARCHIVE_DIR: /var/lib/tern/archive
   AERON_CLUSTER_DIR: /var/lib/tern/cluster
-  # With these three, acknowledged commands survive a power cut (docs/durability.md).
+  # With these two, acknowledged commands survive a power cut (docs/durability.md).
   AERON_ARCHIVE_FILE_SYNC_LEVEL: 1
   AERON_ARCHIVE_CATALOG_FILE_SYNC_LEVEL: 1
-  AERON_ARCHIVE_RECORD_CHECKSUM: CRC-32C
   AERON_CLUSTER_MEMBERS: "\
     0,alpha:9002,alpha:9003,alpha:9004,alpha:0,alpha:8010|\
     1,beta:9002,beta:9003,beta:9004,beta:0,beta:8010|\

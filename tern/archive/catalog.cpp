@@ -569,12 +569,15 @@ void Catalog::replace_recording(const RecordingDescriptor& descriptor) {
     save_trailing_bytes();
 
     auto copy = write_replacement(descriptor, offset, old_length, length);
+    const std::int32_t stamp = record_stamp(copy->bytes().data() + offset);
+    copy->sync();
     platform_.storage.rename(copy->path(), path_);
     if (planted(Fault::replaced_catalog_lost)) return;
     mapping_ = std::move(copy);
     for (std::size_t i = position + 1; i < index_.size(); ++i) index_[i].offset += growth;
     end_offset_ += growth;
-    update_checksum_ranges(mapping_->bytes().data() + offset);
+    checksums_.update(descriptor.recording_id, {stamp, checksums_.ranges(descriptor.recording_id)});
+    save_checksum_ranges();
     if (options_.file_sync_level > 0) {
         platform_.storage.sync_directory(options_.archive_directory);
     }
@@ -600,7 +603,6 @@ std::unique_ptr<platform::Mapping> Catalog::write_replacement(const RecordingDes
     update_checksum(record);
     std::ranges::copy(old.subspan(at(offset + old_length), at(end_offset_ - offset - old_length)),
                       bytes.begin() + offset + length);
-    copy->sync();
     return copy;
 }
 

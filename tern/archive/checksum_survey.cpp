@@ -30,8 +30,11 @@ class ChecksumSurvey {
     }
 
     [[nodiscard]] ChecksumRanges finish() {
-        if (!recording_.is_live()) {
-            ranges_.assign({end_, recording_.stop_position, {.checksum = previous()}});
+        if (recording_.is_live()) {
+            // An open range leaves it to recovery to find the end.
+            ranges_.assign({end_, ChecksumRange::kOpen, mode_of(previous())});
+        } else {
+            ranges_.assign({end_, recording_.stop_position, mode_of(previous())});
             ranges_.assign({recording_.stop_position, ChecksumRange::kOpen, {}});
         }
         return std::move(ranges_);
@@ -44,6 +47,11 @@ class ChecksumSurvey {
     };
 
     [[nodiscard]] FrameChecksum previous() const { return kind_.value_or(FrameChecksum::none); }
+
+    [[nodiscard]] RecordingMode mode_of(FrameChecksum kind) const {
+        const auto& earlier = outdated_.all();
+        return {.checksum = kind, .is_synced = !earlier.empty() && earlier.back().mode.is_synced};
+    }
 
     [[nodiscard]] Surveyed classify(SegmentFrames& frames, std::int64_t position) const {
         const wire::DataHeader header = frames.header(position);
@@ -65,7 +73,7 @@ class ChecksumSurvey {
 
     /// Bytes between two frames are damaged, and stay within the range on either side.
     void add(std::int64_t position, const Surveyed& frame) {
-        ranges_.assign({end_, position, {.checksum = kind_.value_or(frame.kind)}});
+        ranges_.assign({end_, position, mode_of(kind_.value_or(frame.kind))});
         end_ = position + frame.length;
         kind_ = frame.kind;
         auto begin = position;
@@ -77,7 +85,7 @@ class ChecksumSurvey {
             }
             whole_frames_end_ = end_;
         }
-        ranges_.assign({begin, end_, {.checksum = frame.kind}});
+        ranges_.assign({begin, end_, mode_of(frame.kind)});
     }
 
     const RecordingSummary& recording_;

@@ -77,7 +77,11 @@ class TailSearch {
             // nothing intact follows.
             return !recording_.is_live() && next_intact(position) < recording_.stop_position;
         }
-        if (position < evidence_.completed_position) return true;
+        // The stored position has no checksum of its own, so it counts only where bytes remain.
+        if (position < evidence_.completed_position &&
+            !are_zeros_at(position, term_end(position))) {
+            return true;
+        }
         const std::int64_t write_end =
             std::min(position + evidence_.max_write_length, term_end(position));
         for (auto at = next_intact(position); at < frames_.end(); at = next_intact(at)) {
@@ -99,11 +103,8 @@ class TailSearch {
     [[nodiscard]] std::int64_t end_of_damage(std::int64_t position) {
         if (const auto next = next_intact(position); next < frames_.end()) return next;
         if (const auto length = repaired_length(position)) return position + *length;
-        const std::int64_t end =
-            std::max({position + wire::kFrameAlignment, position + stated_length(position),
-                      frames_.end_of_bytes(position, term_end(position)),
-                      range_.mode.is_synced ? evidence_.completed_position : 0});
-        return std::min(end, frames_.end());
+        return std::max({position + wire::kFrameAlignment, position + stated_length(position),
+                         frames_.end_of_bytes(position, term_end(position))});
     }
 
     SegmentFrames& frames_;

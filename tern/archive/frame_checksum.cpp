@@ -70,12 +70,10 @@ bool are_flags_ordinary(const wire::DataHeader& header,
 
 bool copy_with_checksums(FrameChecksum kind, ConstBytes frames, Bytes copy) noexcept {
     std::memcpy(copy.data(), frames.data(), frames.size());
+    const bool is_header_only = std::ssize(frames) == wire::kDataHeaderLength;
     for (Bytes rest = copy.first(frames.size()); !rest.empty();) {
-        const bool is_padding =
-            load<std::uint16_t>(rest.data() + offsetof(wire::DataHeader, type)) ==
-            wire::kPadFrameType;
-        const auto length = is_padding ? std::int64_t{wire::kDataHeaderLength}
-                                       : aligned_frame_length(load<std::int32_t>(rest.data()));
+        const auto length = is_header_only ? std::int64_t{wire::kDataHeaderLength}
+                                           : aligned_frame_length(load<std::int32_t>(rest.data()));
         if (length < wire::kDataHeaderLength || length > std::ssize(rest)) return false;
         const Bytes frame = rest.first(static_cast<std::size_t>(length));
         const auto checksum =

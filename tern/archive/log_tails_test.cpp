@@ -50,7 +50,7 @@ class LogTail {
                                                .session_id = kSession,
                                                .geometry = catalog.find(id_)->geometry(),
                                                .position = start_position,
-                                               .checksum = checksum,
+                                               .checksum = payload_checksum(checksum),
                                                .max_block_length = kTerm},
                         platform_.storage);
         writer_->open();

@@ -192,7 +192,7 @@ TEST_F(RecordingFilesTest, ABlockThatIsWrittenOverMeanwhileIsNotRecorded) {
         RecordingWriter file({.archive_directory = "/archive",
                               .recording_id = 3,
                               .geometry = recording_.geometry(),
-                              .checksum = checksum,
+                              .checksum = payload_checksum(checksum),
                               .max_block_length = kTerm},
                              disk);
         file.open();

@@ -335,7 +335,7 @@ def run_cluster(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None
             container.execute([*image.health_check(), "--wait", f"--timeout={PATIENCE_S}"])
         for name, container in containers.items():
             container.stop(float(members[name]["stop_grace_period"].removesuffix("s")))
-    for name in members:  # the settings have reached the archives
+    for name in members:  # the members have recorded checksums
         archive = scratch / name / "archive"
         assert "OK" in run(root / "usr/bin/tern", "archive-tool", archive, *VERIFY_CHECKSUMS)
 

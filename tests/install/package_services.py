@@ -69,7 +69,8 @@ def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
     def counter(*words: str) -> str:
         return run(tern, "counter", *words, "--endpoints", "localhost:9002").strip()
 
-    settings.write_text(re.sub(r"(?m)^.*\.(sync\.level|checksum)=.*$", "", packaged))
+    unsynced = re.sub(r"(?m)^.*\.sync\.level=.*$", "", packaged)
+    settings.write_text(unsynced + "tern.archive.frame.checksums=false\n")
     with started(node, ": ready"):
         assert counter("add", "100") == "100"
     run("sync", "--file-system", DISK)

@@ -1,0 +1,159 @@
+// A bit flips in a recorded frame of one member. That member stops and names the file, and neither
+// the clients nor the other members ever see the damage.
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <string>
+#include <vector>
+
+#include "sim/scenarios/members_story.hpp"
+#include "tern/archive/frame_layout.hpp"
+#include "tern/archive/segment_file.hpp"
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::sim::members_damage {
+namespace {
+
+using Member = MembersStage::Member;
+
+/// The first segment file of one of a member's recordings.
+class FirstSegment {
+  public:
+    FirstSegment(Member& member, std::int64_t recording_id)
+        : member_(member),
+          path_(platform::join_path(member.node->layout().archive_directory(),
+                                    archive::segment_file_name(recording_id, 0))) {}
+
+    [[nodiscard]] std::vector<std::int64_t> frames() const {
+        std::vector<std::int64_t> positions;
+        with_file([&](platform::File& file) {
+            std::int32_t length = 0;
+            for (std::int64_t at = 0; at < file.size();
+                 at += archive::aligned_frame_length(length)) {
+                (void)file.read_at(at, std::as_writable_bytes(std::span(&length, 1)));
+                if (length == 0) break;
+                positions.push_back(at);
+            }
+        });
+        return positions;
+    }
+
+    /// Flips one of the first 64 bytes' bits: half of them are the header's.
+    void flip_bit_of(Run& run, std::int64_t frame) {
+        member_.node->set_may_fail(true);
+        damaged_ = frame;
+        const auto bit = run.prng().between({0, 8 * 64 - 1});
+        run.tell(fmt::format("bit {} of the frame at {} of {} flips", bit, frame, path_));
+        with_file([&](platform::File& file) {
+            std::byte byte{};
+            (void)file.read_at(frame + bit / 8, {&byte, 1});
+            byte ^= static_cast<std::byte>(1 << (bit % 8));
+            file.write_at(frame + bit / 8, {&byte, 1});
+        });
+    }
+
+    void await_refusal(Run& run) const {
+        run.await("the damaged member to stop", 20 * kNanosPerSecond,
+                  [&] { return !member_.node->is_running(); });
+        const bool is_explained =
+            std::ranges::any_of(member_.node->findings(), [&](const std::string& finding) {
+                return finding.starts_with("the node failed") && finding.contains(path_) &&
+                       finding.contains(fmt::format("position={} ", damaged_));
+            });
+        if (!is_explained) run.violation("the member does not name the file and the position");
+    }
+
+  private:
+    template <typename Use>
+    void with_file(const Use& use) const {
+        auto& process = member_.host->start("editor");
+        use(*process.platform().storage.open(path_, platform::Access::read_write));
+        process.kill();
+    }
+
+    Member& member_;
+    std::string path_;
+    std::int64_t damaged_ = -1;
+};
+
+std::int64_t draw_frame(Run& run, const std::vector<std::int64_t>& frames, std::int64_t from,
+                        std::int64_t to) {
+    return frames.at(static_cast<std::size_t>(run.prng().between({from, to - 1})));
+}
+
+/// The cluster replaces the member, and then all members must agree.
+void replace_and_finish(ServingCluster& cluster, Member& damaged) {
+    cluster.lose(damaged, true);
+    cluster.serve_again("without the damaged member");
+    damaged.host->disk().bring_back(damaged.node->layout().directory, {});
+    cluster.bring_back();
+    cluster.finish();
+}
+
+void damage_the_log_of_a_killed_follower(Run& run) {
+    ServingCluster cluster(run, {.sync_level = run.prng().between({0, 1})});
+    cluster.await_all_active();
+    cluster.pass(kNanosPerSecond);
+    Member& follower = *cluster.follower();
+    follower.node->kill();
+    FirstSegment log(follower, follower.node->log_recording_id());
+    const auto frames = log.frames();
+    log.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames) / 2));
+    follower.node->start();
+    log.await_refusal(run);
+    replace_and_finish(cluster, follower);
+}
+
+void damage_a_snapshot(Run& run) {
+    ServingCluster cluster(run);
+    cluster.await_all_active();
+    cluster.snapshot(run);
+    Member& follower = *cluster.follower();
+    follower.node->kill();
+    // The service's snapshot and the module's follow the log.
+    FirstSegment snapshot(follower, follower.node->log_recording_id() + run.prng().between({1, 2}));
+    const auto frames = snapshot.frames();
+    snapshot.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames)));
+    follower.node->start();
+    snapshot.await_refusal(run);
+    replace_and_finish(cluster, follower);
+}
+
+void damage_what_a_follower_needs_from_the_leader(Run& run) {
+    ServingCluster cluster(run);
+    cluster.await_all_active();
+    Member& leader = cluster.await_leader();
+    Member& follower = *cluster.follower();
+    follower.node->kill();
+    FirstSegment log(leader, leader.node->log_recording_id());
+    const auto known_to_follower = std::ssize(log.frames());
+    cluster.pass(2 * kNanosPerSecond);
+    const auto frames = log.frames();
+    log.flip_bit_of(run, draw_frame(run, frames, known_to_follower + 10, std::ssize(frames)));
+    follower.node->start();
+    log.await_refusal(run);
+    replace_and_finish(cluster, leader);
+}
+
+TEST(MembersDamage, InTheLogStopsTheMember) { expect_to_work(damage_the_log_of_a_killed_follower); }
+
+TEST(MembersDamage, InASnapshotStopsTheMember) { expect_to_work(damage_a_snapshot); }
+
+TEST(MembersDamage, InTheLeadersLogDoesNotReachAFollower) {
+    expect_to_work(damage_what_a_follower_needs_from_the_leader);
+}
+
+#ifdef TERN_PLANTED_FAULTS
+TEST(MembersDamage, ShowsWhenReplaysIgnoreChecksums) {
+    const PlantedFault planted(Fault::replay_checksum_ignored);
+    for (const auto story : {damage_the_log_of_a_killed_follower, damage_a_snapshot,
+                             damage_what_a_follower_needs_from_the_leader}) {
+        EXPECT_FALSE(play({"", "", "", story}, {.seed = 1}).is_good());
+    }
+}
+#endif
+
+}  // namespace
+}  // namespace tern::sim::members_damage
