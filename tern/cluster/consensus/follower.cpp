@@ -80,7 +80,7 @@ void Follower::check_leader() {
     if (core_.may_apply() && is_late && !core_.is_in_snapshot_grace()) {
         core_.enter_election("leader heartbeat timeout");
     }
-    check_live_log();
+    if (!planted(Fault::overrun_follower_waits)) check_live_log();
 }
 
 /// The leader sends at the pace of its fastest follower, and may leave this one further behind than
