@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <isa-l/crc.h>
+#include <isa-l/crc64.h>
 #include <zlib.h>
 
 #include "tern/base/error.hpp"
@@ -50,6 +51,11 @@ std::int32_t compute_checksum(Checksum kind, ConstBytes bytes) noexcept {
         }
     }
     return 0;
+}
+
+std::uint64_t extend_digest(std::uint64_t digest, ConstBytes bytes) noexcept {
+    return crc64_ecma_refl(digest, reinterpret_cast<const unsigned char*>(bytes.data()),
+                           bytes.size());
 }
 
 }  // namespace tern::archive

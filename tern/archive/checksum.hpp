@@ -25,4 +25,8 @@ enum class Checksum : std::uint8_t {
 /// 0 for Checksum::none.
 [[nodiscard]] std::int32_t compute_checksum(Checksum kind, ConstBytes bytes) noexcept;
 
+/// CRC-64 (ECMA) of a stream, continued from `digest`, which is 0 at its start. The result does not
+/// depend on how the stream is divided.
+[[nodiscard]] std::uint64_t extend_digest(std::uint64_t digest, ConstBytes bytes) noexcept;
+
 }  // namespace tern::archive

@@ -4,11 +4,13 @@
 
 #include <algorithm>
 #include <array>
+#include <cstddef>
 
 #include "tern/base/atomic.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/math.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/damaged_file.hpp"
 
 namespace tern::cluster {
 
@@ -29,6 +31,16 @@ constexpr std::uint16_t kCandidateTermLength = 24;
 constexpr std::int64_t kCandidateTermIdOffset = 0;
 constexpr std::int64_t kCandidateTimestampOffset = 8;
 constexpr std::int64_t kCandidateLogPositionOffset = 16;
+
+/// A copy of the candidate term and its timestamp, beyond the footer (CLF-22.4). Another writer
+/// changes the timestamp with the term, so a term that differs alone has been damaged.
+struct TermCopy {
+    std::uint64_t magic;
+    std::int64_t timestamp_ms;
+    std::int64_t candidate_term_id;
+};
+constexpr std::int64_t kTermCopyOffset = 256;
+constexpr std::uint64_t kTermCopyMagic = 0x4554'4F56'4E52'4554;  // "TERNVOTE"
 
 void write_entry_header(std::byte* at, std::uint16_t template_id, std::uint16_t block_length) {
     store(at, block_length);
@@ -62,12 +74,11 @@ bool is_unfinished(ConstBytes file) {
     });
 }
 
-/// A lost vote may be cast twice, so that nobody but the operator can say what to do.
+constexpr std::string_view kNodeStateRemedy =
+    "restore the file from a copy. Only in a single-member cluster is it safe to delete it";
+
 [[noreturn]] void refuse(const std::string& path, std::string_view why) {
-    throw Error(
-        fmt::format("{}: {}; restore the file from a copy. Only in a single-member cluster is "
-                    "it safe to delete it",
-                    path, why));
+    throw DamagedFile(fmt::format("{}: {}; {}", path, why, kNodeStateRemedy));
 }
 
 }  // namespace
@@ -92,6 +103,7 @@ NodeStateFile::NodeStateFile(platform::Storage& storage, const std::string& dire
 void NodeStateFile::initialise() {
     auto* base = mapping_->bytes().data();
     candidate_term_offset_ = kFirstEntryOffset + kEntryHeaderLength;
+    has_room_for_copy_ = true;
     write_entries(base);
     store_release(base, kFileVersion);  // last: a reader that sees it sees the entries
     mapping_->sync();
@@ -105,9 +117,9 @@ void NodeStateFile::locate_candidate_term() {
     }
     const auto version = load_acquire<std::int32_t>(bytes.data());
     if (version_major(version) != version_major(kFileVersion)) {
-        refuse(mapping_->path(),
-               fmt::format("mark file major version {} does not match software: {}",
-                           version_major(version), version_major(kFileVersion)));
+        throw Error(fmt::format("{}: mark file major version {} does not match software: {}; {}",
+                                mapping_->path(), version_major(version),
+                                version_major(kFileVersion), kNodeStateRemedy));
     }
     bool has_footer = false;
     std::int64_t offset = kFirstEntryOffset;
@@ -132,6 +144,28 @@ void NodeStateFile::locate_candidate_term() {
     if (candidate_term_offset_ == 0) {
         refuse(mapping_->path(), "failed to find CandidateTerm entry");
     }
+    has_room_for_copy_ =
+        offset + kEntryHeaderLength <= kTermCopyOffset && size == kNodeStateFileLength;
+    if (!has_room_for_copy_) return;
+    const auto copy = load<TermCopy>(bytes.data() + kTermCopyOffset);
+    if (copy.magic == kTermCopyMagic && copy.timestamp_ms == timestamp_ms() &&
+        copy.candidate_term_id != candidate_term_id()) {
+        refuse(mapping_->path(), "the candidate term differs from its copy");
+    }
+}
+
+void NodeStateFile::keep_copy() {
+    is_copy_kept_ = has_room_for_copy_;
+    write_copy();
+}
+
+/// The magic comes last, so a process that is killed here leaves no copy rather than a wrong one.
+void NodeStateFile::write_copy() {
+    if (!is_copy_kept_) return;
+    auto* at = mapping_->bytes().data() + kTermCopyOffset;
+    store(at + offsetof(TermCopy, timestamp_ms), timestamp_ms());
+    store(at + offsetof(TermCopy, candidate_term_id), candidate_term_id());
+    store_release(at, kTermCopyMagic);
 }
 
 std::byte* NodeStateFile::field(std::int64_t offset) const {
@@ -153,9 +187,11 @@ std::int64_t NodeStateFile::timestamp_ms() const {
 
 void NodeStateFile::update(std::int64_t candidate_term_id, std::int64_t log_position,
                            std::int64_t timestamp_ms) {
+    if (is_copy_kept_) store_release(mapping_->bytes().data() + kTermCopyOffset, std::uint64_t{0});
     store(field(kCandidateLogPositionOffset), log_position);
     store(field(kCandidateTimestampOffset), timestamp_ms);
     store_release(field(kCandidateTermIdOffset), candidate_term_id);  // tools read it live
+    write_copy();
     mapping_->sync();  // at every sync level: a forgotten vote could elect two leaders in a term
 }
 

@@ -36,15 +36,20 @@ class NodeStateFile {
     /// Stores the term if it is higher than the stored one; returns the one in force.
     std::int64_t propose_max(std::int64_t candidate_term_id, std::int64_t log_position,
                              std::int64_t timestamp_ms);
+    /// From now on, stores the term twice, so that the next start notices if one is damaged.
+    void keep_copy();
     void close();  ///< harmless when repeated
 
   private:
+    void write_copy();
     void initialise();
     void locate_candidate_term();
     [[nodiscard]] std::byte* field(std::int64_t offset) const;
 
     std::unique_ptr<platform::Mapping> mapping_;
     bool is_new_ = false;
+    bool has_room_for_copy_ = false;
+    bool is_copy_kept_ = false;
     std::int64_t candidate_term_offset_ = 0;  // of the entry's body
 };
 

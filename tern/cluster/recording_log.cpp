@@ -10,6 +10,8 @@
 #include "tern/base/error.hpp"
 #include "tern/base/math.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/damaged_file.hpp"
+#include "tern/cluster/entry_checksum.hpp"
 
 namespace tern::cluster {
 
@@ -84,7 +86,7 @@ bool same_set(const RecordingLogEntry& a, const RecordingLogEntry& b) {
 /// A row that cannot be right is not guessed at: what it says decides what is recovered.
 [[noreturn]] void refuse_damaged(const std::string& path, std::int64_t offset,
                                  std::string_view why) {
-    throw Error(
+    throw DamagedFile(
         fmt::format("{}: damaged at offset {}: {}; restore the file from a copy, or, with "
                     "other members in the cluster, move this member's cluster and archive "
                     "directories away and let it catch up from them",
@@ -164,6 +166,11 @@ void RecordingLog::load() {
             }
             length = align_up(kEndpointOffset + endpoint, kSlotLength);
             if (length > available) break;
+        }
+        if (raw_type != kRemoved && type != static_cast<std::int32_t>(Type::standby_snapshot)) {
+            const auto check = check_entry(window.first(kSlotLength), offset);
+            if (check == EntryCheck::absent) unchecked_offsets_.push_back(offset);
+            if (check == EntryCheck::wrong) refuse_damaged(file_->path(), offset, "wrong checksum");
         }
         if (raw_type != kRemoved) {
             try {
@@ -371,6 +378,7 @@ void RecordingLog::set_log_position(RecordingLogEntry& entry, std::int64_t log_p
 
 void RecordingLog::invalidate(RecordingLogEntry& entry) {
     entry.is_valid = false;
+    if (entry.log_position == 0) return write_entry(entry);  // Its checksum covers the flag.
     std::array<std::byte, sizeof(std::uint32_t)> bytes;
     store(bytes.data(), encoded_type(entry));
     write_field(entry.file_offset + kEntryTypeOffset, bytes);
@@ -503,6 +511,8 @@ void RecordingLog::write_entry(const RecordingLogEntry& entry) {
               static_cast<std::int32_t>(entry.archive_endpoint.size()));
         std::memcpy(slot + kEndpointOffset, entry.archive_endpoint.data(),
                     entry.archive_endpoint.size());
+    } else if (are_checksums_written_) {
+        seal_entry(Bytes(buffer).first(kSlotLength), entry.file_offset);
     }
     write_field(entry.file_offset,
                 ConstBytes(buffer.data(), static_cast<std::size_t>(entry_length(entry))));
@@ -511,6 +521,19 @@ void RecordingLog::write_entry(const RecordingLogEntry& entry) {
 void RecordingLog::write_field(std::int64_t offset, ConstBytes bytes) {
     if (file_ == nullptr) throw Error("recording.log is closed");
     file_->write_at(offset, bytes);
+}
+
+void RecordingLog::add_checksums() {
+    are_checksums_written_ = true;
+    if (unchecked_offsets_.empty()) return;
+    for (const auto& entry : entries_) {
+        const bool is_known = entry.type == Type::term || entry.type == Type::snapshot;
+        if (is_known && std::ranges::binary_search(unchecked_offsets_, entry.file_offset)) {
+            write_entry(entry);
+        }
+    }
+    unchecked_offsets_.clear();
+    force();
 }
 
 void RecordingLog::force() {

@@ -119,6 +119,10 @@ class RecordingLog {
                          std::int64_t leadership_term_id, std::int64_t term_base_log_position,
                          std::int64_t log_position, std::int64_t timestamp);
 
+    /// Gives every term and snapshot entry a checksum in its padding (CLF-22.3), now and whenever
+    /// one is written. An entry that has a checksum is always verified when the file is opened.
+    void add_checksums();
+
     void force();  ///< to the disk, as the sync level says
     void close();  ///< harmless when repeated
 
@@ -148,6 +152,8 @@ class RecordingLog {
     std::int64_t term_recording_id_ = -1;
     std::vector<RecordingLogEntry> entries_;
     std::vector<std::string> notices_;
+    bool are_checksums_written_ = false;
+    std::vector<std::int64_t> unchecked_offsets_;  // of entries that were read without a checksum
 };
 
 /// As upstream's tool prints the whole: "RecordingLog{entries=[...], cacheIndex={...}}".

@@ -116,6 +116,10 @@ std::string_view recovery_activity(cluster::RecoveryStage stage) {
         case cluster::RecoveryStage::unrecognised:
             return "refused by the other members, because its data has no cluster identity; if it "
                    "is a backup of this cluster, stop it and run `cluster-tool mark-recovering`";
+        case cluster::RecoveryStage::damaged:
+            return "its stored data is damaged; it will replace it when a quorum of the other "
+                   "members "
+                   "is serving";
     }
     return "recovering";
 }
@@ -148,6 +152,14 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
                                       cluster::to_string(*role), cluster::to_string(*state));
     if (*state == ModuleState::suspended)
         meaning += ": it accepts no commands until `cluster-tool resume`";
+    // Equal states can be written differently, so this alone does not make a member unhealthy.
+    if (counters.get<cluster::ComparisonResult>(cluster::kSnapshotComparisonTypeId) ==
+        cluster::ComparisonResult::different) {
+        meaning += "; warning: " +
+                   cluster::describe_difference(
+                       counters.get<std::int64_t>(cluster::kDifferingMemberTypeId).value_or(-1),
+                       counters.get<std::int64_t>(cluster::kComparedPositionTypeId).value_or(0));
+    }
     return {true, std::move(meaning)};
 }
 

@@ -550,6 +550,13 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.recovering.member.votes",
      "If true, a member that has lost its data votes at once, as in Aeron. The cluster then stays "
      "available while another member is down, but can lose acknowledged commands."},
+    {"tern.cluster.scrub.interval",
+     "Sets how often a member reads its whole log and all its snapshots to look for damage. The "
+     "first "
+     "pass begins an hour after the start, unless this is shorter."},
+    {"tern.cluster.scrub.rate",
+     "Limits the bytes per second at which a running member reads its data back. 0 turns off the "
+     "scrub, and with it the comparison of new snapshots."},
     {"tern.cluster.new.log",
      "If true, the member starts a new log even though its archive holds a log that recording.log "
      "does not list. Otherwise it refuses to start, because recording.log may have been lost."},

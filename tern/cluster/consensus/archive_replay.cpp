@@ -6,6 +6,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/archive_refusal.hpp"
+#include "tern/cluster/consensus/module_errors.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -23,7 +24,8 @@ ArchiveReplay::ArchiveReplay(client::Aeron& aeron, archive::AsyncArchiveClient& 
       request_id_(archive_.start_replay(spec_.recording_id, spec_.channel, spec_.stream_id,
                                         {.position = spec_.position,
                                          .length = spec_.length,
-                                         .file_io_max_length = kReplayBlockLength})) {}
+                                         .file_io_max_length = kReplayBlockLength})),
+      correlation_id_(request_id_) {}
 
 ArchiveReplay::~ArchiveReplay() {
     try {
@@ -32,11 +34,9 @@ ArchiveReplay::~ArchiveReplay() {
     }
 }
 
-/// Any replay counts, because the error of an earlier attempt may arrive after its image closed.
 void ArchiveReplay::check_damage() const {
-    if (const auto& damage = archive_.damaged_replay()) {
-        throw Error(damage->message, kGenericError, Severity::fatal);
-    }
+    const auto& damage = archive_.damaged_replay();
+    if (damage && damage->correlation_id == correlation_id_) throw DamagedData(damage->message);
 }
 
 bool ArchiveReplay::poll() {

@@ -35,7 +35,7 @@ class ArchiveReplay {
 
     /// True when the image is there.
     [[nodiscard]] bool poll();
-    /// Throws a fatal Error if the archive has found a recording damaged. poll() does so, too.
+    /// Throws DamagedData if this replay has met damage. poll() does so, too.
     void check_damage() const;
     /// Once poll() was true.
     [[nodiscard]] client::Image& image() const { return *image_; }
@@ -54,6 +54,7 @@ class ArchiveReplay {
     Spec spec_;
     State state_ = State::await_replay;
     std::int64_t request_id_;
+    std::int64_t correlation_id_;
     std::int64_t replay_session_id_ = -1;
     std::int32_t session_id_ = 0;
     std::string channel_;

@@ -111,7 +111,8 @@ class ConsensusModule::Impl {
     std::optional<MemberStartup> startup_;
     std::unique_ptr<Election> election_;
     MemberMessages member_messages_;
-    StatusExchange exchange_{core_, [this] { return own_log(); }};
+    DataIntegrity integrity_{core_};
+    StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
     BackupSessions backups_;
     NodeRequests requests_;
     ConsensusInvariants invariants_;
@@ -289,8 +290,8 @@ int ConsensusModule::Impl::recover() {
     report_each_second();
     core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
     if (!requests_.poll_start()) return work;
-    if (!startup_) startup_.emplace(core_, cleanup_);
-    if (!startup_->poll()) return work;
+    if (!startup_) startup_.emplace(core_, cleanup_, integrity_.scrubber());
+    if (!startup_->poll()) return work + (integrity_.scrubber().has_just_read() ? 1 : 0);
     core_.terms = {rules::Term(core_.files.node_state().candidate_term_id()),
                    rules::Term(startup_->plan().last_leadership_term_id)};
     election_ = std::make_unique<Election>(
@@ -346,6 +347,10 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
         }
     }
     if (election_ != nullptr) {
+        if (const auto end = election_->known_log_end();
+            end && election_->state() == ElectionState::follower_log_replication) {
+            exchange_.on_failed_fetch(end->position.value());
+        }
         election_->on_error(error);
     } else {
         core_.errors.report(error);
@@ -354,7 +359,8 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
 
 /// A member with damaged data replaces it at its next start, once the others can do without it.
 void ConsensusModule::Impl::prepare_restart(const std::exception& error) {
-    if (dynamic_cast<const DamagedData*>(&error) != nullptr && !core_.is_single_member()) {
+    if (dynamic_cast<const DamagedData*>(&error) != nullptr && !core_.is_single_member() &&
+        !planted(Fault::damage_not_repaired)) {
         try {
             core_.standing.set_pending(PendingInstall::everything);
         } catch (const Error& failure) {
@@ -412,7 +418,7 @@ int ConsensusModule::Impl::run() {
         work += ticked;
     }
     if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
-    work += exchange_.poll();
+    work += exchange_.poll() + integrity_.poll();
     work += begin_election();
     work += service_messages_.poll(*control_.get());
     work += snapshotting_.poll();
@@ -449,6 +455,7 @@ int ConsensusModule::Impl::follow() {
 int ConsensusModule::Impl::slow_tick() {
     const auto now = core_.now();
     report_each_second();
+    integrity_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
     } else if (election_ == nullptr) {
@@ -509,6 +516,7 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
     if (!standing.is_admitted()) return RecoveryStage::awaiting_admission;
     if (startup_ && startup_->is_installing()) return RecoveryStage::copying_snapshot;
     if (!standing.is_voter()) return RecoveryStage::catching_up;
+    if (integrity_.has_damage()) return RecoveryStage::damaged;
     return standing.is_unrecognised() ? RecoveryStage::unrecognised : RecoveryStage::voter;
 }
 
@@ -629,6 +637,7 @@ void ConsensusModule::Impl::leave_log() {
     });
     close_step("recovery and snapshot", [&] {
         startup_.reset();
+        integrity_.scrubber().pause();
         cleanup_.cancel();
         core_.log_extent.cancel();
         requests_.cancel();
@@ -679,6 +688,7 @@ void ConsensusModule::Impl::close() {
     // What belongs to the client is given up in any case, and before the client.
     election_.reset();
     startup_.reset();
+    integrity_.scrubber().pause();
     requests_.cancel();
     snapshotting_.cancel();
     core_.leader_log.reset();
@@ -726,7 +736,9 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
             .open_session_count = core_.sessions.session_count(),
             .timer_count = core_.timers->size(),
             .is_closed = is_closed_,
-            .is_voter = core_.standing.is_voter()};
+            .is_voter = core_.standing.is_voter(),
+            .has_damage = integrity_.has_damage(),
+            .scrub_passes = integrity_.scrubber().passes()};
 }
 
 void ConsensusModule::Impl::check_invariants() {

@@ -50,7 +50,9 @@ struct ConsensusModuleStatus {
     std::size_t open_session_count = 0;
     std::size_t timer_count = 0;
     bool is_closed = false;
-    bool is_voter = true;  ///< false while the member is recovering
+    bool is_voter = true;     ///< false while the member is recovering
+    bool has_damage = false;  ///< It has found damage, and has not yet replaced its data.
+    std::int64_t scrub_passes = 0;
 };
 
 class ConsensusModule final : public Agent {

@@ -76,6 +76,8 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
     ctx.is_new_log_allowed = p.get_bool("tern.cluster.new.log", ctx.is_new_log_allowed);
     ctx.does_founding_need_all = p.get_bool("tern.cluster.founding.needs.all", false);
     ctx.does_recovering_member_vote = p.get_bool("tern.cluster.recovering.member.votes", false);
+    ctx.scrub_bytes_per_second =
+        p.get_size("tern.cluster.scrub.rate", ctx.scrub_bytes_per_second, 0, INT64_MAX);
     ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 0, 0);
     ctx.time_unit =
         time_unit_of(p.get("aeron.cluster.clock", "io.aeron.cluster.MillisecondClusterClock"));
@@ -160,6 +162,7 @@ void read_limits(ConsensusModuleContext& ctx, const Properties& p) {
     duration("aeron.cluster.cycle.threshold", ctx.cycle_threshold_ns);
     duration("aeron.cluster.total.snapshot.threshold", ctx.total_snapshot_threshold_ns);
     duration("aeron.cluster.wheel.tick.resolution", ctx.wheel_tick_resolution_ns);
+    duration("tern.cluster.scrub.interval", ctx.scrub_interval_ns);
     duration("tern.cluster.close.timeout", ctx.close_timeout_ns);
     ctx.is_standby_snapshot_accepted = p.get_bool("aeron.cluster.accept.standby.snapshots", false);
     duration("aeron.cluster.standby.snapshot.notification.processing.delay",

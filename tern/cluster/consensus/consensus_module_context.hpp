@@ -157,6 +157,9 @@ struct ConsensusModuleContext {
     bool does_founding_need_all = false;
     /// A member that has lost its data votes at once, as in Aeron. This can lose committed entries.
     bool does_recovering_member_vote = false;
+    /// How fast and how often a member of several reads its data back. A rate of 0 turns that off.
+    std::int64_t scrub_bytes_per_second = 16 * 1024 * 1024;
+    std::int64_t scrub_interval_ns = 7 * 24 * 3'600'000'000'000;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

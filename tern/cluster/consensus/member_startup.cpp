@@ -12,9 +12,10 @@
 
 namespace tern::cluster {
 
-MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup)
+MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber)
     : core_(core),
       cleanup_(cleanup),
+      scrubber_(scrubber),
       retry_delay_(
           core.ctx.election_status_interval_ns,
           std::max(core.ctx.election_status_interval_ns, core.ctx.leader_heartbeat_timeout_ns)),
@@ -32,6 +33,7 @@ bool MemberStartup::poll() {
     if (step_ == Step::plan) read_plan();
     if (step_ == Step::await_admission) await_admission();
     if (step_ == Step::install) install();
+    if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::load;
     return step_ == Step::load && recovery_->poll();
 }
 
@@ -44,7 +46,7 @@ void MemberStartup::read_plan() {
     log_end_ = {rules::Term(plan().last_leadership_term_id),
                 rules::Position(plan().appended_log_position)};
     core_.log_extent.set(recovery_->extent());
-    step_ = has_installed_ ? Step::load : Step::await_admission;
+    step_ = has_installed_ ? Step::verify : Step::await_admission;
 }
 
 void MemberStartup::await_admission() {
@@ -55,7 +57,8 @@ void MemberStartup::await_admission() {
     }
     const bool needs_data =
         standing.state().pending != PendingInstall::none || !standing.has_data();
-    step_ = needs_data && !core_.is_single_member() ? Step::install : Step::load;
+    step_ = needs_data ? Step::install : Step::verify;
+    if (core_.is_single_member()) step_ = Step::load;
 }
 
 void MemberStartup::install() {
@@ -103,7 +106,7 @@ void MemberStartup::choose_source() {
                core_.now_ns() >= begin_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {
         // If the member with the snapshot has gone, the others may need this one's vote.
         standing.set_pending(PendingInstall::none);
-        step_ = Step::load;
+        step_ = Step::verify;
     }
 }
 

@@ -1,10 +1,12 @@
 #pragma once
 // From a connected archive to a member that can hold an election (CON-2, CON-19, CON-20):
 //
-//     read the recovery plan -> be admitted -> install a snapshot -> load it, start the services
+//     read the plan -> be admitted -> install a snapshot -> verify it -> load it, start the
+//     services
 //
-// A voter with usable data skips the two steps in the middle. They come before the services start,
-// because a service container loads a snapshot only then.
+// A voter with usable data needs neither admission nor installation. All of this comes before the
+// services start, because a service container loads a snapshot only then, and Aeron's would take a
+// replay that ends at damage for a complete one.
 //
 // A state machine; failures are thrown as Error and end the start. Thread safety: the module's
 // thread.
@@ -17,12 +19,13 @@
 #include "tern/cluster/consensus/install/recording_cleanup.hpp"
 #include "tern/cluster/consensus/install/snapshot_installation.hpp"
 #include "tern/cluster/consensus/recovery.hpp"
+#include "tern/cluster/consensus/scrub/scrubber.hpp"
 
 namespace tern::cluster {
 
 class MemberStartup {
   public:
-    MemberStartup(ModuleCore& core, RecordingCleanup& cleanup);
+    MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber);
 
     [[nodiscard]] bool poll();
     void on_signal(const archive::RecordingSignal& signal);
@@ -33,7 +36,7 @@ class MemberStartup {
     [[nodiscard]] const RecoveryPlan& plan() const { return recovery_->plan(); }
 
   private:
-    enum class Step : std::uint8_t { plan, await_admission, install, load };
+    enum class Step : std::uint8_t { plan, await_admission, install, verify, load };
 
     void read_plan();
     void await_admission();
@@ -46,6 +49,7 @@ class MemberStartup {
 
     ModuleCore& core_;
     RecordingCleanup& cleanup_;
+    Scrubber& scrubber_;
     Step step_ = Step::plan;
     std::optional<Recovery> recovery_;
     std::optional<rules::LogEnd> log_end_;

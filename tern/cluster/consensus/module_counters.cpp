@@ -46,11 +46,23 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {snapshot_threshold_exceeded, types::kClusterTotalSnapshotThresholdExceeded,
          "Total max snapshot duration exceeded count: threshold=" + snapshot},
         {recovery_stage, kRecoveryStageTypeId, "Cluster member recovery stage"},
+        {snapshot_comparison, kSnapshotComparisonTypeId, "Cluster snapshot comparison"},
+        {compared_position, kComparedPositionTypeId, "Cluster snapshot comparison position"},
+        {differing_member, kDifferingMemberTypeId, "Cluster member whose snapshot differs"},
         {leader_commit_position, kLeaderCommitPositionTypeId, "Cluster leader commit position"},
     }};
 }
 
 }  // namespace
+
+std::string describe_difference(std::int64_t member_id, std::int64_t position) {
+    if (member_id < 0) {
+        return fmt::format("the members' snapshots at position {} differ, and no quorum agrees",
+                           position);
+    }
+    return fmt::format("the snapshot of member {} at position {} differs from the other members'",
+                       member_id, position);
+}
 
 bool has_module(const memory::CountersReader& counters, std::int32_t cluster_id) {
     bool found = false;

@@ -21,8 +21,17 @@ enum class RecoveryStage : std::uint8_t {
     copying_snapshot,
     catching_up,
     unrecognised,  ///< Its log has no cluster identity, and the other members' logs have one.
+    damaged,       ///< It still serves, and is waiting for a moment to replace its data.
 };
 inline constexpr std::int32_t kRecoveryStageTypeId = 292;
+
+/// The result of the last comparison of the members' snapshots. The values are those of a counter.
+enum class ComparisonResult : std::uint8_t { not_compared, equal, different };
+inline constexpr std::int32_t kSnapshotComparisonTypeId = 293;
+inline constexpr std::int32_t kComparedPositionTypeId = 294;
+inline constexpr std::int32_t kDifferingMemberTypeId = 295;
+/// A clause for people. `member_id` is -1 if no quorum agrees.
+[[nodiscard]] std::string describe_difference(std::int64_t member_id, std::int64_t position);
 
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
@@ -41,10 +50,13 @@ enum class ModuleCounter : std::uint8_t {
     cycle_threshold_exceeded,
     max_snapshot_duration,
     snapshot_threshold_exceeded,
-    recovery_stage,          ///< Tern's own: a RecoveryStage
+    recovery_stage,       ///< Tern's own: a RecoveryStage
+    snapshot_comparison,  ///< Tern's own, like the next two: a ComparisonResult
+    compared_position,
+    differing_member,
     leader_commit_position,  ///< Tern's own: as announced to a follower; on a leader, its own
 };
-inline constexpr std::size_t kModuleCounterCount = 17;
+inline constexpr std::size_t kModuleCounterCount = 20;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 

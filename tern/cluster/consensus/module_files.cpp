@@ -2,7 +2,10 @@
 
 #include <ranges>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/client/context.hpp"
+#include "tern/cluster/damaged_file.hpp"
+#include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/memory/component_files.hpp"
 
@@ -35,8 +38,8 @@ memory::ClusterMarkFields mark_fields(const ConsensusModuleContext& ctx,
 }  // namespace
 
 ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platform platform,
-                         std::int32_t file_page_size)
-    : platform_(platform), file_sync_level_(context.file_sync_level) {
+                         std::int32_t file_page_size, bool has_peers)
+    : platform_(platform), file_sync_level_(context.file_sync_level), has_peers_(has_peers) {
     auto& storage = platform_.storage;
     const MarkFilePlaces places(storage, context.cluster_directory, context.mark_file_directory);
     directory_ = places.cluster_directory;
@@ -60,10 +63,33 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     places.keep_previous_errors(storage, *mark_file_, now_ms);
     places.write_link(storage, memory::kClusterMarkLinkName);
     error_log_.emplace(mark_file_->error_log());
-    node_state_.emplace(storage, places.cluster_directory);
+    open_or_set_aside(kNodeStateFileName, [&] { node_state_.emplace(storage, directory_); });
     if (!context.delete_directory_on_start) migrate_candidate_term();
-    recording_log_.emplace(storage, places.cluster_directory,
-                           RecordingLog::Open::create_or_read_write, context.file_sync_level);
+    open_or_set_aside(kRecordingLogFileName, [&] {
+        recording_log_.emplace(storage, directory_, RecordingLog::Open::create_or_read_write,
+                               file_sync_level_);
+    });
+    if (!has_peers_) return;
+    node_state_->keep_copy();
+    recording_log_->add_checksums();
+}
+
+void ModuleFiles::open_or_set_aside(std::string_view name, const std::function<void()>& open) {
+    try {
+        open();
+    } catch (const DamagedFile& damage) {
+        if (!has_peers_ || planted(Fault::damage_not_repaired)) throw;
+        auto& storage = platform_.storage;
+        MemberStateFile file(storage, directory_);
+        auto state = file.state().value_or(MemberState{});
+        state.pending = PendingInstall::everything;
+        file.save(state);
+        const auto path = platform::join_path(directory_, name);
+        storage.rename(path, path + ".damaged");
+        const std::string_view what = damage.what();
+        damage_.emplace_back(what.substr(0, what.rfind("; ")));  // without its advice
+        open();
+    }
 }
 
 /// CLF-10.6: older members kept their vote in the mark file.
@@ -105,6 +131,7 @@ void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entri
     RecordingLog reopened(storage, directory_, RecordingLog::Open::create_or_read_write,
                           file_sync_level_);
     recording_log_.emplace(std::move(reopened));
+    recording_log_->add_checksums();
 }
 
 void ModuleFiles::signal_ready() { mark_file_->signal_ready(platform_.clock.epoch_ms()); }

@@ -6,9 +6,11 @@
 
 #include <cstdint>
 #include <exception>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/cluster/mark_file_places.hpp"
@@ -23,9 +25,10 @@ namespace tern::cluster {
 class ModuleFiles {
   public:
     /// Throws OwnerActiveError when a module of this directory seems alive, Error, StorageError.
-    /// `file_page_size` is the driver's.
+    /// `file_page_size` is the driver's. A member that `has_peers` protects its files against
+    /// damage, and sets a damaged one aside, to replace all its data from theirs.
     ModuleFiles(const ConsensusModuleContext& context, platform::Platform platform,
-                std::int32_t file_page_size);
+                std::int32_t file_page_size, bool has_peers = false);
     ~ModuleFiles() { close(); }
     ModuleFiles(const ModuleFiles&) = delete;
     ModuleFiles& operator=(const ModuleFiles&) = delete;
@@ -40,6 +43,9 @@ class ModuleFiles {
     /// kept as recording.log.replaced.
     void replace_recording_log(std::span<const RecordingLogEntry> entries);
 
+    /// Why files were set aside when they were opened.
+    [[nodiscard]] const std::vector<std::string>& damage() const { return damage_; }
+
     void signal_ready();
     /// About once a second.
     void update_activity();
@@ -51,11 +57,14 @@ class ModuleFiles {
     [[nodiscard]] bool is_open() const noexcept { return mark_file_.has_value(); }
 
   private:
+    void open_or_set_aside(std::string_view name, const std::function<void()>& open);
     void migrate_candidate_term();
 
     platform::Platform platform_;
     std::string directory_;
     std::int32_t file_sync_level_;
+    bool has_peers_;
+    std::vector<std::string> damage_;
     std::optional<memory::ClusterMarkFile> mark_file_;
     std::optional<memory::DistinctErrorLog> error_log_;
     std::optional<NodeStateFile> node_state_;

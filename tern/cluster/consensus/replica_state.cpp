@@ -45,7 +45,7 @@ ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform ho
       events(ctx),
       members(parse_cluster_members(ctx.cluster_members)),
       own_index(find_own_member(members, ctx.member_id, ctx.member_endpoints)),
-      files(ctx, host, kFilePageSize),
+      files(ctx, host, kFilePageSize, members.size() > 1),
       aeron(ctx.aeron),
       owns_aeron(ctx.aeron == nullptr),
       acks(ctx.service_count),
@@ -57,6 +57,11 @@ ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform ho
     errors.set_handlers([this](const std::exception& error) { files.record(error); },
                         ctx.error_handler);
     for (const auto& notice : files.recording_log().notices()) errors.event(notice);
+    for (const auto& damage : files.damage()) {
+        errors.event(
+            damage + ". This member will replace its data with a copy from the other members",
+            Severity::error);
+    }
 }
 
 std::int64_t ReplicaState::cluster_time() const {

@@ -53,6 +53,20 @@ groups:
     annotations:
       summary: "Cluster {{ $labels.cluster_id }} has no leader"
       description: "Check that a majority of the members are running and can reach each other."
+  - alert: AeronSnapshotsDiffer
+    expr: aeron_cluster_snapshot_differing_member and aeron_cluster_snapshot_comparison == 2
+    for: 15s
+    labels: {severity: critical}
+    annotations:
+      summary: "Cluster {{ $labels.cluster_id }}: the snapshot of member {{ $value }} differs (-1: no quorum agrees)"
+      description: "The services may have diverged. Run `tern health` for the position."
+  - alert: AeronMemberRecovering
+    expr: aeron_cluster_recovery_stage > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }}: a member of cluster {{ $labels.cluster_id }} is still recovering"
+      description: "The cluster tolerates one failure less. Run `tern health` to see what the member is waiting for."
   - alert: AeronTwoLeaders
     expr: count by (job, cluster_id) (aeron_cluster_node_role == 2) > 1
     for: 15s

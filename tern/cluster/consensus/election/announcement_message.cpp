@@ -21,8 +21,10 @@ wire::cluster::NewLeadershipTerm make_announcement(const ModuleCore& core, std::
                             : nullptr;
     std::optional<rules::TermSpan> next;
     if (entry != nullptr) {
+        // An entry's checksum does not cover its end, so the following term's base is safer.
+        const auto end = core.base_of_term(entry->leadership_term_id + 1);
         next = term_span(entry->leadership_term_id, entry->term_base_log_position,
-                         entry->log_position);
+                         end != kNullPosition ? end : entry->log_position);
     }
     next =
         rules::announce(rules::Term(log_term_id), next, term, rules::Position(positions.term_base),

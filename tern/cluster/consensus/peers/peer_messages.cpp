@@ -67,6 +67,7 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
         .asked_ns = reply.query_sent_ns,
         .flags = reply.flags,
         .first_term_id = reply.first_term_id,
+        .digest = {reply.digest_position, static_cast<std::uint64_t>(reply.digest)},
         .log = {.start_position = reply.log_start_position,
                 .initial_term_id = reply.initial_term_id,
                 .term_buffer_length = reply.term_length,

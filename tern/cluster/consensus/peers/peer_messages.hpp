@@ -28,6 +28,8 @@ struct StatusQuery {
 
     std::int64_t nonce = 0;    ///< chosen at random when the sender starts
     std::int64_t sent_ns = 0;  ///< on the sender's monotonic clock
+    /// The sender has just failed to fetch its leader's log from here on; otherwise -1.
+    std::int64_t failed_fetch_position = kNullPosition;
     std::int32_t member_id = -1;
     std::int32_t revision = 0;    ///< changes when the sender's identity or standing does
     std::uint8_t is_looking = 0;  ///< The sender has no leader, and may need a snapshot.
@@ -35,6 +37,7 @@ struct StatusQuery {
     static constexpr void fields(auto& m, auto& visit) {
         visit("nonce", m.nonce);
         visit("sentNs", m.sent_ns);
+        visit("failedFetchPosition", m.failed_fetch_position);
         visit("memberId", m.member_id);
         visit("revision", m.revision);
         visit("isLooking", m.is_looking);
@@ -50,6 +53,7 @@ inline constexpr std::uint8_t kMixed = 8;      ///< The sender hears a member th
 inline constexpr std::uint8_t kFounder = 16;   ///< The asker was present when the cluster began.
 inline constexpr std::uint8_t kAbstains = 32;  ///< The sender does not vote.
 inline constexpr std::uint8_t kElected = 64;   ///< It leads, or has won a ballot and is about to.
+inline constexpr std::uint8_t kDamaged = 128;  ///< It is waiting to replace its data.
 }  // namespace status_flags
 
 struct StatusReply {
@@ -63,6 +67,8 @@ struct StatusReply {
     std::int64_t log_position = 0;
     std::int64_t first_term_id = -1;  ///< the earliest term in recording.log
     std::int64_t log_start_position = 0;
+    std::int64_t digest_position = kNullPosition;
+    std::int64_t digest = 0;
     std::int32_t initial_term_id = 0;  ///< of the log's stream, like the next two
     std::int32_t term_length = 0;
     std::int32_t mtu_length = 0;
@@ -81,6 +87,8 @@ struct StatusReply {
         visit("logPosition", m.log_position);
         visit("firstTermId", m.first_term_id);
         visit("logStartPosition", m.log_start_position);
+        visit("digestPosition", m.digest_position);
+        visit("digest", m.digest);
         visit("initialTermId", m.initial_term_id);
         visit("termLength", m.term_length);
         visit("mtuLength", m.mtu_length);
@@ -92,6 +100,12 @@ struct StatusReply {
     }
 };
 
+/// A digest of what the services have written into the snapshot at `position`.
+struct SnapshotDigest {
+    std::int64_t position = kNullPosition;
+    std::uint64_t value = 0;
+};
+
 /// The latest reply of another member.
 struct PeerStatus {
     ClusterIdentity identity{};
@@ -100,6 +114,7 @@ struct PeerStatus {
     std::int64_t asked_ns = 0;
     std::uint8_t flags = 0;
     std::int64_t first_term_id = -1;
+    SnapshotDigest digest{};
     LogRecordingExtent log{};
     /// The consensus module's entry first, then each service's. Empty if there is none.
     std::vector<RecordingLogEntry> snapshot{};

@@ -9,8 +9,10 @@
 
 namespace tern::cluster {
 
-StatusExchange::StatusExchange(ModuleCore& core, std::function<std::optional<OwnLog>()> own_log)
+StatusExchange::StatusExchange(ModuleCore& core, DataIntegrity& integrity,
+                               std::function<std::optional<OwnLog>()> own_log)
     : core_(core),
+      integrity_(integrity),
       own_log_(std::move(own_log)),
       nonce_(core.is_single_member() ? 0
                                      : static_cast<std::int64_t>(core.platform.random.next_u64())),
@@ -39,6 +41,10 @@ void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     core_.standing.on_query(member->id, stamp);
     if (query.is_looking != 0) core_.log_extent.refresh();
+    if (query.failed_fetch_position >= 0 && core_.role == Role::leader &&
+        stamp == core_.standing.state().identity) {
+        integrity_.scrubber().check_log_from(query.failed_fetch_position);
+    }
     if (const auto own = own_log_()) answer(*member, query, *own);
     const std::pair version(query.nonce, query.revision);
     if (std::exchange(versions_[member->id], version) != version)
@@ -61,6 +67,9 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                                 .service_id = entry.service_id});
         }
     }
+    const auto digest = integrity_.scrubber().digest();
+    const auto flags = core_.standing.status_flags_for(query.nonce) |
+                       (integrity_.has_damage() ? status_flags::kDamaged : 0);
     core_.send(member,
                StatusReply{.query_nonce = query.nonce,
                            .query_sent_ns = query.sent_ns,
@@ -71,13 +80,15 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .log_position = own.end.position.value(),
                            .first_term_id = core_.log_extent.first_term_id(),
                            .log_start_position = extent.start_position,
+                           .digest_position = digest.position,
+                           .digest = static_cast<std::int64_t>(digest.value),
                            .initial_term_id = extent.initial_term_id,
                            .term_length = extent.term_buffer_length,
                            .mtu_length = extent.mtu_length,
                            .member_id = core_.ctx.member_id,
                            .standing = std::to_underlying(core_.standing.state().standing),
                            .office = std::to_underlying(own.office),
-                           .flags = core_.standing.status_flags_for(query.nonce),
+                           .flags = static_cast<std::uint8_t>(flags),
                            .snapshot = snapshot});
 }
 
@@ -104,6 +115,7 @@ bool StatusExchange::is_looking() const {
 StatusQuery StatusExchange::query() const {
     return {.nonce = nonce_,
             .sent_ns = core_.now_ns(),
+            .failed_fetch_position = failed_fetch_position_,
             .member_id = core_.ctx.member_id,
             .revision = core_.standing.revision(),
             .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0)};
@@ -127,6 +139,7 @@ int StatusExchange::poll() {
     if (!is_due && announced_revision_ == core_.standing.revision()) return 0;
     announced_revision_ = core_.standing.revision();
     core_.broadcast(query());
+    failed_fetch_position_ = kNullPosition;
     return 1;
 }
 

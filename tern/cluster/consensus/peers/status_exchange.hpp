@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/scrub/data_integrity.hpp"
 
 namespace tern::cluster {
 
@@ -20,10 +21,13 @@ class StatusExchange {
         rules::Office office = rules::Office::none;
     };
     /// `own_log` returns nothing while the member does not know where its log ends.
-    StatusExchange(ModuleCore& core, std::function<std::optional<OwnLog>()> own_log);
+    StatusExchange(ModuleCore& core, DataIntegrity& integrity,
+                   std::function<std::optional<OwnLog>()> own_log);
 
     /// Returns false if the message is neither a query nor a reply.
     bool on_message(ConstBytes message);
+    /// The next queries ask the leader to check its log from this position on.
+    void on_failed_fetch(std::int64_t position) { failed_fetch_position_ = position; }
     /// Makes the next poll() review the member's standing, although no reply has arrived.
     void review() { has_news_ = true; }
     /// Sends the queries that are due, and lets the member's standing follow the replies.
@@ -38,10 +42,12 @@ class StatusExchange {
     [[nodiscard]] std::int64_t query_interval_ns() const;
 
     ModuleCore& core_;
+    DataIntegrity& integrity_;
     std::function<std::optional<OwnLog>()> own_log_;
     std::int64_t nonce_;
     std::int64_t start_ns_;
     std::int64_t next_query_ns_ = INT64_MIN;
+    std::int64_t failed_fetch_position_ = kNullPosition;
     std::int32_t announced_revision_ = 0;
     bool has_news_ = false;
     /// The nonce and the revision in the latest query of each member.

@@ -1,0 +1,98 @@
+#include "tern/cluster/consensus/scrub/data_integrity.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// Two members that find damage at the same time hear of each other within this many heartbeats.
+constexpr std::int64_t kHeartbeatsBeforeRepair = 3;
+
+}  // namespace
+
+int DataIntegrity::poll() {
+    if (core_.is_single_member() || damage_) return 0;
+    if (core_.is_electing || core_.termination) {  // A replay would prevent a truncation.
+        scrubber_.pause();
+        return 0;
+    }
+    try {
+        return scrubber_.poll();
+    } catch (const DamagedData& damage) {
+        on_damage(damage.what());
+        return 1;
+    }
+}
+
+void DataIntegrity::slow_tick() {
+    if (core_.is_single_member()) return;
+    // A replay for a follower that is catching up can meet damage, too.
+    if (const auto& error = core_.archive->damaged_replay(); error && !damage_) {
+        on_damage(error->message);
+    }
+    if (damage_) repair();
+    compare();
+}
+
+void DataIntegrity::on_damage(const std::string& description) {
+    scrubber_.pause();
+    damage_ = {description, core_.now_ns()};
+    core_.errors.event(
+        fmt::format("this member's data is damaged: {}. The member will replace it as "
+                    "soon as a quorum of the other members is serving",
+                    description),
+        Severity::error);
+}
+
+void DataIntegrity::repair() {
+    const auto since_ns =
+        damage_->found_ns + kHeartbeatsBeforeRepair * core_.ctx.leader_heartbeat_interval_ns;
+    const auto fresh_ns =
+        std::max(since_ns, core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns);
+    const auto& peers = core_.standing.peers();
+    const auto is_voter = [&](const Peer& peer) {
+        return peer.status && peer.status->asked_ns >= fresh_ns &&
+               peer.status->identity == core_.standing.state().identity &&
+               peer.status->testimony.standing == rules::Standing::voter;
+    };
+    // Of several damaged members, the one with the lowest id goes first.
+    const auto can_serve = [&](const Peer& peer) {
+        return is_voter(peer) && peer.status->testimony.office != rules::Office::none &&
+               (!peer.status->has(status_flags::kDamaged) || peer.id > core_.ctx.member_id);
+    };
+    if (core_.termination) return;
+    if (std::cmp_greater_equal(std::ranges::count_if(peers.all(), can_serve), peers.quorum())) {
+        throw DamagedData(damage_->description);
+    }
+    // A follower may be waiting for the damaged part of the log, which another leader can supply.
+    const bool has_successor = std::ranges::any_of(peers.all(), can_serve);
+    if (core_.role == Role::leader && !core_.is_electing && has_successor &&
+        !std::exchange(damage_->has_stepped_down, true)) {
+        core_.stand_aside();
+        core_.enter_election("the leader steps down, because its data is damaged");
+    }
+}
+
+void DataIntegrity::compare() {
+    const auto next = compare_snapshots(core_.ctx.member_id, scrubber_.digest(),
+                                        core_.standing.state().identity, core_.standing.peers());
+    const bool is_news =
+        next && next != comparison_ && !planted(Fault::snapshot_difference_ignored);
+    if (is_news) comparison_ = *next;
+    core_.counters.set(ModuleCounter::compared_position, comparison_.position);
+    core_.counters.set(ModuleCounter::differing_member, comparison_.member_id);
+    core_.counters.set(ModuleCounter::snapshot_comparison, std::to_underlying(comparison_.result));
+    if (!is_news || comparison_.result != ComparisonResult::different) return;
+    core_.errors.event(
+        fmt::format("{}. Check that every member runs the same version of a deterministic service, "
+                    "and that it writes its snapshots in a fixed order",
+                    describe_difference(comparison_.member_id, comparison_.position)),
+        Severity::error);
+}
+
+}  // namespace tern::cluster

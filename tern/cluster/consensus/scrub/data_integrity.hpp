@@ -1,0 +1,49 @@
+#pragma once
+// What a running member does about its stored data (CON-21): it scrubs it, compares its snapshots
+// with the other members', and replaces it if it is damaged.
+//
+// The services of a running member are intact even if its files are not. It therefore gives up
+// damaged data only when the others can do without it.
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/scrub/scrubber.hpp"
+#include "tern/cluster/consensus/scrub/snapshot_comparison.hpp"
+
+namespace tern::cluster {
+
+class DataIntegrity {
+  public:
+    explicit DataIntegrity(ModuleCore& core) : core_(core), scrubber_(core) {}
+
+    /// In every duty cycle of a running member.
+    int poll();
+    /// Throws DamagedData when it is time to replace the data.
+    void slow_tick();
+
+    [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
+    [[nodiscard]] const Scrubber& scrubber() const { return scrubber_; }
+    [[nodiscard]] bool has_damage() const { return damage_.has_value(); }
+
+  private:
+    struct Damage {
+        std::string description;
+        std::int64_t found_ns;
+        bool has_stepped_down = false;
+    };
+    void on_damage(const std::string& description);
+    void repair();
+    void compare();
+
+    ModuleCore& core_;
+    Scrubber scrubber_;
+    std::optional<Damage> damage_;
+    SnapshotComparison comparison_;
+};
+
+}  // namespace tern::cluster

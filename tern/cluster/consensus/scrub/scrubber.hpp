@@ -1,0 +1,55 @@
+#pragma once
+// Reads this member's snapshots and log back, so that damage is found before the data is needed
+// (CON-21.1), and keeps the digest of its latest snapshot.
+//
+// Damage is thrown as DamagedData. Other failures are reported, and the scrub moves on.
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+
+#include "tern/cluster/consensus/peers/peer_messages.hpp"
+#include "tern/cluster/consensus/scrub/recording_scan.hpp"
+
+namespace tern::cluster {
+
+class Scrubber {
+  public:
+    explicit Scrubber(ReplicaState& replica);
+
+    /// Reads the latest snapshot as fast as it can, before it is loaded. Returns true when done.
+    [[nodiscard]] bool verify_latest_snapshot();
+    /// Goes on in the background, at the configured rate.
+    int poll();
+    /// Another member could not fetch the log from this position on.
+    void check_log_from(std::int64_t position);
+    /// Stops the replay that is under way. The next poll() begins that recording again.
+    void pause() { scan_.reset(); }
+
+    [[nodiscard]] bool has_just_read() const { return scan_ && last_bytes_ > 0; }
+    [[nodiscard]] SnapshotDigest digest() const { return digest_; }
+    /// The number of times that everything has been read.
+    [[nodiscard]] std::int64_t passes() const { return passes_; }
+
+  private:
+    void plan_snapshot();
+    void plan_pass();
+    std::int64_t scan();
+
+    ReplicaState& replica_;
+    std::optional<RecordingScan> scan_;  // of the first in `snapshot_`, or else in `pass_`
+    std::deque<RecordingScan::Spec> snapshot_;
+    std::deque<RecordingScan::Spec> pass_;
+    std::optional<SnapshotDigest> next_digest_;  // empty if a part could not be read
+    SnapshotDigest digest_;
+    std::int64_t planned_recording_id_ = -1;  // the module's part of the last snapshot planned
+    std::int64_t planned_snapshot_count_ = 0;
+    std::int64_t next_pass_ns_;
+    std::int64_t next_read_ns_ = INT64_MIN;
+    std::int64_t next_check_ns_ = INT64_MIN;
+    std::int64_t last_bytes_ = 0;
+    std::int64_t passes_ = 0;
+};
+
+}  // namespace tern::cluster
