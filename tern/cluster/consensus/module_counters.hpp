@@ -36,6 +36,8 @@ enum class ModuleCounter : std::uint8_t {
 inline constexpr std::size_t kModuleCounterCount = 16;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
+/// Nor does it have this one, which counts the client commands that a member appended as leader.
+inline constexpr std::int32_t kCommandCountTypeId = 291;
 
 class ModuleCounters {
   public:
