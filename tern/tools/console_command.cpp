@@ -5,7 +5,6 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/console_pages.hpp"
-#include "tern/tools/console/peers.hpp"
 #include "tern/tools/served_nodes.hpp"
 #include "tern/tools/text.hpp"
 
@@ -25,18 +24,16 @@ void run(ConsoleOptions options) {
     metrics::ExporterOptions exporter;
     exporter.directories = directories_of(nodes, platform);
     exporter.warn = [](const std::string& text) { warn("{}", one_line(text)); };
-    nodes.service.pages = console::console_pages(exporter.directories, platform);
-    if (!options.peers.empty()) {
-        nodes.service.pages =
-            console::with_peers(options.peers, std::move(nodes.service.pages), platform);
-    }
+    nodes.service.pages =
+        console::standalone_console_pages(exporter.directories, options.peers, platform);
     serve(nodes, std::move(exporter), platform, "console", "/");
 }
 
 constexpr std::string_view kConsoleHelp =
-    "Serves a web page that shows health, leadership, stream backlogs, recordings and errors.\n"
-    "It only reads files, works with both Tern's and Aeron's processes, and can be started\n"
-    "before them. It also serves /metrics, like `tern metrics`.\n\n"
+    "Serves a web page that shows whether a cluster is serving, what is wrong and why, and the\n"
+    "state of streams, recordings and errors. It only reads files, works with both Tern's and\n"
+    "Aeron's processes, and can be started before them. It also serves /metrics, like\n"
+    "`tern metrics`.\n\n"
     "DIR is the directory of an archive, a cluster member or a driver. The driver of an archive\n"
     "or member is found automatically. Without DIR, the command uses aeron.dir,\n"
     "aeron.archive.dir and aeron.cluster.dir, as far as they are set with -D or in the\n"

@@ -4,7 +4,8 @@
     TERN       the binary
     DIRECTORY  where to leave a picture of each page, at two widths, light and dark
 
-A cluster of three members runs on a machine of its own (unshare), and loses its leader.
+A cluster of three members runs on a machine of its own (unshare). It loses its leader, then its
+quorum, and recovers.
 """
 
 import contextlib
@@ -33,15 +34,16 @@ from nodes import (
     scratch_directory,
 )
 
-# Of each page, what its first line always has, and that of no other page.
+# What the headline of each page always contains.
 ANSWERS = {
-    "overview": "All is well|wrong",
-    "cluster": "leads|Nobody leads",
-    "streams": "Nobody waits|On stream",
-    "archive": "recorded|archive is down",
-    "driver": "received",
+    "overview": "The cluster",
+    "cluster": "The cluster",
+    "streams": "falling behind|largest backlog",
+    "archive": "recorded|archive .* is down",
+    "driver": "receiving",
     "errors": "error",
 }
+HEALTHY = "The cluster is serving. All 3 members are up. It can tolerate 1 member failure."
 HOSTILE = """<script>document.title='taken'</script><img src=x>"""
 CHROMIUM = [
     "--headless",
@@ -112,18 +114,42 @@ def show(browser: Browser, page: str, answer: str) -> None:
     )
 
 
+def await_text(browser: Browser, pattern: str) -> str:
+    """Returns the first match of the pattern on the page, once there is one."""
+    found: list[str] = []
+
+    def look() -> bool:
+        found[:] = re.findall(pattern, browser.text())
+        return bool(found)
+
+    await_that(f"the text '{pattern}'", look)
+    return found[0]
+
+
+def document(console: str, name: str) -> Any:
+    with urllib.request.urlopen(f"{console}api/v1/{name}") as reply:
+        return json.load(reply)
+
+
+def problems(console: str) -> list[str]:
+    return [cause["text"] for cause in document(console, "status")["causes"] if cause["bad"]]
+
+
 def check_pages(browser: Browser) -> None:
-    show(browser, "overview", "All is well")
-    show(browser, "cluster", r"Member \d leads in term 0")
-    show(browser, "streams", "Nobody waits: .* streams")
+    show(browser, "overview", HEALTHY)
+    show(browser, "cluster", HEALTHY)
+    await_text(browser, "no snapshot yet")
+    show(browser, "streams", "No stream is falling behind")
+    for purpose in ["log", "consensus", "archive control", "service control"]:
+        await_text(browser, rf"\n{purpose}\tmember \d\t")
     show(browser, "archive", "streams are being recorded")
-    show(browser, "driver", "are sent, and .* received")
+    show(browser, "driver", "Sending .* and receiving")
     show(browser, "errors", "No errors|The last error was")
     assert browser.run("return document.querySelectorAll('.stale').length") == 0
 
 
 def check_text_stays_text(browser: Browser) -> None:
-    show(browser, "streams", "streams")
+    show(browser, "streams", ANSWERS["streams"])
     await_that("a channel of markup as text", lambda: HOSTILE in browser.text())
     assert browser.run("return document.querySelectorAll('main script, main img').length") == 0
     assert "taken" not in str(browser.run("return document.title"))
@@ -137,6 +163,7 @@ def check_error_stays_text(browser: Browser, tern: str, directory: pathlib.Path)
     assert refused.returncode != 0
     show(browser, "errors", "The last error was")
     await_that("an error with markup as text", lambda: HOSTILE in browser.text())
+    assert "member 0\tmedia driver" in browser.text()
     assert browser.run("return document.querySelectorAll('main script, main img').length") == 0
 
 
@@ -164,29 +191,64 @@ def check_width(browser: Browser) -> None:
 def check_peers(browser: Browser, console: str, peer: str) -> None:
     """One that knows no node itself, with a peer that has all and one that is not there."""
     browser.open(console)
-    show(browser, "cluster", r"Member \d leads in term 0")
-    assert f"{peer}: /" in browser.text()
-    show(browser, "streams", "streams")
+    show(browser, "cluster", HEALTHY)
+    await_text(browser, f"{peer}: /")
+    show(browser, "streams", ANSWERS["streams"])
     show(browser, "errors", "error")
     status = "return fetch('api/v1/peers/0/peers/0/overview').then((answer) => answer.status)"
     assert browser.run(status) == HTTPStatus.NOT_FOUND, "a peer was asked for its peers"
-    show(browser, "overview", "1 thing is wrong")
-    assert "The console of 127.0.0.1:1 does not answer" in browser.text()
+    show(browser, "overview", HEALTHY)
+    assert "The console at 127.0.0.1:1 does not respond" in browser.text()
 
 
-def check_death(browser: Browser, nodes: Sequence["subprocess.Popen[bytes]"]) -> None:
-    show(browser, "cluster", "leads in term 0")
-    leader = int(re.findall(r"Member (\d) leads", browser.text())[0])
-    nodes[leader].kill()
-    begin = time.monotonic()
-    show(browser, "cluster", r"Member \d leads in term [1-9]")
-    say(f"  the page told of the new leader {time.monotonic() - begin:.1f} s after the kill")
-    show(browser, "cluster", f"Member {leader} is down")
-    show(browser, "overview", "wrong")
+def check_figures(browser: Browser, tern: str, leader_directory: pathlib.Path) -> None:
+    show(browser, "cluster", HEALTHY)
+    subprocess.run([tern, "cluster-tool", str(leader_directory), "snapshot"], check=True)
+    await_text(browser, r"Age of the last snapshot\n\d+ seconds?")
+    await_text(browser, r"Commit lag\n0 B")
+    graphs = "return document.querySelectorAll('.figures svg:has(polyline)').length >= 2"
+    await_that("graphs of the lag and the snapshot's age", lambda: bool(browser.run(graphs)))
+
+
+def check_peer_that_stops(console: str, peer: "subprocess.Popen[bytes]") -> None:
+    """The console observes the leader, and its peer a follower that keeps running."""
+
+    def cluster() -> Any:
+        return document(console, "status")["clusters"][0]
+
+    def conditions() -> list[str]:
+        return sorted(member["condition"] for member in cluster()["members"])
+
+    await_that("two observed members", lambda: conditions() == ["in_contact", "up", "up"])
+    peer.kill()
+    await_that("one observed member", lambda: conditions() == ["in_contact", "in_contact", "up"])
+    assert cluster()["headline"] == "The cluster is serving. It can tolerate 1 member failure."
+    (problem,) = problems(console)
+    assert re.match("The console at .* does not respond", problem), problem
+
+
+def check_member_down(browser: Browser, console: str, dead: int) -> None:
+    answer = f"The cluster is serving. Member {dead} is down. One more failure would stop it."
+    show(browser, "cluster", answer)
+    show(browser, "overview", answer)
     assert "needs attention" in browser.text()
+    await_that("a single problem", lambda: problems(console) == [f"Member {dead} is down."])
 
 
-def take_pictures(browser: Browser, directory: pathlib.Path, when: str) -> None:
+def check_no_quorum(browser: Browser, console: str, dead: Sequence[int], partial: str) -> None:
+    """The partial console sees only a dead member, so it cannot know about the other two."""
+    show(browser, "overview", "The cluster is not serving: it has no quorum")
+    await_text(browser, f"Members {min(dead)} and {max(dead)} are down. A quorum is 2 of the 3")
+    await_text(browser, "What to do: Restart or reconnect at least 1 of the missing members")
+    expected = [f"Member {member} is down." for member in sorted(dead)]
+    await_that("two problems", lambda: problems(console) == expected)
+    assert document(partial, "status")["clusters"][0]["serving"] is None
+
+
+def take_pictures(browser: Browser, pictures: Sequence[str], when: str) -> None:
+    if not pictures:
+        return
+    directory = pathlib.Path(pictures[0])
     directory.mkdir(parents=True, exist_ok=True)
     for width in [400, 1600]:
         for colours in ["light", "dark"]:
@@ -206,13 +268,17 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
         places = [scratch / f"node-{member}" for member in range(3)]
         for place in places:
             place.mkdir()
-        nodes = [
-            start(place.name, *own_node(tern, place, member, members(3)))
-            for member, place in enumerate(places)
-        ]
+
+        def start_member(member: int) -> "subprocess.Popen[bytes]":
+            return start(places[member].name, *own_node(tern, places[member], member, members(3)))
+
+        def start_console(name: str, *arguments: str) -> tuple["subprocess.Popen[bytes]", str]:
+            process = start(name, tern, "console", "--listen", "0", *arguments)
+            return process, await_line(scratch / f"{name}.log", r"console at (http://\S+)")
+
+        nodes = [start_member(member) for member in range(3)]
         directories = [str(place / part) for place in places for part in ["cluster", "archive"]]
-        start("console", tern, "console", "--listen", "0", *directories)
-        console = await_line(scratch / "console.log", r"console at (http://\S+)")
+        _, console = start_console("console", *directories)
         start("driver", "chromedriver", "--port=0")
         port = await_line(scratch / "driver.log", r"started successfully on port (\d+)")
         browser = Browser(f"http://127.0.0.1:{port}", scratch / "profile")
@@ -229,14 +295,23 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
         check_width(browser)
         peer = console.removeprefix("http://").removesuffix("/")
         peers = ["--peer", console, "--peer", "127.0.0.1:1"]
-        start("far", tern, "console", "--listen", "0", *peers, f"{places[0]}/aeron")
-        check_peers(browser, await_line(scratch / "far.log", r"console at (http://\S+)"), peer)
+        check_peers(browser, start_console("far", *peers, f"{places[0]}/aeron")[1], peer)
         browser.open(console)
-        if pictures:
-            take_pictures(browser, pathlib.Path(pictures[0]), "well")
-        check_death(browser, nodes)
-        if pictures:
-            take_pictures(browser, pathlib.Path(pictures[0]), "leader-lost")
+        leader = int(await_text(browser, r"Member (\d) is the leader"))
+        follower = (leader + 1) % 3
+        check_figures(browser, tern, places[leader] / "cluster")
+        near, near_url = start_console("near", f"{places[follower]}/cluster")
+        _, partial = start_console("partial", f"{places[leader]}/cluster", "--peer", near_url)
+        check_peer_that_stops(partial, near)
+        take_pictures(browser, pictures, "healthy")
+        nodes[leader].kill()
+        check_member_down(browser, console, leader)
+        take_pictures(browser, pictures, "member-down")
+        nodes[follower].kill()
+        check_no_quorum(browser, console, [leader, follower], partial)
+        take_pictures(browser, pictures, "no-quorum")
+        start_member(follower)
+        check_member_down(browser, console, leader)
 
 
 def main(arguments: Sequence[str]) -> None:

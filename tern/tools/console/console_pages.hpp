@@ -1,7 +1,8 @@
 #pragma once
 // The pages of `tern console`, and what they ask for: a handler for metrics::HttpServer (OBS-9).
 //
-//     /                          the page; its script and style sheet are beside it
+//     /                          the page; its scripts and style sheet are beside it
+//     /api/v1/status             StatusDocument::make()
 //     /api/v1/NAME               NodeDocuments::make(NAME)
 //
 // Thread safety: one thread.
@@ -17,5 +18,10 @@ namespace tern::tools::console {
 /// `directories`: of drivers, archives and cluster members.
 [[nodiscard]] metrics::HttpServer::Handler console_pages(std::vector<std::string> directories,
                                                          const platform::Platform& platform);
+
+/// The same for `tern console`, which also shows `peers` and keeps a history while no page is open.
+[[nodiscard]] metrics::HttpServer::Handler standalone_console_pages(
+    std::vector<std::string> directories, const std::vector<std::string>& peers,
+    const platform::Platform& platform);
 
 }  // namespace tern::tools::console

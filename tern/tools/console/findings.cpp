@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <functional>
 #include <set>
 
@@ -15,49 +16,36 @@ namespace {
 
 constexpr std::size_t kMaxUnheard = 5;            // that are told one by one
 constexpr std::int64_t kLittleSpace = 256 << 20;  // two of an archive's segments
+/// In the order of FindingKind.
+constexpr std::array<std::string_view, 5> kFindingKindNames{"other", "component", "errors",
+                                                            "no_subscriber", "peer"};
 
 std::string command_for(std::string_view command, const std::string& directory) {
     return fmt::format("tern {} {}", command, shell_word(directory));
 }
 
-/// Publishers that nobody listens to. Who listens and hears nobody may be a server without clients.
-std::vector<std::string> unheard_streams(const std::string& directory,
-                                         const platform::Platform& platform) {
-    std::vector<std::string> found;
+/// Only publishers are reported. A subscriber without a publisher may be a server without clients.
+void add_unheard_streams(std::vector<Finding>& findings, const std::string& directory,
+                         const platform::Platform& platform, const Ownership& ownership) {
     const DriverFiles files(platform.storage, directory);
     const auto counters = sample_counters(files.cnc().counters());
+    Finding finding{.text = {},
+                    .command = command_for("streams", directory),
+                    .kind = FindingKind::no_subscriber,
+                    .member = ownership.member_of(directory)};
+    std::size_t count = 0;
     for (const Stream& stream : connected_streams(counters, is_stream_counter, files)) {
-        if (stream.is_connected.value_or(true)) continue;
-        found.push_back(fmt::format("nobody listens to stream {} of {}", stream.name.stream_id,
-                                    stream.channel()));
+        if (stream.is_connected.value_or(true) || ++count > kMaxUnheard) continue;
+        Finding& added = findings.emplace_back(finding);
+        added.channel = stream.channel();
+        added.purpose = ownership.purpose_of(directory, stream.name.stream_id, added.channel);
+        added.text =
+            fmt::format("{}{}stream {} on {} has no subscriber", added.purpose,
+                        added.purpose.empty() ? "" : " ", stream.name.stream_id, added.channel);
     }
-    return found;
-}
-
-void add_unheard_streams(std::vector<Finding>& findings, const std::string& directory,
-                         const platform::Platform& platform) {
-    const std::vector<std::string> unheard = unheard_streams(directory, platform);
-    const std::string command = command_for("streams", directory);
-    for (const std::string& text : unheard) {
-        if (&text == unheard.data() + kMaxUnheard) {
-            findings.push_back({false,
-                                fmt::format("nobody listens to {} more streams either",
-                                            unheard.size() - kMaxUnheard),
-                                command});
-            return;
-        }
-        findings.push_back({false, text, command});
-    }
-}
-
-/// "consensus module"
-std::string plain_name(const std::string& component) {
-    if (component == "CONTAINER") return "service container";
-    std::string name = component;
-    std::ranges::transform(name, name.begin(), [](char c) {
-        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : (c == '_' ? ' ' : c);
-    });
-    return name;
+    if (count <= kMaxUnheard) return;
+    finding.text = fmt::format("{} streams in total have no subscriber", count);
+    findings.push_back(std::move(finding));
 }
 
 /// The parts of a process that have the same to say from `first` on. Processes in containers of
@@ -75,7 +63,8 @@ std::size_t parts_of_process(const std::vector<ComponentHealth>& components, std
 }
 
 /// One for each process, however much of it is not well.
-void add_unhealthy(std::vector<Finding>& findings, const std::vector<ComponentHealth>& components) {
+void add_unhealthy(std::vector<Finding>& findings, const std::vector<ComponentHealth>& components,
+                   const Ownership& ownership) {
     for (std::size_t i = 0; i < components.size();) {
         const ComponentHealth& part = components[i];
         const std::size_t count = part.is_healthy ? 1 : parts_of_process(components, i);
@@ -90,23 +79,48 @@ void add_unhealthy(std::vector<Finding>& findings, const std::vector<ComponentHe
                  count == 1 ? fmt::format("{} in {}: {}", names, part.directory, part.meaning)
                             : fmt::format("process {} ({}) in {}: {}", part.pid, names,
                                           part.directory, part.meaning),
-                 command_for("health", part.directory)});
+                 command_for("health", part.directory), FindingKind::component,
+                 ownership.member_of(part.directory)});
         }
         i += count;
     }
 }
 
 void add_of_living(std::vector<Finding>& findings, const ComponentHealth& part,
-                   const platform::Platform& platform) {
-    if (part.component == "MEDIA_DRIVER") add_unheard_streams(findings, part.directory, platform);
+                   const platform::Platform& platform, const Ownership& ownership) {
+    if (part.component == "MEDIA_DRIVER") {
+        add_unheard_streams(findings, part.directory, platform, ownership);
+    }
     if (part.component != "ARCHIVE") return;
     if (platform.storage.free_space(part.directory) >= kLittleSpace) return;
     findings.push_back(
-        {true, fmt::format("less than 256 MiB are left for the archive in {}", part.directory),
-         fmt::format("df -h {}", shell_word(part.directory))});
+        {true,
+         fmt::format("the archive in {} has less than 256 MiB of free disk space", part.directory),
+         fmt::format("df -h {}", shell_word(part.directory)), FindingKind::other,
+         ownership.member_of(part.directory)});
 }
 
 }  // namespace
+
+std::string_view finding_kind_name(FindingKind kind) {
+    return kFindingKindNames.at(static_cast<std::size_t>(kind));
+}
+
+FindingKind finding_kind_named(std::string_view name) {
+    const auto found = std::ranges::find(kFindingKindNames, name);
+    return found == kFindingKindNames.end()
+               ? FindingKind::other
+               : static_cast<FindingKind>(found - kFindingKindNames.begin());
+}
+
+std::string plain_name(const std::string& component) {
+    if (component == "CONTAINER") return "service container";
+    std::string name = component;
+    std::ranges::transform(name, name.begin(), [](char c) {
+        return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : (c == '_' ? ' ' : c);
+    });
+    return name;
+}
 
 std::string shell_word(const std::string& text) {
     constexpr std::string_view kPlain =
@@ -118,20 +132,21 @@ std::string shell_word(const std::string& text) {
 }
 
 std::vector<Finding> findings_of(const std::vector<ComponentHealth>& components,
-                                 const platform::Platform& platform) {
+                                 const platform::Platform& platform, const Ownership& ownership) {
     std::vector<Finding> findings;
-    add_unhealthy(findings, components);
+    add_unhealthy(findings, components, ownership);
     for (const ComponentHealth& part : components) {
         if (part.errors > 0) {
             findings.push_back(
                 {false,
                  fmt::format("{} in {} has logged {}", plain_name(part.component), part.directory,
                              part.errors == 1 ? "an error"
-                                              : fmt::format("{} different errors", part.errors)),
-                 command_for("errors", part.directory)});
+                                              : fmt::format("{} distinct errors", part.errors)),
+                 command_for("errors", part.directory), FindingKind::errors,
+                 ownership.member_of(part.directory)});
         }
         try {
-            if (part.is_alive) add_of_living(findings, part, platform);
+            if (part.is_alive) add_of_living(findings, part, platform, ownership);
         } catch (const Error&) {  // it has just ended, which the next look tells
         }
     }

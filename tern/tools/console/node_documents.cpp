@@ -10,11 +10,12 @@
 #include "tern/archive/tool/catalog_file.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/version.hpp"
-#include "tern/cluster/cluster_types.hpp"
-#include "tern/cluster/recording_log.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/tools/console/document_parts.hpp"
 #include "tern/tools/console/findings.hpp"
+#include "tern/tools/console/member_documents.hpp"
+#include "tern/tools/console/ownership.hpp"
 #include "tern/tools/health.hpp"
 #include "tern/tools/life.hpp"
 #include "tern/tools/stat/driver_documents.hpp"
@@ -23,18 +24,8 @@
 namespace tern::tools::console {
 namespace {
 
-using memory::ClusterComponent;
 using nlohmann::ordered_json;
 namespace type = memory::counter_type;
-
-/// What cannot be read says why, and all else is shown.
-void attempt(ordered_json& document, const std::function<void()>& reading) {
-    try {
-        reading();
-    } catch (const Error& error) {
-        document["error"] = error.what();
-    }
-}
 
 std::vector<CounterSample> counters_of(const std::string& aeron_directory,
                                        const platform::Platform& platform) {
@@ -45,20 +36,6 @@ std::vector<CounterSample> counters_of(const std::string& aeron_directory,
     } catch (const Error&) {  // none is there, or it is just starting
         return {};
     }
-}
-
-template <typename Id>
-ordered_json value_json(const OwnCounters<Id>& counters, std::int32_t type_id) {
-    const CounterSample* const found = counters.find(type_id);
-    return found == nullptr ? ordered_json(nullptr) : ordered_json(found->value);
-}
-
-/// The name of a state.
-template <typename State>
-ordered_json state_json(const OwnCounters<std::int32_t>& counters, std::int32_t type_id) {
-    const CounterSample* const found = counters.find(type_id);
-    return found == nullptr ? ordered_json(nullptr)
-                            : ordered_json(cluster::to_string(static_cast<State>(found->value)));
 }
 
 using Positions = std::map<std::int64_t, std::int64_t>;
@@ -113,49 +90,28 @@ void add_recordings(ordered_json& document, const archive::CatalogFile& catalog,
     }
 }
 
-ordered_json member_json(const std::string& directory, const memory::ClusterMarkFile& mark,
-                         const platform::Platform& platform) {
-    const memory::ClusterMarkFields fields = mark.fields();
-    const auto counters = counters_of(fields.aeron_directory, platform);
-    const OwnCounters own(counters, fields.cluster_id);
-    return {{"directory", directory},
-            {"component", memory::to_string(mark.component())},
-            {"cluster_id", fields.cluster_id},
-            {"member_id", fields.member_id},
-            {"alive", life_of(mark, platform) == Life::alive},
-            {"role", state_json<cluster::Role>(own, type::kClusterNodeRole)},
-            {"state", state_json<cluster::ModuleState>(own, type::kConsensusModuleState)},
-            {"election", state_json<cluster::ElectionState>(own, type::kClusterElectionState)},
-            {"elections", value_json(own, type::kClusterElectionCount)},
-            {"leadership_term_id", value_json(own, type::kClusterLeadershipTermId)},
-            {"commit_position", value_json(own, type::kClusterCommitPosition)},
-            {"sessions", own.count(type::kClusterSession)}};
+void add_member_fields(ordered_json& document, const std::optional<MemberKey>& member) {
+    document["cluster_id"] = member ? ordered_json(member->cluster_id) : ordered_json();
+    document["member_id"] = member ? ordered_json(member->member_id) : ordered_json();
 }
 
-/// Of the member in this directory.
-ordered_json services_json(const std::vector<ComponentFiles>& all, const std::string& directory,
-                           const platform::Platform& platform) {
-    auto services = ordered_json::array();
-    for (const ComponentFiles& files : all) {
-        const auto* const mark = std::get_if<memory::ClusterMarkFile>(&files.mark);
-        if (mark == nullptr || files.directory != directory ||
-            mark->component() != ClusterComponent::container) {
-            continue;
-        }
-        services.push_back({{"service_id", mark->fields().service_id},
-                            {"alive", life_of(*mark, platform) == Life::alive}});
+ordered_json finding_json(const Finding& finding) {
+    ordered_json document{{"bad", finding.is_bad},
+                          {"text", finding.text},
+                          {"command", finding.command},
+                          {"kind", finding_kind_name(finding.kind)},
+                          {"purpose", text_or_null(finding.purpose)},
+                          {"channel", text_or_null(finding.channel)}};
+    add_member_fields(document, finding.member);
+    return document;
+}
+
+void add_purposes(ordered_json& streams, const std::string& directory, const Ownership& ownership) {
+    for (ordered_json& stream : streams) {
+        stream["purpose"] =
+            text_or_null(ownership.purpose_of(directory, stream["stream_id"].get<std::int32_t>(),
+                                              stream["channel"].get<std::string>()));
     }
-    return services;
-}
-
-void add_snapshot(ordered_json& document, const std::string& directory,
-                  platform::Storage& storage) {
-    using cluster::RecordingLog;
-    if (!storage.exists(platform::join_path(directory, cluster::kRecordingLogFileName))) return;
-    const RecordingLog log(storage, directory, RecordingLog::Open::read_only, 0);
-    const auto snapshots =
-        log.latest_snapshots(static_cast<std::int32_t>(document["services"].size()));
-    if (!snapshots.empty()) document["snapshot_position"] = snapshots.front().log_position;
 }
 
 }  // namespace
@@ -176,7 +132,7 @@ std::optional<ordered_json> NodeDocuments::make(std::string_view name) const {
     if (name == "loss") return of_drivers(loss_document);
     if (name == "errors") return errors();
     if (name == "archives") return archives();
-    if (name == "members") return members();
+    if (name == "members") return members_document(components(), platform_);
     if (name == "peers") return ordered_json::array();  // peers.hpp knows them
     return std::nullopt;
 }
@@ -208,7 +164,8 @@ ordered_json NodeDocuments::overview() const {
     });
     const auto components =
         present.empty() ? std::vector<ComponentHealth>() : health_of(present, platform_, stalls_);
-    for (Finding& finding : findings_of(components, platform_)) {
+    const Ownership ownership(this->components());
+    for (Finding& finding : findings_of(components, platform_, ownership)) {
         findings.push_back(std::move(finding));
     }
     ordered_json document{{"timestamp_ms", platform_.clock.epoch_ms()},
@@ -217,22 +174,29 @@ ordered_json NodeDocuments::overview() const {
     document.update(health_json(components));
     document["healthy"] = std::ranges::none_of(findings, &Finding::is_bad);
     ordered_json& list = document["findings"] = ordered_json::array();
-    for (const Finding& finding : findings) {
-        list.push_back(
-            {{"bad", finding.is_bad}, {"text", finding.text}, {"command", finding.command}});
+    for (const Finding& finding : findings) list.push_back(finding_json(finding));
+    for (ordered_json& component : document["components"]) {
+        add_member_fields(component,
+                          ownership.member_of(component["directory"].get<std::string>()));
     }
     return document;
 }
 
 ordered_json NodeDocuments::of_drivers(DriverDocument describe) const {
     auto documents = ordered_json::array();
-    for (const ComponentFiles& files : components()) {
+    const std::vector<ComponentFiles> all = components();
+    const Ownership ownership(all);
+    for (const ComponentFiles& files : all) {
         if (!std::holds_alternative<std::monostate>(files.mark)) continue;
         ordered_json document{{"directory", files.directory}};
         attempt(document, [&] {  // none may be there, or it is just starting
             document.update(describe(DriverFiles(platform_.storage, files.directory),
                                      platform_.clock.epoch_ms()));
         });
+        add_member_fields(document, ownership.member_of(files.directory));
+        if (document.contains("streams")) {
+            add_purposes(document["streams"], files.directory, ownership);
+        }
         documents.push_back(std::move(document));
     }
     return documents;
@@ -240,21 +204,32 @@ ordered_json NodeDocuments::of_drivers(DriverDocument describe) const {
 
 ordered_json NodeDocuments::errors() const {
     std::vector<ErrorLogFile> logs;
+    std::vector<std::optional<MemberKey>> members;  // of each log
     std::set<std::string> seen;
-    for (const ComponentFiles& files : components()) {
+    const std::vector<ComponentFiles> all = components();
+    const Ownership ownership(all);
+    for (const ComponentFiles& files : all) {
         try {
             for (ErrorLogFile& log : find_error_logs(platform_.storage, files.directory)) {
-                if (seen.insert(log.path).second) logs.push_back(std::move(log));
+                if (!seen.insert(log.path).second) continue;
+                logs.push_back(std::move(log));
+                members.push_back(ownership.member_of(files.directory));
             }
         } catch (const Error&) {  // of a driver that has ended, or that starts: the overview tells
         }
     }
-    return errors_document(logs);
+    ordered_json document = errors_document(logs);
+    for (std::size_t i = 0; i < logs.size(); ++i) {
+        add_member_fields(document["logs"][i], members[i]);
+    }
+    return document;
 }
 
 ordered_json NodeDocuments::archives() const {
     auto documents = ordered_json::array();
-    for (const ComponentFiles& files : components()) {
+    const std::vector<ComponentFiles> all = components();
+    const Ownership ownership(all);
+    for (const ComponentFiles& files : all) {
         const auto* const mark = std::get_if<memory::ArchiveMarkFile>(&files.mark);
         if (mark == nullptr) continue;
         const std::int64_t id = mark->fields().archive_id;
@@ -271,6 +246,7 @@ ordered_json NodeDocuments::archives() const {
             {"control_sessions", value_json(own, type::kArchiveControlSessions)},
             {"recording_sessions", value_json(own, type::kArchiveRecordingSessions)},
             {"replay_sessions", value_json(own, type::kArchiveReplaySessions)}};
+        add_member_fields(document, ownership.member_of(files.directory));
         document["recording_count"] = 0;
         document["recordings"] = ordered_json::array();
         attempt(document, [&] {
@@ -279,21 +255,6 @@ ordered_json NodeDocuments::archives() const {
                                                 platform::Access::read_only),
                            recorded_positions(counters, id));
         });
-        documents.push_back(std::move(document));
-    }
-    return documents;
-}
-
-ordered_json NodeDocuments::members() const {
-    auto documents = ordered_json::array();
-    const std::vector<ComponentFiles> all = components();
-    for (const ComponentFiles& files : all) {
-        const auto* const mark = std::get_if<memory::ClusterMarkFile>(&files.mark);
-        if (mark == nullptr || mark->component() == ClusterComponent::container) continue;
-        ordered_json document = member_json(files.directory, *mark, platform_);
-        document["services"] = services_json(all, files.directory, platform_);
-        document["snapshot_position"] = nullptr;
-        attempt(document, [&] { add_snapshot(document, files.directory, platform_.storage); });
         documents.push_back(std::move(document));
     }
     return documents;

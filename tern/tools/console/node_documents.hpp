@@ -48,7 +48,6 @@ class NodeDocuments {
     [[nodiscard]] nlohmann::ordered_json of_drivers(DriverDocument describe) const;
     [[nodiscard]] nlohmann::ordered_json errors() const;
     [[nodiscard]] nlohmann::ordered_json archives() const;
-    [[nodiscard]] nlohmann::ordered_json members() const;
 
     std::vector<std::string> directories_;
     platform::Platform platform_;

@@ -47,7 +47,7 @@ class Peer final : public Agent {
     /// The page's thread.
     HttpAnswer answer(const std::string& document) {
         if (std::ranges::find(kPeerDocuments, document) == kPeerDocuments.end()) {
-            return {.status = 404, .body = "there is no such document\n"};
+            return {.status = 404, .body = "unknown document\n"};
         }
         const std::scoped_lock lock(mutex_);
         Document& found = documents_[document];
@@ -78,13 +78,17 @@ class Peer final : public Agent {
     std::string next_due() {
         const std::int64_t now_ns = platform_.clock.nano_time();
         const std::scoped_lock lock(mutex_);
-        for (auto& [name, document] : documents_) {
+        // The longest overdue comes first, or a peer that times out would starve the others.
+        auto due = documents_.end();
+        for (auto each = documents_.begin(); each != documents_.end(); ++each) {
+            const Document& document = each->second;
             const bool is_new = !document.answer || now_ns - document.asked_ns > kPeriodNs;
             if (!is_new || now_ns - document.wanted_ns > kInterestNs) continue;
-            document.asked_ns = now_ns;
-            return name;
+            if (due == documents_.end() || document.asked_ns < due->second.asked_ns) due = each;
         }
-        return {};
+        if (due == documents_.end()) return {};
+        due->second.asked_ns = now_ns;
+        return due->first;
     }
 
     Answer ask(const std::string& document) {
@@ -93,7 +97,9 @@ class Peer final : public Agent {
         }
         auto answer = metrics::http_get(address_, "/api/v1/" + document, kTimeoutNs);
         if (!answer) address_ = {};  // it may have moved
-        if (answer && !nlohmann::json::accept(*answer)) return std::unexpected("it is no console");
+        if (answer && !nlohmann::json::accept(*answer)) {
+            return std::unexpected("the response is not JSON");
+        }
         return answer;
     }
 
@@ -103,7 +109,7 @@ class Peer final : public Agent {
         const std::int64_t deadline_ns = platform_.clock.nano_time() + kTimeoutNs;
         while (look_up->answer() == nullptr) {
             if (platform_.clock.nano_time() > deadline_ns) {
-                return std::unexpected("its name cannot be resolved in time");
+                return std::unexpected("the host name lookup timed out");
             }
             idle_->idle(0);
         }
@@ -145,7 +151,7 @@ class Peers {
         const char* end = path.data() + path.size();
         const auto [after, error] = std::from_chars(path.data() + 1, end, index);
         if (error != std::errc() || after == end || *after != '/' || index >= peers_.size()) {
-            return {.status = 404, .body = "there is no such peer\n"};
+            return {.status = 404, .body = "unknown peer\n"};
         }
         return peers_[index]->answer(std::string(after + 1, end));
     }
@@ -174,8 +180,10 @@ std::string peer_of(const std::string& url) {
     const auto [after, error] = std::from_chars(port.data(), port.data() + port.size(), number);
     if (host.empty() || place.find('/') != std::string_view::npos || error != std::errc() ||
         after != port.data() + port.size() || number == 0) {
-        throw ConfigurationError(fmt::format(
-            "--peer {}: a peer is http://HOST:PORT, as `tern console` prints it there", url));
+        throw ConfigurationError(
+            fmt::format("--peer {}: expected http://HOST:PORT, the address that the other `tern "
+                        "console` prints",
+                        url));
     }
     return fmt::format("{}:{}", host, port);
 }

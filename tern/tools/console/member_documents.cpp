@@ -1,0 +1,135 @@
+#include "tern/tools/console/member_documents.hpp"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/recording_log.hpp"
+#include "tern/memory/counter_types.hpp"
+#include "tern/tools/console/document_parts.hpp"
+#include "tern/tools/console/member_readings.hpp"
+#include "tern/tools/life.hpp"
+#include "tern/tools/stat/lonely_ends.hpp"
+
+namespace tern::tools::console {
+namespace {
+
+using memory::ClusterComponent;
+using nlohmann::ordered_json;
+namespace type = memory::counter_type;
+
+/// The name of a state.
+template <typename State>
+ordered_json state_json(const OwnCounters<std::int32_t>& counters, std::int32_t type_id) {
+    const CounterSample* const found = counters.find(type_id);
+    return found == nullptr ? ordered_json(nullptr)
+                            : ordered_json(cluster::to_string(static_cast<State>(found->value)));
+}
+
+ordered_json links_json(const memory::ClusterMarkFile& mark, const DriverFiles& driver,
+                        const std::vector<CounterSample>& counters, bool is_alive,
+                        std::int64_t now_ms) {
+    const auto publications = consensus_publications(counters, mark.fields().cluster_id);
+    if (!publications) return nullptr;
+    auto links = ordered_json::array();
+    for (const ConsensusPublication& publication : *publications) {
+        const auto streams = connected_streams({publication.limit, 1}, is_stream_counter, driver);
+        const bool is_connected =
+            is_alive && !streams.empty() && streams.front().is_connected.value_or(false);
+        links.push_back({{"endpoint", publication.endpoint}, {"connected", is_connected}});
+    }
+    const std::int64_t last_active_ms = std::clamp<std::int64_t>(mark.activity_timestamp_ms(), 0,
+                                                                 std::max<std::int64_t>(0, now_ms));
+    const std::size_t unlinked = unlinked_member_count(mark.error_log(), last_active_ms);
+    for (std::size_t i = 0; i < unlinked; ++i) {
+        links.push_back({{"endpoint", nullptr}, {"connected", false}});
+    }
+    return links;
+}
+
+ordered_json member_json(const std::string& directory, const memory::ClusterMarkFile& mark,
+                         const platform::Platform& platform) {
+    const memory::ClusterMarkFields fields = mark.fields();
+    const bool is_alive = life_of(mark, platform) == Life::alive;
+    const std::int64_t now_ms = platform.clock.epoch_ms();
+    std::vector<CounterSample> counters;
+    ordered_json links;
+    try {
+        const DriverFiles driver(platform.storage, fields.aeron_directory);
+        counters = sample_counters(driver.cnc().counters());
+        // The links of a dead member still show which members its cluster has.
+        links = links_json(mark, driver, counters, is_alive, now_ms);
+        if (life_of(driver.cnc(), platform) != Life::alive) counters.clear();
+    } catch (const Error&) {  // The driver has exited or is starting, which the overview reports.
+    }
+    const OwnCounters own(counters, fields.cluster_id);
+    return {{"directory", directory},
+            {"component", memory::to_string(mark.component())},
+            {"cluster_id", fields.cluster_id},
+            {"member_id", fields.member_id},
+            {"alive", is_alive},
+            {"role", state_json<cluster::Role>(own, type::kClusterNodeRole)},
+            {"state", state_json<cluster::ModuleState>(own, type::kConsensusModuleState)},
+            {"election", state_json<cluster::ElectionState>(own, type::kClusterElectionState)},
+            {"elections", value_json(own, type::kClusterElectionCount)},
+            {"leadership_term_id", value_json(own, type::kClusterLeadershipTermId)},
+            {"commit_position", value_json(own, type::kClusterCommitPosition)},
+            {"sessions", own.count(type::kClusterSession)},
+            {"timestamp_ms", now_ms},
+            {"pid", mark.pid()},
+            {"commands", value_json(own, cluster::kCommandCountTypeId)},
+            {"commit_lag_bytes", or_null(commit_lag(counters, fields.cluster_id))},
+            {"links", std::move(links)}};
+}
+
+/// The services of the member in this directory.
+ordered_json services_json(const std::vector<ComponentFiles>& all, const std::string& directory,
+                           const platform::Platform& platform) {
+    auto services = ordered_json::array();
+    for (const ComponentFiles& files : all) {
+        const auto* const mark = std::get_if<memory::ClusterMarkFile>(&files.mark);
+        if (mark == nullptr || files.directory != directory ||
+            mark->component() != ClusterComponent::container) {
+            continue;
+        }
+        services.push_back({{"service_id", mark->fields().service_id},
+                            {"alive", life_of(*mark, platform) == Life::alive}});
+    }
+    return services;
+}
+
+void add_snapshot(ordered_json& document, const std::string& directory,
+                  const platform::Platform& platform) {
+    using cluster::RecordingLog;
+    platform::Storage& storage = platform.storage;
+    if (!storage.exists(platform::join_path(directory, cluster::kRecordingLogFileName))) return;
+    const RecordingLog log(storage, directory, RecordingLog::Open::read_only, 0);
+    const auto snapshots =
+        log.latest_snapshots(static_cast<std::int32_t>(document["services"].size()));
+    if (snapshots.empty()) return;
+    document["snapshot_position"] = snapshots.front().log_position;
+    document["snapshot_timestamp_ms"] =
+        or_null(cluster_time_to_epoch_ms(snapshots.front().timestamp, platform.clock.epoch_ms()));
+}
+
+}  // namespace
+
+ordered_json members_document(const std::vector<ComponentFiles>& components,
+                              const platform::Platform& platform) {
+    auto documents = ordered_json::array();
+    for (const ComponentFiles& files : components) {
+        const auto* const mark = std::get_if<memory::ClusterMarkFile>(&files.mark);
+        if (mark == nullptr || mark->component() == ClusterComponent::container) continue;
+        ordered_json document = member_json(files.directory, *mark, platform);
+        document["services"] = services_json(components, files.directory, platform);
+        document["snapshot_position"] = nullptr;
+        document["snapshot_timestamp_ms"] = nullptr;
+        attempt(document, [&] { add_snapshot(document, files.directory, platform); });
+        documents.push_back(std::move(document));
+    }
+    return documents;
+}
+
+}  // namespace tern::tools::console

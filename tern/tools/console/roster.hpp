@@ -1,0 +1,78 @@
+#pragma once
+// Works out which members a cluster has and what is known about each, from the members that the
+// console can observe. Every member has a link to every other, so one member shows how many there
+// are and which of them respond.
+//
+// Thread safety: plain functions of values.
+
+#include <cstddef>
+#include <cstdint>
+#include <initializer_list>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace tern::tools::console {
+
+struct ConsensusLink {
+    std::string endpoint;  ///< empty if the member could not open the link
+    bool is_connected = false;
+};
+
+/// What the files of one consensus module show.
+struct MemberReport {
+    std::int32_t member_id = 0;
+    std::string peer = {};  ///< the console that observes the member; empty for this one
+    std::string directory = {};
+    /// If false, that console has stopped answering. Only the member's identity is still valid.
+    bool is_current = true;
+    bool is_alive = false;
+    std::string problem = {};  ///< why one of its components is unhealthy
+    std::string role = {};     ///< these three as cluster::to_string() spells them
+    std::string election = {};
+    std::string state = {};
+    std::int64_t term = -1;
+    std::optional<std::vector<ConsensusLink>> links = {};
+};
+
+enum class Condition : std::uint8_t {
+    // The console observes the member's files:
+    up,
+    not_ready,  ///< running, but in an election or unhealthy
+    cut_off,    ///< running, but it does not respond to the other members
+    down,
+    // The console knows of the member only through others:
+    in_contact,
+    no_contact,  ///< down, or cut off from the network
+    unknown,
+};
+[[nodiscard]] std::string_view condition_name(Condition condition);
+
+struct RosterEntry {
+    std::optional<MemberReport> report = {};  ///< absent if the member has never been observed
+    std::string endpoint = {};                ///< its consensus endpoint, if that is known
+    Condition condition = Condition::unknown;
+};
+
+struct Roster {
+    std::vector<RosterEntry> members;  ///< by id, and then those without a report
+    bool is_complete = false;          ///< if false, the cluster may have further members
+    /// Two reports have the same member id, so they are not all from one cluster.
+    bool is_ambiguous = false;
+    std::optional<MemberReport> leader;
+
+    [[nodiscard]] std::size_t count(std::initializer_list<Condition> conditions) const;
+};
+
+/// `reports` are those of one cluster id.
+[[nodiscard]] Roster roster_of(std::vector<MemberReport> reports);
+
+/// For example "member 1 is down", or "members 0 and 2 are down". Empty if no member is in that
+/// condition.
+[[nodiscard]] std::string describe(std::span<const RosterEntry> members, Condition condition);
+
+[[nodiscard]] std::string capitalised(std::string text);
+
+}  // namespace tern::tools::console

@@ -1,0 +1,72 @@
+#include "tern/tools/console/status_route.hpp"
+
+#include <memory>
+#include <mutex>
+#include <utility>
+
+#include "tern/base/agent.hpp"
+#include "tern/base/duration.hpp"
+#include "tern/base/error.hpp"
+#include "tern/platform/agent_runner.hpp"
+#include "tern/platform/idle_strategy.hpp"
+#include "tern/tools/console/status_document.hpp"
+#include "tern/tools/json.hpp"
+#include "tern/tools/text.hpp"
+
+namespace tern::tools::console {
+namespace {
+
+class StatusRoute final : public Agent {
+  public:
+    StatusRoute(metrics::HttpServer::Handler others, Sampling sampling,
+                const platform::Platform& platform)
+        : others_(std::move(others)),
+          status_([this](const metrics::HttpRequest& request) { return others_(request); }),
+          platform_(platform) {
+        if (sampling == Sampling::on_request) return;
+        runner_ = std::make_unique<platform::AgentRunner>(
+            *this, platform::make_idle_strategy("sleep-ms", "50ms"),
+            [](const std::exception& error) { warn("{}", one_line(error.what())); });
+    }
+
+    void start() {
+        if (runner_) runner_->start();
+    }
+
+    metrics::HttpAnswer answer(const metrics::HttpRequest& request) {
+        const std::scoped_lock lock(mutex_);
+        if (request.path != "/api/v1/status") return others_(request);
+        return {200, "application/json", to_line(status_.make(platform_.clock.epoch_ms())) + "\n"};
+    }
+
+    int do_work() override {
+        if (platform_.clock.nano_time() < next_sample_ns_) return 0;
+        next_sample_ns_ = platform_.clock.nano_time() + kNanosPerSecond;
+        try {
+            const std::scoped_lock lock(mutex_);
+            static_cast<void>(status_.make(platform_.clock.epoch_ms()));
+        } catch (const Error&) {  // This leaves a gap in the history. A request reports the error.
+        }
+        return 0;
+    }
+    [[nodiscard]] std::string_view role_name() const override { return "console-status"; }
+
+  private:
+    std::mutex mutex_;  // guards others_ and status_
+    metrics::HttpServer::Handler others_;
+    StatusDocument status_;
+    platform::Platform platform_;
+    std::int64_t next_sample_ns_ = INT64_MIN;
+    std::unique_ptr<platform::AgentRunner> runner_;  // last, so that its thread stops first
+};
+
+}  // namespace
+
+metrics::HttpServer::Handler with_status(metrics::HttpServer::Handler others, Sampling sampling,
+                                         const platform::Platform& platform) {
+    const auto route = std::make_shared<StatusRoute>(std::move(others), sampling, platform);
+    route->start();
+    return [route](const metrics::HttpRequest& request) { return route->answer(request); };
+}
+
+}  // namespace tern::tools::console
