@@ -30,7 +30,6 @@ from nodes import (
     own_node,
     run_on_own_machine,
     running,
-    say,
     scratch_directory,
 )
 

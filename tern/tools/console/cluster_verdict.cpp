@@ -42,7 +42,8 @@ class VerdictRules {
         }
         if (witness != nullptr && witness->problem.empty() && has_quorum) return serving(*witness);
         if (!roster_.is_complete || unseen_ >= quorum_) return out_of_sight();
-        if (running_ < quorum_) return no_quorum();
+        if (running_ + roster_.count({unknown}) < quorum_) return no_quorum();
+        if (running_ < quorum_) return out_of_sight();
         if (witness != nullptr || is_joining_unseen_leader()) return too_few_ready();
         return no_leader();
     }
@@ -52,7 +53,7 @@ class VerdictRules {
 
     /// A healthy follower, provided that its leader can be one of the members out of sight.
     [[nodiscard]] const MemberReport* remote_follower() const {
-        if (roster_.is_complete && roster_.count({in_contact}) == 0) return nullptr;
+        if (roster_.is_complete && roster_.count({in_contact, unknown}) == 0) return nullptr;
         const auto found = std::ranges::find_if(roster_.members, [](const RosterEntry& member) {
             return member.condition == up && member.report->role == "FOLLOWER";
         });
@@ -166,7 +167,7 @@ class VerdictRules {
         return {Availability::unknown, name_ + " may not be serving.",
                 joined_sentences({faults(),
                                   "This console sees no working quorum, but members that "
-                                  "it cannot observe could have formed one."}),
+                                  "it cannot observe could complete one."}),
                 roster_.is_complete ? "Check the other members on their own machines."
                                     : std::string(kAddPeers)};
     }

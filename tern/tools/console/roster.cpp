@@ -45,7 +45,7 @@ std::optional<MemberReport> leader_among(std::span<const MemberReport> reports) 
 std::optional<bool> contact_with(const std::string& endpoint, std::span<const MemberReport> reports,
                                  const std::optional<MemberReport>& leader) {
     std::optional<bool> contact;
-    for (const MemberReport& witness : leader ? std::span(&*leader, 1) : reports) {
+    for (const MemberReport& witness : leader && leader->links ? std::span(&*leader, 1) : reports) {
         if (!is_seen_running(witness) || !witness.links) continue;
         for (const ConsensusLink& link : *witness.links) {
             if (link.endpoint == endpoint) contact = contact.value_or(false) || link.is_connected;

@@ -36,7 +36,7 @@ class StatusRoute final : public Agent {
     metrics::HttpAnswer answer(const metrics::HttpRequest& request) {
         const std::scoped_lock lock(mutex_);
         if (request.path != "/api/v1/status") return others_(request);
-        return {200, "application/json", to_line(status_.make(platform_.clock.epoch_ms())) + "\n"};
+        return {200, "application/json", sample_.empty() ? make() : sample_};
     }
 
     int do_work() override {
@@ -44,7 +44,8 @@ class StatusRoute final : public Agent {
         next_sample_ns_ = platform_.clock.nano_time() + kNanosPerSecond;
         try {
             const std::scoped_lock lock(mutex_);
-            static_cast<void>(status_.make(platform_.clock.epoch_ms()));
+            sample_.clear();
+            sample_ = make();
         } catch (const Error&) {  // This leaves a gap in the history. A request reports the error.
         }
         return 0;
@@ -52,9 +53,12 @@ class StatusRoute final : public Agent {
     [[nodiscard]] std::string_view role_name() const override { return "console-status"; }
 
   private:
-    std::mutex mutex_;  // guards others_ and status_
+    std::string make() { return to_line(status_.make(platform_.clock.epoch_ms())) + "\n"; }
+
+    std::mutex mutex_;  // guards others_, status_ and sample_
     metrics::HttpServer::Handler others_;
     StatusDocument status_;
+    std::string sample_;  // the latest document that the thread has made, if it succeeded
     platform::Platform platform_;
     std::int64_t next_sample_ns_ = INT64_MIN;
     std::unique_ptr<platform::AgentRunner> runner_;  // last, so that its thread stops first

@@ -248,6 +248,12 @@ TEST_F(ClusterStatus, ClaimsNoToleranceFromAPeerOfAnEarlierRelease) {
     EXPECT_TRUE(cluster()["tolerated_failures"].is_null());
 }
 
+TEST_F(ClusterStatus, DoesNotDenyAQuorumThatItCannotRuleOut) {
+    observe({dead_member(0, 3)});
+    observe_on_peer(changed(running_member(1, "FOLLOWER", 3), {{"links", nullptr}}));
+    EXPECT_TRUE(cluster()["serving"].is_null()) << "member 2 may be leading member 1";
+}
+
 TEST_F(ClusterStatus, ReportsAPeerThatSendsOtherJson) {
     observe({running_member(0, "LEADER", 1)});
     observe_on_peer({{"component", "CONSENSUS_MODULE"}, {"cluster_id", "none"}});

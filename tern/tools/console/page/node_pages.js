@@ -102,7 +102,7 @@ function streamsPage({ backlog, streams: drivers }, matches) {
       { name: 'Channel', of: channelsOf, look: 'text' },
       { name: 'Rate', number: true, of: (s) => perSecond(s.rate) },
       { name: 'Position', number: true, of: (s) => count(s.head) },
-      { name: 'Backlog', of: (s) => element('div', {}, longestWait(s), s.waiting > 0 ? way(s) : null), look: 'short' },
+      { name: 'Backlog', of: (s) => element('div', {}, longestWait(s), way(s)), look: 'short' },
     ], all.filter((s) => matches(`${s.purpose ?? ''} ${s.origin ?? ''} ${s.id} ${s.session} ${[...s.channels].join(' ')}`))),
     ...drivers.flatMap((driver) => driver.silent_channels ?? []).filter(matches)
       .map((channel) => element('p', { className: 'quiet' }, `No publisher is sending to ${channel}.`))],
@@ -160,7 +160,7 @@ function driverPage({ counters }, matches) {
     received += own('Bytes received')?.rate ?? 0;
     const traffic = [['Sent', 'Bytes sent'], ['Received', 'Bytes received']].map(([what, label]) =>
       own(label) && figure(what, perSecond(own(label).rate), graph(pointsOf(own(label).key), perSecond)));
-    const totals = [['Errors', 'Errors'], ['Retransmit requests (NAKs)', 'NAKs sent'], ['Clients timed out', 'Client liveness timeouts']]
+    const totals = [['Errors', 'Errors'], ['Retransmit requests', 'NAKs sent'], ['Clients timed out', 'Client liveness timeouts']]
       .map(([what, label]) => own(label) && figure(what, count(own(label).value)));
     content.push(element('div', { className: 'figures' }, ...traffic, ...totals), element('h2', {}, 'Counters'), table([
       { name: 'Counter', of: (c) => c.label },

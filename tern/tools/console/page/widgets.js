@@ -143,7 +143,7 @@ function graph(points, format) {
       svgElement('polyline', { points: line }));
   }
   return element('div', {}, svg, element('div', { className: 'scale' },
-    element('span', {}, `last ${duration(spanMs / 1000)}`),
+    element('span', {}, `last ${spanMs / 60_000} min`),
     element('span', {}, values.length === 0 ? '' : `peak ${format(peak)}`)));
 }
 
