@@ -60,6 +60,8 @@ class NodeRemedies : public ::testing::Test {
 };
 
 TEST_F(NodeRemedies, of_a_snapshot_whose_pending_messages_are_wrong) {
+    // Otherwise the checksum would find the change first.
+    node_.properties().set("tern.archive.frame.checksums", "false");
     expect_start();
     node_.take_snapshot();
     node_.take_snapshot();

@@ -54,6 +54,8 @@ void damage_log(platform::Storage& storage, const std::string& archive_directory
 TEST(NodeStart, EndsWithTheReasonThatItsModuleHas) {
     const auto platform = platform::posix::make_platform();
     TestNode node(platform, node::NodeThreading::shared);
+    // Otherwise the checksum would find the change first.
+    node.properties().set("tern.archive.frame.checksums", "false");
     node.start();
     node.await_leader();
     node.close();
