@@ -26,6 +26,7 @@ from typing import Any
 from nodes import (
     await_line,
     await_that,
+    endpoints,
     members,
     own_node,
     run_on_own_machine,
@@ -209,6 +210,21 @@ def check_figures(browser: Browser, tern: str, leader_directory: pathlib.Path) -
     await_that("graphs of the lag and the snapshot's age", lambda: bool(browser.run(graphs)))
 
 
+def check_commands(browser: Browser, tern: str, console: str, leader: int) -> None:
+    """Opening and closing sessions and taking snapshots also write to the log, but do not count."""
+
+    def commands() -> int:
+        return int(document(console, "members")[leader]["commands"])
+
+    assert commands() == 0
+    ingress = ",".join(endpoints(member)["ingress"] for member in range(3))
+    sent = 3
+    for _ in range(sent):
+        subprocess.run([tern, "counter", "read", "--endpoints", ingress], check=True)
+    await_that(f"a count of {sent} commands", lambda: commands() == sent)
+    await_text(browser, r"Commands per second\n.*\n.*\npeak (?:[1-9]|0\.[1-9])")
+
+
 def check_peer_that_stops(console: str, peer: "subprocess.Popen[bytes]") -> None:
     """The console observes the leader, and its peer a follower that keeps running."""
 
@@ -299,6 +315,7 @@ def run(tern: str, pictures: Sequence[str], scratch: pathlib.Path) -> None:
         leader = int(await_text(browser, r"Member (\d) is the leader"))
         follower = (leader + 1) % 3
         check_figures(browser, tern, places[leader] / "cluster")
+        check_commands(browser, tern, console, leader)
         near, near_url = start_console("near", f"{places[follower]}/cluster")
         _, partial = start_console("partial", f"{places[leader]}/cluster", "--peer", near_url)
         check_peer_that_stops(partial, near)

@@ -476,6 +476,7 @@ int ConsensusModule::Impl::slow_tick() {
     }
     core_.counters.set(ModuleCounter::leader_commit_position,
                        leader_ ? core_.commit_position : core_.notified_commit_position());
+    core_.counters.set(ModuleCounter::commands, core_.log_publisher.command_count());
     core_.counters.at(ModuleCounter::timed_out_clients).add(core_.sessions.take_timed_out());
     return work;
 }

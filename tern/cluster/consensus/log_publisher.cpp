@@ -58,7 +58,10 @@ std::optional<std::int64_t> LogPublisher::append_message(std::int64_t session_id
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
         const auto result = is_in_place ? offer_in_place(*publication_, header, payload)
                                         : publication_->offer(parts);
-        if (result > 0) return result;
+        if (result > 0) {
+            if (session_id >= 0) ++command_count_;  // messages from services have negative ids
+            return result;
+        }
         check(result, *publication_);
     }
     return std::nullopt;

@@ -38,6 +38,8 @@ class LogPublisher {
     [[nodiscard]] std::string describe_limit() const;
     /// Where the next message begins; only when connected.
     [[nodiscard]] std::int64_t position() const;
+    /// The number of client messages appended so far. Messages from services are not counted.
+    [[nodiscard]] std::int64_t command_count() const noexcept { return command_count_; }
 
     std::optional<std::int64_t> append_message(std::int64_t session_id,
                                                std::int64_t leadership_term_id,
@@ -70,6 +72,7 @@ class LogPublisher {
 
     client::ExclusivePublication* publication_ = nullptr;
     std::vector<std::byte> scratch_;
+    std::int64_t command_count_ = 0;
 };
 
 }  // namespace tern::cluster

@@ -50,6 +50,7 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {compared_position, kComparedPositionTypeId, "Cluster snapshot comparison position"},
         {differing_member, kDifferingMemberTypeId, "Cluster member whose snapshot differs"},
         {leader_commit_position, kLeaderCommitPositionTypeId, "Cluster leader commit position"},
+        {commands, kCommandCountTypeId, "Cluster commands appended"},
     }};
 }
 

@@ -55,8 +55,9 @@ enum class ModuleCounter : std::uint8_t {
     compared_position,
     differing_member,
     leader_commit_position,  ///< Tern's own: as announced to a follower; on a leader, its own
+    commands,                ///< Tern's own
 };
-inline constexpr std::size_t kModuleCounterCount = 20;
+inline constexpr std::size_t kModuleCounterCount = 21;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

@@ -508,6 +508,10 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_leader_commit_position_bytes", MetricType::gauge,
       "Highest commit position that the member's leader has announced"},
      LabelSource::cluster},
+    {cluster::kCommandCountTypeId,
+     {"aeron_cluster_commands", MetricType::counter,
+      "Client commands that the member has appended to the log as leader"},
+     LabelSource::cluster},
 });
 
 /// The rows, with what the counters are in each help text.

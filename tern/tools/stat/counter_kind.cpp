@@ -59,6 +59,7 @@ CounterKind kind_of(const CounterSample& counter) noexcept {
         case kArchiveReplayerTotalReadTime:
         case kClusterCommitPosition:
         case cluster::kLeaderCommitPositionTypeId:
+        case cluster::kCommandCountTypeId:
         case kClusterSnapshotCount:
         case kClusterBackupLiveLogPosition:
         case kClusterStandbySnapshotCount:

@@ -85,7 +85,7 @@ std::int64_t RecordingScan::poll() {
 void RecordingScan::add_to_digest(ConstBytes payload, const client::Header& header) {
     if (is_past_markers_) {
         digest_ = archive::extend_digest(digest_, payload);
-    } else if ((header.flags() & wire::frame_flags::kBegin) != 0) {
+    } else if ((header.flags() & wire::data_flags::kBegin) != 0) {
         const auto marker = wire::decode<wire::cluster::SnapshotMarker>(payload);
         is_past_markers_ = marker && marker->mark == wire::cluster::SnapshotMark::end;
     }
