@@ -264,7 +264,10 @@ std::unique_ptr<Aeron> AsyncConnect::poll() {
     try {
         if (connector_.try_step() != memory::CncConnector::Step::connected) return nullptr;
     } catch (const TimeoutError& error) {
-        throw DriverTimeoutException(error.what());
+        throw DriverTimeoutException(
+            fmt::format("no media driver is running in {} ({}): start one with `tern driver`, or "
+                        "use the Aeron directory (aeron.dir) of a running driver or node",
+                        context_.aeron_directory, error.what()));
     }
     // The constructor is private, so not std::make_unique.
     return std::unique_ptr<Aeron>(

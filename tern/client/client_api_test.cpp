@@ -415,6 +415,20 @@ TEST_F(ClientApiTest, files_of_a_driver_are_read_also_when_it_is_dead) {
               1);
 }
 
+TEST_F(ClientApiTest, connecting_without_a_driver_says_how_to_start_one) {
+    Context context;
+    context.aeron_directory = "/nowhere";
+    context.driver_timeout_ns = kNanosPerMilli;
+    try {
+        static_cast<void>(Aeron::connect(context, platform_));
+        FAIL();
+    } catch (const DriverTimeoutException& timeout) {
+        EXPECT_THAT(timeout.what(), HasSubstr("no media driver is running in /nowhere"));
+        EXPECT_THAT(timeout.what(), HasSubstr("CnC file not created: /nowhere/cnc.dat"));
+        EXPECT_THAT(timeout.what(), HasSubstr("start one with `tern driver`"));
+    }
+}
+
 TEST_F(ClientApiTest, reader_says_what_it_did_not_find) {
     try {
         static_cast<void>(CncReader::map_existing(platform_, "/nowhere", 0));

@@ -6,7 +6,6 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/client/aeron.hpp"
-#include "tern/cluster/client/driver_connection.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::cluster {
@@ -51,7 +50,7 @@ std::unique_ptr<ClusterClient> ClusterClient::connect(ClusterClientContext conte
         aeron_context.client_name =
             context.client_name.empty() ? "cluster-client" : context.client_name;
     }
-    auto owned = connect_to_driver(std::move(aeron_context), platform);
+    auto owned = client::Aeron::connect(std::move(aeron_context), platform);
     client::Aeron& aeron = *owned;
     return connect(std::unique_ptr<ClusterClient>(
         new ClusterClient(std::move(context), std::move(owned), aeron, platform, std::move(idle))));

@@ -5,7 +5,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
-#include "tern/cluster/client/driver_connection.hpp"
+#include "tern/client/aeron.hpp"
 #include "tern/cluster/mark_file_places.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -98,7 +98,7 @@ void ServiceContainer::Impl::connect() {
     context.use_conductor_invoker = true;
     context.error_handler = [this](const std::exception& error) { report(error); };
     context.await_idle = [this] { wait_idle(0); };
-    aeron_ = connect_to_driver(std::move(context), platform_);
+    aeron_ = client::Aeron::connect(std::move(context), platform_);
     is_aeron_owned_ = true;
 }
 
