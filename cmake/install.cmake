@@ -15,7 +15,7 @@ install(FILES LICENSE DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tern RENAME copyr
 
 # Only the compiler that made them can use objects for link-time optimisation: others get plain ones.
 if(TERN_LTO AND NOT TERN_LTO_AND_PLAIN)
-    install(CODE "message(STATUS \"The libraries are left out: build the preset package for them\")"
+    install(CODE "message(STATUS \"The libraries are not installed: build the package preset to get them\")"
         COMPONENT development)
     return()
 endif()
@@ -142,7 +142,7 @@ set(scripts conffiles postinst prerm postrm)
 list(TRANSFORM scripts PREPEND ${PROJECT_SOURCE_DIR}/packaging/)
 set(CPACK_DEBIAN_PROGRAM_PACKAGE_CONTROL_EXTRA ${scripts})
 set(CPACK_COMPONENT_GROUP_PROGRAM_DESCRIPTION
-    "Aeron media driver, archive and cluster\nThe binary tern with all of its commands, and units of systemd for those that serve.")
+    "Aeron media driver, archive and cluster\nThe tern program with all of its commands, and systemd units for the servers.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtern-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS libfmt-dev)

@@ -66,7 +66,7 @@ run_demo() { # ARGUMENT...
     if grep -qsx enabled $binfmt/qemu-aarch64; then exec "${demo[@]}"; fi
     exec unshare --user --map-root-user --mount sh -ec '
         mount -t binfmt_misc binfmt_misc "$1" || {
-            echo "A private binfmt_misc takes Linux 6.7. Install qemu-user-static instead." >&2
+            echo "A private binfmt_misc requires Linux 6.7. Install qemu-user-static instead." >&2
             exit 1
         }
         printf %s "$2" >"$1/register"

@@ -88,7 +88,7 @@ def broken_citations(root: pathlib.Path) -> Iterator[str]:
         for cited in SECTION.finditer(text):
             if cited[1] not in sections:
                 line = text.count("\n", 0, cited.start()) + 1
-                yield f"{path.relative_to(root)}:{line}: cites: there is no {cited[1]}"
+                yield f"{path.relative_to(root)}:{line}: cites: the protocol reference has no section {cited[1]}"
 
 
 def joins_without_header(root: pathlib.Path) -> Iterator[str]:
@@ -115,9 +115,9 @@ def findings(path: pathlib.Path):
                 yield f"{where}: arrow: {room} may not include {target[1]}"
         code = line.split("//", 1)[0]
         if room != "platform" and not is_test and MACHINE.search(code):
-            yield f"{where}: seam: only tern/platform talks to the machine: {code.strip()}"
+            yield f"{where}: seam: only tern/platform may call the operating system: {code.strip()}"
         if NOTE.search(line):
-            yield f"{where}: note: a note without an issue number"
+            yield f"{where}: note: this comment needs an issue number"
 
 
 def main() -> int:

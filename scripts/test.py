@@ -122,7 +122,7 @@ class Tier:
             return
         log = self._log(name)
         print("\n".join(log.read_text(errors="replace").splitlines()[-40:]))
-        print(f"all of it: {log.relative_to(ROOT)}")
+        print(f"full output: {log.relative_to(ROOT)}")
         self.counts.failed += 1
         self.counts.failures.append(f"{self.name}: {name}")
 
@@ -206,8 +206,8 @@ def sim(tier: Tier) -> None:
 def same(tier: Tier) -> None:
     tier.build("debug", "tern")
     tier.late_builds()
-    tier.step("a seed is a run in every build", "./dev", "same", "1")
-    tier.step("the demo as it is installed", "build/release/bin/tern", "demo")
+    tier.step("determinism across builds", "./dev", "same", "1")
+    tier.step("demo in the release build", "build/release/bin/tern", "demo")
 
 
 def interop(tier: Tier) -> None:
@@ -262,7 +262,7 @@ def run_tier(name: str, later: Sequence[str], ahead: BuildAhead) -> Tier:
 def main(names: Sequence[str]) -> int:
     unknown = [name for name in names if name not in TIERS]
     if unknown:
-        print(f"unknown tier: {unknown[0]}; there are: {' '.join(TIERS)}", file=sys.stderr)
+        print(f"unknown tier: {unknown[0]}; the tiers are: {' '.join(TIERS)}", file=sys.stderr)
         return 2
     names = names or list(TIERS)
     with closing(BuildAhead(ROOT, LOGS / "built-ahead.log")) as ahead:

@@ -110,7 +110,7 @@ class Shard:
             self._heard = time.monotonic()
         elif time.monotonic() - self._heard > SILENCE_LIMIT_S:
             with self.log.open("a") as log_end:
-                log_end.write(f"\nended: it had said nothing for {SILENCE_LIMIT_S} s\n")
+                log_end.write(f"\nkilled: no output for {SILENCE_LIMIT_S} s\n")
             self.end()
 
     def end(self) -> None:
@@ -145,7 +145,7 @@ class Shard:
             running = [line[12:].strip() for line in tail if line.startswith("[ RUN      ]")]
             during = f" during {running[-1]}" if running else ""
             result.failed += 1
-            result.failures.append(f"{self.name}: ended with status {status}{during}")
+            result.failures.append(f"{self.name}: exited with status {status}{during}")
         return result
 
     def _cases(self) -> Iterator[ElementTree.Element]:
