@@ -40,18 +40,18 @@ std::int64_t ScriptUser::must(std::int64_t correlation_id, std::string_view what
     const auto outcome = ask(correlation_id, what);
     if (outcome && outcome->ok()) return outcome->relevant_id;
     if (outcome && can_go_on()) found(fmt::format("{} was refused: {}", what, outcome->message));
-    throw Error(fmt::format("no good answer to {}", what));
+    throw Error(fmt::format("no successful response to {}", what));
 }
 
 void ScriptUser::must_await(std::string_view what, const std::function<bool()>& is_so) {
     if (await(kScriptPatienceNs, is_so)) return;
-    if (can_go_on()) found(fmt::format("waited in vain for {}", what));
-    throw Error(fmt::format("no {}", what));
+    if (can_go_on()) found(fmt::format("timed out waiting for {}", what));
+    throw Error(fmt::format("gave up waiting for {}", what));
 }
 
 void ScriptUser::publish_on(Live& live, const std::string& channel) {
     live.publication = publish(channel, live.recording->stream_id);
-    if (!live.publication) throw Error("no publication");
+    if (!live.publication) throw Error("could not add a publication");
 }
 
 ScriptUser::Live ScriptUser::begin(std::int32_t stream_id, std::int64_t position,
@@ -70,12 +70,12 @@ ScriptUser::Live ScriptUser::begin(std::int32_t stream_id, std::int64_t position
     recording.channels = {wire::add_session_id(kChannel, session)};
     live.subscription_id = must(archive().start_recording(recording.channels.front(), stream_id,
                                                           archive::SourceLocation::local, false),
-                                "a start");
-    must_await("the recorder", [&] { return live.publication->is_connected(); });
+                                "a request to start recording");
+    must_await("the recorder to connect", [&] { return live.publication->is_connected(); });
     while (recording.id < 0) {
         recording.id =
             must(archive().find_last_matching_recording(0, "aeron:ipc", stream_id, session),
-                 "the recording");
+                 "a request to find the recording");
         pass(1'000'000);
     }
     recording.may_be_gone = false;
@@ -96,8 +96,8 @@ ScriptUser::Live ScriptUser::extend(ScriptedRecording& recording) {
         must(archive().extend_recording(
                  recording.id, wire::add_session_id(kChannel, live.publication->session_id()),
                  recording.stream_id, archive::SourceLocation::local, false),
-             "an extension");
-    must_await("the recorder again", [&] { return live.publication->is_connected(); });
+             "a request to extend a recording");
+    must_await("the recorder to reconnect", [&] { return live.publication->is_connected(); });
     return live;
 }
 
@@ -112,23 +112,23 @@ void ScriptUser::send(Live& live, int messages, std::size_t length) {
         } else {
             recording.writer->reached(live.publication->position());
             step();
-            if (!can_go_on()) throw Error("the archive is gone");
+            if (!can_go_on()) throw Error("the archive has disconnected");
         }
     }
     const auto end = live.publication->position();
     std::int64_t position = -1;
     while (position < end) {
-        position = must(archive().get_recording_position(recording.id), "a position");
+        position = must(archive().get_recording_position(recording.id), "a position query");
         recording.acknowledged = std::max(recording.acknowledged, position);
     }
 }
 
 void ScriptUser::stop(Live& live) {
     auto& recording = *live.recording;
-    must(archive().stop_recording(live.subscription_id), "a stop");
+    must(archive().stop_recording(live.subscription_id), "a request to stop recording");
     std::int64_t stop = -1;
     while (stop < 0) {
-        stop = must(archive().get_stop_position(recording.id), "a stop position");
+        stop = must(archive().get_stop_position(recording.id), "a stop position query");
     }
     if (stop != live.publication->position()) {
         found(fmt::format("recording {} stopped at {}, not at {}", recording.id, stop,
@@ -179,14 +179,14 @@ void ArchiveScript::truncate(ScriptedRecording& recording, std::uint64_t message
     const auto start = recording.extents.front().start;
     recording.extents.push_back({start, position});
     const auto request = archive().truncate_recording(recording.id, position);
-    must(request, "a truncation");
+    must(request, "a truncate request");
     recording.extents = {{start, position}};
     await_deletion(request);
 }
 
 void ArchiveScript::change_channel(ScriptedRecording& recording, const std::string& channel) {
     recording.channels.push_back(channel);
-    must(archive().update_channel(recording.id, channel), "another channel");
+    must(archive().update_channel(recording.id, channel), "a request to update the channel");
     recording.channels = {channel};
 }
 
@@ -215,25 +215,26 @@ void ArchiveScript::migrate_and_purge() {
     const auto end = to.extents.front().stop;
     from.extents.push_back({0, 0});
     to.extents.push_back({0, end});
-    must(archive().migrate_segments(from.id, to.id), "a migration");
+    must(archive().migrate_segments(from.id, to.id), "a request to migrate segments");
     from.extents = {{0, 0}};
     to.extents = {{0, end}};
     from.may_be_gone = true;
-    must(archive().purge_recording(from.id), "a purge");
+    must(archive().purge_recording(from.id), "a purge request");
     from.must_be_gone = true;
     const auto request = archive().purge_segments(to.id, kTermLength);
-    move_start(to, kTermLength, request, "a purge of segments");
+    move_start(to, kTermLength, request, "a request to purge segments");
     await_deletion(request);
 }
 
 void ArchiveScript::move_starts(ScriptedRecording& recording) {
     move_start(recording, kTermLength, archive().detach_segments(recording.id, kTermLength),
-               "to detach");
-    move_start(recording, 0, archive().attach_segments(recording.id), "to attach");
+               "a request to detach segments");
+    move_start(recording, 0, archive().attach_segments(recording.id),
+               "a request to attach segments");
     move_start(recording, kTermLength, archive().detach_segments(recording.id, kTermLength),
-               "to detach again");
+               "a second request to detach segments");
     const auto request = archive().delete_detached_segments(recording.id);
-    must(request, "to delete what is detached");
+    must(request, "a request to delete detached segments");
     await_deletion(request);
 }
 
@@ -268,19 +269,21 @@ std::vector<ScriptedRecording*> ArchiveScriptAuditor::check_all() {
     std::vector<RecordingDescriptor> listed;
     must(archive().list_recordings(0, 100,
                                    [&](const RecordingDescriptor& d) { listed.push_back(d); }),
-         "a listing");
+         "a request to list recordings");
     std::vector<ScriptedRecording*> present;
     for (const auto& descriptor : listed) {
         auto* recording = match(descriptor);
         if (recording == nullptr) {
-            found(fmt::format("recording {} of stream {} from {} on {} is nobody's",
-                              descriptor.recording_id, descriptor.stream_id,
-                              descriptor.start_position, descriptor.original_channel));
+            found(
+                fmt::format("recording {} of stream {} from {} on {} was not created by the script",
+                            descriptor.recording_id, descriptor.stream_id,
+                            descriptor.start_position, descriptor.original_channel));
             continue;
         }
         present.push_back(recording);
         check(*recording, descriptor);
-        if (recording->must_be_gone) found(fmt::format("recording {} is listed", recording->id));
+        if (recording->must_be_gone)
+            found(fmt::format("recording {} is listed although it was purged", recording->id));
         if (are_bytes_sure_) replay(*recording);
     }
     for (const auto& recording : book().recordings) {
@@ -312,7 +315,7 @@ void ArchiveScriptAuditor::check(ScriptedRecording& recording,
     const auto& writer = *recording.writer;
     if (std::ranges::find(recording.channels, descriptor.original_channel) ==
         recording.channels.end()) {
-        found(fmt::format("recording {} is of channel '{}'", recording.id,
+        found(fmt::format("recording {} has the unexpected channel '{}'", recording.id,
                           descriptor.original_channel));
     }
     const bool is_one = std::ranges::any_of(recording.extents, [&](const Extent& extent) {
@@ -324,11 +327,10 @@ void ArchiveScriptAuditor::check(ScriptedRecording& recording,
     });
     if (!is_one) {
         const auto& extent = recording.extents.back();
-        found(
-            fmt::format("recording {} is from {} to {}, but was at last from {} to {} ({} "
-                        "acknowledged, {} sent)",
-                        recording.id, descriptor.start_position, descriptor.stop_position,
-                        extent.start, extent.stop, recording.acknowledged, writer.reached()));
+        found(fmt::format(
+            "recording {} spans {} to {}, but last spanned {} to {} ({} acknowledged, {} sent)",
+            recording.id, descriptor.start_position, descriptor.stop_position, extent.start,
+            extent.stop, recording.acknowledged, writer.reached()));
     }
     recording.extents = {{descriptor.start_position, descriptor.stop_position}};
 }
@@ -338,9 +340,9 @@ void ArchiveScriptAuditor::replay(const ScriptedRecording& recording) {
     if (start == stop) return;
     const auto stream_id = next_replay_stream_++;
     const auto subscription = subscribe("aeron:ipc", stream_id);
-    if (!subscription) throw Error("no subscription");
+    if (!subscription) throw Error("could not add a subscription");
     must(archive().start_replay(recording.id, "aeron:ipc", stream_id, {.position = start}),
-         "a replay");
+         "a replay request");
     must_await("the replay", [&] { return subscription->image_count() > 0; });
     const auto image = subscription->image_at(0);
     const RecordingChecker known(recording.writer, recording.id, start);

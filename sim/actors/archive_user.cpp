@@ -115,11 +115,11 @@ std::optional<archive::Outcome> ArchiveUser::ask(std::int64_t correlation_id,
     using Status = archive::Outcome::Status;
     if (!outcome || outcome->status == Status::disconnected) return std::nullopt;
     if (outcome->status == Status::timed_out) {
-        tell(fmt::format("no answer to {}: {}", what, outcome->message));
-        if (use_.is_undisturbed) the_run().violation(fmt::format("no answer to {}", what));
+        tell(fmt::format("no response to {}: {}", what, outcome->message));
+        if (use_.is_undisturbed) the_run().violation(fmt::format("no response to {}", what));
         return std::nullopt;
     }
-    if (!outcome->ok()) tell(fmt::format("{} is refused: {}", what, outcome->message));
+    if (!outcome->ok()) tell(fmt::format("{} was refused: {}", what, outcome->message));
     return outcome;
 }
 
@@ -135,7 +135,7 @@ std::optional<archive::RecordingDescriptor> ArchiveUser::describe(std::int64_t r
     const auto answer =
         ask_for(archive_->list_recording(recording_id,
                                          [descriptor](const auto& found) { *descriptor = found; }),
-                "a description");
+                "a request to describe a recording");
     return answer ? *descriptor : std::nullopt;
 }
 

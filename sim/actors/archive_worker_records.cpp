@@ -63,9 +63,10 @@ bool ArchiveWorker::begin_recording(Stream& stream) {
     const auto low = use().is_storage_low();
     const auto answer = ask_for(archive().start_recording(stream.channel, stream.stream_id,
                                                           stream.source, stream.is_stopping_itself),
-                                "a start");
+                                "a request to start recording");
     if (answer && low >= 0 && use().is_storage_low() == low) {
-        found(fmt::format("stream {} is recorded on a disk that is nearly full", stream.stream_id));
+        found(fmt::format("a recording of stream {} was started although the disk is nearly full",
+                          stream.stream_id));
     }
     stream.subscription_id = answer.value_or(-1);
     return answer.has_value();
@@ -79,7 +80,7 @@ ArchiveWorker::Entry ArchiveWorker::await_recording(const Stream& stream) {
         const int epoch = use().book.epoch();
         const auto id = ask_for(archive().find_last_matching_recording(
                                     0, "aeron", stream.stream_id, stream.publication->session_id()),
-                                "the recording");
+                                "a request to find the recording");
         if (!id) return nullptr;
         if (*id >= 0) {
             const auto descriptor = describe(*id);
@@ -127,7 +128,7 @@ void ArchiveWorker::look_at_position(Stream& stream, const Entry& entry) {
     const std::int64_t id = entry->checker.recording_id();
     const auto position = options().is_local && draw_chance(50)
                               ? position_counter(id)
-                              : ask_for(archive().get_recording_position(id), "a position");
+                              : ask_for(archive().get_recording_position(id), "a position query");
     if (position && *position >= 0) found(entry->checker.acknowledged(*position));
     if (!is_alive()) return;
     stream.writer->reached(stream.publication->position());
@@ -153,13 +154,14 @@ void ArchiveWorker::end_recording(Stream& stream, const Entry& entry) {
         stream.publication->close();
         if (!await_stop(entry)) return;
         if (use().is_undisturbed && *entry->stop != end) {
-            the_run().violation(fmt::format("recording {} stopped at {}, its stream ended at {}",
-                                            entry->checker.recording_id(), *entry->stop, end));
+            the_run().violation(
+                fmt::format("recording {} stopped at {}, but its stream ended at {}",
+                            entry->checker.recording_id(), *entry->stop, end));
         }
         if (stream.is_stopping_itself) {
             check_subscription_ended(stream);
         } else {
-            ask(archive().stop_recording(stream.subscription_id), "a stop");
+            ask(archive().stop_recording(stream.subscription_id), "a request to stop recording");
         }
         return;
     }
@@ -168,7 +170,8 @@ void ArchiveWorker::end_recording(Stream& stream, const Entry& entry) {
         const bool is_ipc = stream.channel.starts_with("aeron:ipc");
         reader = subscribe((is_ipc ? "" : "aeron-spy:") + stream.channel, stream.stream_id);
     }
-    if (!ask_for(archive().stop_recording(stream.subscription_id), "a stop")) return;
+    if (!ask_for(archive().stop_recording(stream.subscription_id), "a request to stop recording"))
+        return;
     if (!await_stop(entry)) return;
     if (reader) try_to_leave_hole(stream, entry, *reader);
     stream.publication->close();
@@ -180,7 +183,7 @@ bool ArchiveWorker::await_stop(const Entry& entry) {
     const std::int64_t id = entry->checker.recording_id();
     const std::int64_t deadline_ns = the_run().now_ns() + kRecordingStopNs;
     while (can_go_on()) {
-        const auto stop = ask_for(archive().get_stop_position(id), "a stop position");
+        const auto stop = ask_for(archive().get_stop_position(id), "a stop position query");
         if (!stop) return false;
         if (*stop >= 0) {
             found(entry->checker.recovered(*stop,
@@ -190,7 +193,8 @@ bool ArchiveWorker::await_stop(const Entry& entry) {
             return true;
         }
         if (the_run().now_ns() > deadline_ns) {
-            the_run().violation(fmt::format("recording {} goes on after its end", id));
+            the_run().violation(
+                fmt::format("recording {} is still active after its stream ended", id));
             return false;
         }
         pass(20'000'000);
@@ -205,10 +209,9 @@ void ArchiveWorker::check_subscription_ended(const Stream& stream) {
                                                [](const archive::SubscriptionDescriptor&) {}),
         "subscriptions");
     if (count && *count > 0) {
-        the_run().violation(
-            fmt::format("the recording of stream {} has stopped itself, but its "
-                        "subscription is there",
-                        stream.stream_id));
+        the_run().violation(fmt::format(
+            "the recording of stream {} stopped automatically, but its subscription still exists",
+            stream.stream_id));
     }
 }
 
@@ -230,7 +233,7 @@ void ArchiveWorker::try_to_leave_hole(Stream& stream, const Entry& entry,
     ++entry->version;
     ask(archive().extend_recording(entry->checker.recording_id(), stream.channel, stream.stream_id,
                                    stream.source, true),
-        "an extension over a hole");
+        "a request to extend a recording across a gap");
     pass(200'000'000);
 }
 
@@ -289,7 +292,7 @@ void ArchiveWorker::extend(const Entry& entry) {
     ++entry->version;
     const auto subscription = ask_for(
         archive().extend_recording(id, stream.channel, stream.stream_id, stream.source, true),
-        "an extension");
+        "a request to extend a recording");
     if (!subscription) {
         entry->is_unsettled = true;
         return;
@@ -298,7 +301,7 @@ void ArchiveWorker::extend(const Entry& entry) {
     const bool is_connected = await(kConnectNs, [&] { return stream.publication->is_connected(); });
     std::optional<std::int64_t> position;
     for (int i = 0; is_connected && i < 100 && can_go_on(); ++i) {
-        position = ask_for(archive().get_recording_position(id), "a position");
+        position = ask_for(archive().get_recording_position(id), "a position query");
         if (!position || *position >= 0) break;
         pass(20'000'000);
     }
@@ -326,7 +329,7 @@ void ArchiveWorker::truncate(const Entry& entry) {
     entry->is_unsettled = true;
     entry->checker.truncated(position);
     ++entry->version;
-    const auto outcome = ask(archive().truncate_recording(id, position), "a truncation");
+    const auto outcome = ask(archive().truncate_recording(id, position), "a truncate request");
     entry->stop = outcome && outcome->ok() ? position : old_stop;
     settle(entry, outcome);
 }
@@ -341,7 +344,7 @@ void ArchiveWorker::purge_segments(const Entry& entry) {
     tell(fmt::format("purges {} below {}", id, position));
     entry->is_unsettled = true;
     ++entry->version;
-    const auto outcome = ask(archive().purge_segments(id, position), "a purge of segments");
+    const auto outcome = ask(archive().purge_segments(id, position), "a request to purge segments");
     if (outcome && outcome->ok()) entry->checker.purged_below(position);
     settle(entry, outcome);
 }
@@ -352,7 +355,7 @@ void ArchiveWorker::purge(const Entry& entry) {
     entry->is_unsettled = true;
     entry->may_be_gone = true;
     ++entry->version;
-    const auto outcome = ask(archive().purge_recording(id), "a purge");
+    const auto outcome = ask(archive().purge_recording(id), "a purge request");
     if (outcome && outcome->ok()) {
         entry->stop.reset();
     } else if (outcome) {

@@ -49,7 +49,7 @@ std::vector<RecordingDescriptor> ArchiveWorker::list() {
         const std::int64_t until_ns = the_run().now_ns() + draw(1, 300) * 1'000'000;
         while (!should_end() && the_run().now_ns() < until_ns) idle(0);
     }
-    const auto count = ask_for(request, "a listing");
+    const auto count = ask_for(request, "a request to list recordings");
     if (!count || use().book.epoch() != epoch) return {};
     std::set<std::int64_t> ids;
     for (const auto& descriptor : *listed) ids.insert(descriptor.recording_id);
@@ -57,7 +57,7 @@ std::vector<RecordingDescriptor> ArchiveWorker::list() {
         const std::int64_t id = entry->checker.recording_id();
         if (entry->version != version || use().book.find(id) != entry) continue;
         if (!ids.contains(id)) found(fmt::format("recording {} is not listed", id));
-        if (entry->may_be_gone) found(fmt::format("recording {} is there again", id));
+        if (entry->may_be_gone) found(fmt::format("recording {} has reappeared", id));
     }
     std::vector<RecordingDescriptor> sure;
     for (const auto& descriptor : *listed) {
@@ -84,7 +84,7 @@ void ArchiveWorker::ask_much() {
     const std::int64_t until_ns = the_run().now_ns() + draw(1, 500) * 1'000'000;
     while (!should_end() && the_run().now_ns() < until_ns) idle(0);
     for (const auto request : requests) {
-        if (!ask(request, "one of many questions")) return;
+        if (!ask(request, "a request in a burst")) return;
     }
 }
 
@@ -103,7 +103,7 @@ void ArchiveWorker::replay_some() {
         if (!descriptor) continue;
         std::int64_t end = descriptor->stop_position;
         if (end < 0) {
-            end = ask_for(archive().get_max_recorded_position(id), "a position").value_or(-1);
+            end = ask_for(archive().get_max_recorded_position(id), "a position query").value_or(-1);
         }
         if (end < descriptor->start_position || entry->version != version) continue;
         if (descriptor->stop_position < 0) found(entry->checker.acknowledged(end));
@@ -162,7 +162,7 @@ ArchiveWorker::Replayed ArchiveWorker::replay(const RecordingDescriptor& descrip
                                         .length = part.length,
                                         .bounding_counter_id = bound ? bound->id() : -1,
                                         .file_io_max_length = -1}),
-                "a replay");
+                "a replay request");
     if (!session) return Replayed::not_at_all;
     if (!await(kImageNs, [&] { return subscription->image_count() > 0; })) {
         return Replayed::not_at_all;
@@ -212,13 +212,13 @@ ArchiveWorker::Replayed ArchiveWorker::replay(const RecordingDescriptor& descrip
     const bool is_known = entry->version == version && !entry->is_doubtful;
     if (is_known) found(checker.finished(position));
     if (!has_ended && !image->is_closed() && can_go_on()) {
-        ask(archive().stop_replay(*session), "a replay's stop");
+        ask(archive().stop_replay(*session), "a request to stop a replay");
     }
     if (!is_known || may_change || !part.end) return Replayed::in_part;
     const bool has_archive_ended = use().archive->lives() != life || !use().archive->is_serving();
     if (has_ended && !has_archive_ended && position != *part.end && limit >= *part.end) {
-        found(fmt::format("recording {}: a replay that was to end at {} ended at {}", id, *part.end,
-                          position));
+        found(fmt::format("recording {}: a replay should have ended at {}, but ended at {}", id,
+                          *part.end, position));
     }
     return position == *part.end ? Replayed::whole : Replayed::in_part;
 }

@@ -30,7 +30,7 @@ void BackupActor::live(platform::Platform platform) {
     node_ = closing = node.get();
     while (!should_end() && node->failure().empty()) idle(node->invoke());
     node_ = nullptr;
-    if (!node->failure().empty()) tell("ends by itself: " + node->failure());
+    if (!node->failure().empty()) tell("exits after a failure: " + node->failure());
     node->close();
 }
 

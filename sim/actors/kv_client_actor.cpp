@@ -168,8 +168,8 @@ void KvClientActor::on_answer(Session& session, ConstBytes payload) {
     if (!is_alive()) return;
     const auto answer = decode_answer(payload);
     if (!answer || answer->id.client != session.client) {
-        return the_run().violation(
-            fmt::format("client {}: an answer that is not for it", session.client));
+        return the_run().violation(fmt::format(
+            "client {} received a response that was meant for another client", session.client));
     }
     ++answered_;
     session.is_answered = true;

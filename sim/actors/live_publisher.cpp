@@ -41,7 +41,7 @@ bool LivePublisher::begin() {
         ask_for(archive().start_recording(
                     wire::add_session_id(use_.recorded_channel, publication_->session_id()),
                     use_.stream_id, SourceLocation::remote, true),
-                "a start");
+                "a request to start recording");
     if (!answer) return false;
     subscription_id_ = *answer;
     return await_recorder(0);
@@ -52,11 +52,12 @@ bool LivePublisher::extend() {
     const std::int64_t deadline_ns = the_run().now_ns() + kRecordingStopNs;
     std::optional<std::int64_t> stop;
     while (true) {
-        stop = ask_for(archive().get_stop_position(id), "a stop position");
+        stop = ask_for(archive().get_stop_position(id), "a stop position query");
         if (!stop) return false;
         if (*stop >= 0) break;
         if (the_run().now_ns() > deadline_ns) {
-            the_run().violation(fmt::format("recording {} goes on after its end", id));
+            the_run().violation(
+                fmt::format("recording {} is still active after its stream ended", id));
             return false;
         }
         pass(20'000'000);
@@ -72,7 +73,7 @@ bool LivePublisher::extend() {
         ask_for(archive().extend_recording(
                     id, wire::add_session_id(use_.recorded_channel, publication_->session_id()),
                     use_.stream_id, SourceLocation::remote, true),
-                "an extension");
+                "a request to extend a recording");
     if (!answer) return false;
     subscription_id_ = *answer;
     ++use_.extensions;
@@ -86,10 +87,10 @@ bool LivePublisher::await_recorder(std::int64_t position) {
         pass(10'000'000);
         const auto id = ask_for(archive().find_last_matching_recording(0, "aeron", use_.stream_id,
                                                                        publication_->session_id()),
-                                "the recording");
+                                "a request to find the recording");
         if (!id) return false;
         if (*id < 0 || !publication_->is_connected()) continue;
-        const auto recorded = ask_for(archive().get_recording_position(*id), "a position");
+        const auto recorded = ask_for(archive().get_recording_position(*id), "a position query");
         if (!recorded) return false;
         if (*recorded < 0) continue;
         if (*recorded != position || (use_.recording_id >= 0 && *id != use_.recording_id)) {
@@ -117,7 +118,7 @@ void LivePublisher::publish_some(int messages) {
             continue;
         }
         const auto recorded =
-            ask_for(archive().get_recording_position(use_.recording_id), "a position");
+            ask_for(archive().get_recording_position(use_.recording_id), "a position query");
         if (recorded && *recorded >= 0) use_.recorded_position = *recorded;
     }
 }
@@ -144,7 +145,7 @@ int LivePublisher::offer_some(int messages) {
 bool LivePublisher::await_recorded() {
     while (can_go_on() && publication_->is_connected()) {
         const auto recorded =
-            ask_for(archive().get_recording_position(use_.recording_id), "a position");
+            ask_for(archive().get_recording_position(use_.recording_id), "a position query");
         if (!recorded || *recorded < 0) return false;
         use_.recorded_position = *recorded;
         if (*recorded >= publication_->position()) return true;
@@ -157,7 +158,8 @@ bool LivePublisher::await_recorded() {
 void LivePublisher::end() {
     if (!can_go_on()) return;
     if (draw_chance(40) && !await_recorded()) return;
-    if (draw_chance(30)) ask(archive().stop_recording(subscription_id_), "a stop");
+    if (draw_chance(30))
+        ask(archive().stop_recording(subscription_id_), "a request to stop recording");
     if (draw_chance(30)) pass(draw(0, 500) * 1'000'000);
 }
 

@@ -48,14 +48,14 @@ bool LiveStreamer::announce(LiveStream& stream, const std::string& channel,
     use().book.add_stream(stream.stream_id, stream.session_id, stream.writer);
     if (!ask_for(archive().start_recording(channel, stream.stream_id,
                                            archive::SourceLocation::local, true),
-                 "a start")) {
+                 "a request to start recording")) {
         return false;
     }
     const std::int64_t deadline_ns = the_run().now_ns() + kStartNs;
     while (can_go_on() && the_run().now_ns() < deadline_ns) {
         const auto id = ask_for(
             archive().find_last_matching_recording(0, "aeron", stream.stream_id, stream.session_id),
-            "the recording");
+            "a request to find the recording");
         if (!id) return false;
         if (*id >= 0) {
             stream.recording_id = *id;

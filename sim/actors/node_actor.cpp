@@ -95,7 +95,7 @@ void NodeActor::serve(node::ClusteredNode& node) {
     node_ = &node;
     while (!should_end() && !node.ended()) idle(0);
     node_ = nullptr;
-    if (node.ended()) tell("ends by itself");
+    if (node.ended()) tell("exits by itself");
     while (const auto done = node.close_next()) {
         while (may_close_on && is_alive() && !may_close_on(*done)) idle(0);
     }

@@ -151,7 +151,8 @@ void ObservedKvService::load_events(client::Image& snapshot) {
     while (!is_loaded) {
         const int fragments = snapshot.poll(
             [&](ConstBytes message, const client::Header&) {
-                if (message.size() != sizeof(std::uint64_t)) throw Error("not of this service");
+                if (message.size() != sizeof(std::uint64_t))
+                    throw Error("the snapshot was not written by this service");
                 state_.set_events(load<std::uint64_t>(message.data()));
                 is_loaded = true;
             },
@@ -176,7 +177,7 @@ void ObservedKvService::on_session_message(ClientSession* session, std::int64_t 
     if (message.size() < kIdLength && session == nullptr) return;  // of another service
     const auto command = decode_command(message);
     if (!command || session == nullptr) {
-        is_wrong(session == nullptr ? "a command of no session" : "a command that is too short");
+        is_wrong(session == nullptr ? "a command has no session" : "a command is too short");
         return;
     }
     saw({Kind::command, position, timestamp, session->id(), as_text(message)});

@@ -101,7 +101,7 @@ archive::PersistentSubscriptionContext PersistentReader::make_context() {
             },
         .on_error =
             [this](const std::exception& error) {
-                if (is_alive()) tell(fmt::format("told: {}", error.what()));
+                if (is_alive()) tell(fmt::format("reported: {}", error.what()));
             }};
     if (options_.live_channel.empty()) has_joined_ = true;
     const bool may_resume = reader_ && reader_->position() >= 0 && reader_->is_on_the_way() &&

@@ -141,7 +141,7 @@ void Replicator::replicate(const Source& source) {
         archive().replicate(
             source.id(), kControlStream,
             fmt::format("aeron:udp?endpoint={}:8010", replication_.source.archive_host), params),
-        "a replication");
+        "a replication request");
     if (!id) return;
     ++replication_.replications;
     replication.id = *id;
@@ -200,19 +200,20 @@ void Replicator::await_end(Replication& replication) {
         if (!replication.is_stopped && the_run().now_ns() >= stop_ns) {
             replication.is_stopped = true;
             const auto outcome =
-                ask(archive().stop_replication(replication.id), "a replication's stop");
+                ask(archive().stop_replication(replication.id), "a request to stop a replication");
             if (outcome && outcome->ok()) {
                 replication.end_by_ns = the_run().now_ns() + kRecordingStopNs;
             }
             continue;
         }
         if (use().is_undisturbed && the_run().now_ns() > replication.end_by_ns) {
-            found(fmt::format("replication {} goes on after its stop", replication.id));
+            found(fmt::format("replication {} is still running after it was stopped",
+                              replication.id));
             return;
         }
         if (replication.entry && draw_chance(20)) {
             const auto position =
-                ask_for(archive().get_recording_position(replication.replica), "a position");
+                ask_for(archive().get_recording_position(replication.replica), "a position query");
             if (position && *position >= 0 && is_alive()) {
                 found(replication.entry->checker.acknowledged(*position));
             }
@@ -228,7 +229,8 @@ void Replicator::await_stop(Replication& replication) {
         pass(draw(0, 5'000) * 1'000'000);
         if (!can_go_on()) return;
         if (draw_chance(70)) {
-            ask(archive().stop_recording_by_identity(replication.replica), "a stop");
+            ask(archive().stop_recording_by_identity(replication.replica),
+                "a request to stop recording");
         }
     }
     const Entry& entry = replication.entry;
@@ -236,7 +238,7 @@ void Replicator::await_stop(Replication& replication) {
         the_run().now_ns() + (replication.is_merged ? 10 : 1) * kRecordingStopNs;
     while (can_go_on()) {
         const auto stop =
-            ask_for(archive().get_stop_position(replication.replica), "a stop position");
+            ask_for(archive().get_stop_position(replication.replica), "a stop position query");
         if (!stop || !is_alive()) return;
         if (*stop >= 0) {
             found(entry->checker.recovered(*stop, Loss::forbidden));
@@ -247,8 +249,8 @@ void Replicator::await_stop(Replication& replication) {
             return;
         }
         if (the_run().now_ns() > deadline_ns) {
-            the_run().violation(
-                fmt::format("replica {} goes on after its end", replication.replica));
+            the_run().violation(fmt::format(
+                "replica {} is still active after its replication ended", replication.replica));
             return;
         }
         pass(kReplicationLookNs);
@@ -266,7 +268,8 @@ void Replicator::check_end(const Source& source, const Replication& replication)
     };
     const auto stop = replication.entry ? replication.entry->stop : std::nullopt;
     if (stop && replication.asked_stop >= 0 && *stop > replication.asked_stop) {
-        wrong(fmt::format("went on to {}, beyond {}", *stop, replication.asked_stop));
+        wrong(fmt::format("continued to {}, beyond the requested stop position {}", *stop,
+                          replication.asked_stop));
     }
     const auto source_stop = source.entry->stop;
     if (stop && source_stop && replication.is_in_sync && *stop != *source_stop) {
@@ -284,7 +287,7 @@ void Replicator::check_end(const Source& source, const Replication& replication)
         stop ? *stop == replication.asked_stop : is_untold && replication.asked_stop >= 0;
     const bool is_source_live = !source_stop;
     if (!replication.is_in_sync && !is_at_stop && !is_source_live) {
-        wrong("has ended before its end");
+        wrong("ended before it was complete");
     }
 }
 
@@ -318,7 +321,7 @@ bool Replicator::complete(const Source& source) {
                                                 fmt::format("aeron:udp?endpoint={}:8010",
                                                             replication_.source.archive_host),
                                                 {.destination_recording_id = replication.replica}),
-                            "a replication");
+                            "a replication request");
     if (!id) return false;
     replication.id = *id;
     tell(fmt::format("completes {} in {}", source.id(), replication.replica));

@@ -89,7 +89,7 @@ void StreamProgram::serve(client::Aeron& aeron) {
     while (!should_end() && !aeron.is_closed()) idle(0);
     stop(work);
     if (aeron.is_closed() && is_alive() && has_driver(life)) {
-        the_run().violation(fmt::format("{} {}: the client has closed, although its driver lives",
+        the_run().violation(fmt::format("{} {}: the client closed although its driver is running",
                                         host().name(), name()));
     }
     publishers_.clear();

@@ -183,7 +183,7 @@ void StreamSubscriber::on_image_gone(const client::Image& image) {
     source.left_at = image.position();
     report(source.reader.on_image_gone());
     if (is_closing_ || !program_.has_driver()) return;
-    program_.tell(fmt::format("has no image of stream {:#x}{} session {} any more, from {} on",
+    program_.tell(fmt::format("lost its image of stream {:#x}{} session {} at position {}",
                               options_.key, options_.is_untethered ? " (untethered)" : "",
                               image.session_id(), image.position()));
     const std::string text = why_incomplete(source, image.position());
@@ -199,7 +199,7 @@ std::string StreamSubscriber::why_incomplete(const Source& source, std::int64_t 
     if (may_have_been_left_behind(source, position)) return {};
     if (session.is_open()) {
         if (may_have_timed_out(source)) return {};
-        return fmt::format("the image ends at message {}, but the stream goes on",
+        return fmt::format("the image ends at message {}, but the stream continues",
                            source.reader.next());
     }
     const auto missing = source.reader.finish(session.writer.sent());

@@ -17,7 +17,8 @@ std::string named(CommandId id) {
 }  // namespace
 
 void ExactlyOnceChecker::sent(CommandId id) {
-    TERN_ASSERT(commands_.size() < kMaxCommands, "a run sends fewer commands");
+    TERN_ASSERT(commands_.size() < kMaxCommands,
+                "the number of commands in a run is within the limit");
     const bool is_new = commands_.try_emplace(id).second;
     TERN_ASSERT(is_new, "a command is sent once");
 }
@@ -48,7 +49,7 @@ std::optional<std::string> ExactlyOnceChecker::applied(std::int32_t member,
 std::optional<std::string> ExactlyOnceChecker::check_step(std::int32_t member, std::int64_t from,
                                                           std::int64_t to, CommandId id) const {
     if (to <= from) {
-        return fmt::format("member {} applied {} at {}, though its state is at {} already", member,
+        return fmt::format("member {} applied {} at {}, but its state is already at {}", member,
                            named(id), to, from);
     }
     const auto next = history_.upper_bound(from);
@@ -69,7 +70,7 @@ std::optional<std::string> ExactlyOnceChecker::add_to_history(std::int32_t membe
     history_.emplace(log_position, id);
     const auto before = std::exchange(command->second.position, log_position);
     if (before) {
-        return fmt::format("member {} applied {} at {}, but it was applied at {} before", member,
+        return fmt::format("member {} applied {} at {}, but it was already applied at {}", member,
                            named(id), log_position, *before);
     }
     // New positions ascend, so a later command of the client that is in the history is out of

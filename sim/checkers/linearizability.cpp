@@ -355,7 +355,7 @@ std::string describe(std::string_view key, const Calls& calls, const Window& win
     for (const Call* call : calls) {
         if (window.shows(*call)) in_window.push_back(call);
     }
-    std::string text = fmt::format("key {:?}: no order explains", key);
+    std::string text = fmt::format("key {:?}: no linearization explains", key);
     const std::size_t hidden = in_window.size() - std::min(in_window.size(), kShownCalls);
     if (hidden > 0) text += fmt::format(" {} calls and", hidden);
     for (std::size_t i = hidden; i < in_window.size(); ++i) {
@@ -381,7 +381,7 @@ KvHistory::Verdict judge_key(std::string_view key, Calls calls) {
 
 KvHistory::CallId KvHistory::called(std::int32_t client, std::int64_t now_ns, KvOperation operation,
                                     std::string_view key, std::string_view value) {
-    TERN_ASSERT(calls_.size() < kMaxCalls, "a run makes fewer calls");
+    TERN_ASSERT(calls_.size() < kMaxCalls, "the number of calls in a run is within the limit");
     calls_.push_back({.client = client,
                       .operation = operation,
                       .key = std::string(key),
@@ -395,7 +395,8 @@ KvHistory::CallId KvHistory::called(std::int32_t client, std::int64_t now_ns, Kv
 std::optional<std::string> KvHistory::answered(CallId id, std::int64_t now_ns, KvStatus status,
                                                std::string_view value) {
     Call& call = calls_.at(id);
-    TERN_ASSERT(!call.answered_ns && now_ns >= call.called_ns, "one answer, after the call");
+    TERN_ASSERT(!call.answered_ns && now_ns >= call.called_ns,
+                "a call has one response, which comes after it");
     call.answered_ns = now_ns;
     call.status = status;
     call.got_value = value;

@@ -75,7 +75,7 @@ TEST_F(LinearizabilityTest, AStaleRead) {
     expect(kViolated);
     EXPECT_EQ(
         history_.check().finding,
-        R"(key "k": no order explains client 1 put "b" [4, 5] -> ok; client 2 get [6, 7] -> "a")");
+        R"(key "k": no linearization explains client 1 put "b" [4, 5] -> ok; client 2 get [6, 7] -> "a")");
 }
 
 TEST_F(LinearizabilityTest, ALostUpdate) {
@@ -88,7 +88,8 @@ TEST_F(LinearizabilityTest, AValueThatWasNeverPut) {
     put(0, 1, "a");
     get(2, 3, "z");
     expect(kViolated);
-    EXPECT_EQ(history_.check().finding, R"(key "k": no order explains client 2 get [2, 3] -> "z")");
+    EXPECT_EQ(history_.check().finding,
+              R"(key "k": no linearization explains client 2 get [2, 3] -> "z")");
 }
 
 TEST_F(LinearizabilityTest, AReadBeforeThePut) {
@@ -134,7 +135,7 @@ TEST_F(LinearizabilityTest, TheWindowMayBeginWithAnyValue) {
     remove(2, 3);
     remove(4, 5);
     EXPECT_EQ(history_.check().finding,
-              R"(key "k": no order explains client 3 delete [2, 3] -> ok; )"
+              R"(key "k": no linearization explains client 3 delete [2, 3] -> ok; )"
               "client 3 delete [4, 5] -> ok");
 }
 

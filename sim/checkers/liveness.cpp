@@ -10,7 +10,7 @@ std::optional<std::string> LivenessChecker::check(std::int64_t now_ns) {
     if (!since_ns_ || now_ns - *since_ns_ <= bound_ns_) return std::nullopt;
     const std::int64_t waited_ns = now_ns - *since_ns_;
     since_ns_.reset();
-    return fmt::format("{}: awaited for {} after faults stopped, the bound is {}", awaited_,
+    return fmt::format("{}: still waiting {} after the faults stopped; the limit is {}", awaited_,
                        format_duration_ns(waited_ns), format_duration_ns(bound_ns_));
 }
 

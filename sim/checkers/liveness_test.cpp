@@ -31,7 +31,7 @@ TEST_F(LivenessTest, AcceptsServiceWithinTheBound) {
 TEST_F(LivenessTest, FindsServiceThatDoesNotComeOnce) {
     checker_.faults_stopped(100 * kSecond);
     EXPECT_EQ(checker_.check(111 * kSecond),
-              "a client is served: awaited for 11s after faults stopped, the bound is 10s");
+              "a client is served: still waiting 11s after the faults stopped; the limit is 10s");
     EXPECT_EQ(checker_.check(112 * kSecond), std::nullopt);
 }
 

@@ -10,7 +10,7 @@
 namespace tern::sim {
 
 void LogChecker::started(std::int32_t member, std::int64_t position) {
-    TERN_ASSERT(position >= 0 && position % kBlockLength == 0, "a position between two frames");
+    TERN_ASSERT(position >= 0 && position % kBlockLength == 0, "a position on a frame boundary");
     positions_[member] = position;
 }
 
@@ -19,13 +19,13 @@ std::optional<std::string> LogChecker::committed(std::int32_t member, std::int64
     const auto length = static_cast<std::int64_t>(bytes.size());
     TERN_ASSERT(position >= 0 && position % kBlockLength == 0 && length % kBlockLength == 0,
                 "whole frames");
-    TERN_ASSERT(position + length <= kMaxLogLength, "a run writes a shorter log");
+    TERN_ASSERT(position + length <= kMaxLogLength, "the log's length is within the limit");
     const auto expected = positions_.find(member);
     TERN_ASSERT(expected != positions_.end(), "a member starts before it commits");
     const std::int64_t before = std::exchange(expected->second, position + length);
     if (position != before) {
-        return fmt::format("member {} commits from {} on, though it stood at {}", member, position,
-                           before);
+        return fmt::format("member {} commits from position {}, but its commit position was {}",
+                           member, position, before);
     }
     if (position + length > commit_position_) {
         commit_position_ = position + length;
@@ -38,8 +38,8 @@ std::optional<std::string> LogChecker::committed(std::int32_t member, std::int64
         Block& block = blocks_[static_cast<std::size_t>(position / kBlockLength)];
         if (block.member == kNobody) block = {hash, member};
         if (block.hash == hash) continue;
-        return fmt::format("member {} commits other bytes at {} than member {} did", member,
-                           position, block.member);
+        return fmt::format("member {} commits bytes at {} that differ from those of member {}",
+                           member, position, block.member);
     }
     return std::nullopt;
 }

@@ -52,7 +52,7 @@ TEST_F(LogCheckerTest, FindsTheFirstDifference) {
         log_[offset] ^= std::byte{0x10};
         EXPECT_THAT(try_commit(1, 0, 1024),
                     Optional(AllOf(HasSubstr(fmt::format("at {} ", offset / 32 * 32)),
-                                   HasSubstr("member 1"), HasSubstr("than member 0"))));
+                                   HasSubstr("member 1"), HasSubstr("those of member 0"))));
         log_[offset] ^= std::byte{0x10};
         checker_ = fresh;
     }
@@ -61,20 +61,22 @@ TEST_F(LogCheckerTest, FindsTheFirstDifference) {
 TEST_F(LogCheckerTest, FindsAMemberThatChangesItsOwnLogInARestart) {
     log_[960] ^= std::byte{1};
     checker_.started(0, 512);
-    EXPECT_THAT(try_commit(0, 512, 1024), Optional(HasSubstr("at 960 than member 0")));
+    EXPECT_THAT(try_commit(0, 512, 1024),
+                Optional(HasSubstr("at 960 that differ from those of member 0")));
 }
 
 TEST_F(LogCheckerTest, FindsADifferenceToWhatAnotherMemberCommittedFirst) {
     commit(1, 0, 2048);
     log_[1500] ^= std::byte{1};
-    EXPECT_THAT(try_commit(0, 1024, 2048), Optional(HasSubstr("at 1472 than member 1")));
+    EXPECT_THAT(try_commit(0, 1024, 2048),
+                Optional(HasSubstr("at 1472 that differ from those of member 1")));
 }
 
 TEST_F(LogCheckerTest, FindsACommitThatGoesBackOrLeavesAGap) {
     LogChecker gap = checker_;
-    EXPECT_THAT(try_commit(0, 992, 1056), Optional(HasSubstr("though it stood at 1024")));
+    EXPECT_THAT(try_commit(0, 992, 1056), Optional(HasSubstr("its commit position was 1024")));
     EXPECT_THAT(gap.committed(0, 1056, ConstBytes(log_).first(32)),
-                Optional(HasSubstr("though it stood at 1024")));
+                Optional(HasSubstr("its commit position was 1024")));
 }
 
 TEST_F(LogCheckerTest, FindsALeaderWithoutAllThatWasCommitted) {

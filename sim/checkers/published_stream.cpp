@@ -28,22 +28,23 @@ std::optional<std::string> PublishedStreamReader::on_message(ConstBytes message,
     const StreamHeader& header = *verified;
     const auto finding = [&](std::string_view what) {
         return fmt::format(
-            "message {} of publication {}, which ends at {}, {}; the one before was "
-            "{} of publication {}, which ended at {}",
+            "message {} of publication {}, which ends at {}, {}; the previous one was message {} "
+            "of publication {}, which ended at {}",
             header.sequence, header.session, position, what, static_cast<std::int64_t>(next_) - 1,
             last_ ? static_cast<std::int64_t>(last_->publication) : -1, this->position());
     };
     if (header.stream_key != stream_->key() || header.session >= stream_->publications()) {
-        return finding("is of another stream");
+        return finding("belongs to another stream");
     }
     const auto& stream = stream_->up_to(header.session);
     const PublishedStream::Message expected{position, header.session};
     if (header.sequence >= stream.size() || stream[header.sequence] != expected) {
-        return finding("was not sent there");
+        return finding("was not sent at that position");
     }
-    if (!may_begin_anywhere_ && header.sequence < next_) return finding("was delivered before");
-    if (!may_begin_anywhere_ && header.sequence > next_) return finding("comes too early");
-    if (!may_begin_anywhere_ && !is_of(stream)) return finding("does not continue what was before");
+    if (!may_begin_anywhere_ && header.sequence < next_) return finding("was already delivered");
+    if (!may_begin_anywhere_ && header.sequence > next_) return finding("arrived too early");
+    if (!may_begin_anywhere_ && !is_of(stream))
+        return finding("does not follow the previous message");
     may_begin_anywhere_ = false;
     next_ = header.sequence + 1;
     last_ = expected;

@@ -33,9 +33,10 @@ TEST_F(PublishedStreams, AreReadInOrderAndOnce) {
     const auto sent = send(3);
     PublishedStreamReader reader(stream_);
     EXPECT_EQ(reader.on_message(sent[0], kFrame), std::nullopt);
-    EXPECT_THAT(reader.on_message(sent[0], kFrame), Optional(HasSubstr("was delivered before")));
-    EXPECT_THAT(reader.on_message(sent[2], 3 * kFrame), Optional(HasSubstr("comes too early")));
-    EXPECT_THAT(reader.on_message(sent[1], 3 * kFrame), Optional(HasSubstr("was not sent there")));
+    EXPECT_THAT(reader.on_message(sent[0], kFrame), Optional(HasSubstr("was already delivered")));
+    EXPECT_THAT(reader.on_message(sent[2], 3 * kFrame), Optional(HasSubstr("arrived too early")));
+    EXPECT_THAT(reader.on_message(sent[1], 3 * kFrame),
+                Optional(HasSubstr("was not sent at that position")));
     EXPECT_EQ(reader.on_message(sent[1], 2 * kFrame), std::nullopt);
     EXPECT_FALSE(reader.is_complete());
     EXPECT_EQ(reader.on_message(sent[2], 3 * kFrame), std::nullopt);
@@ -59,7 +60,7 @@ TEST_F(PublishedStreams, AreContinuedByAnotherPublication) {
     }
     EXPECT_EQ(live.on_message(first[2], 3 * kFrame), std::nullopt);
     EXPECT_FALSE(live.is_on_the_way());
-    EXPECT_THAT(live.on_message(second[1], 4 * kFrame), Optional(HasSubstr("does not continue")));
+    EXPECT_THAT(live.on_message(second[1], 4 * kFrame), Optional(HasSubstr("does not follow")));
     for (std::size_t i = 0; i < 3; ++i) {
         EXPECT_EQ(reader.on_message(second[i], static_cast<std::int64_t>(i + 3) * kFrame),
                   std::nullopt);
@@ -71,7 +72,7 @@ TEST_F(PublishedStreams, MayBeReadFromAnywhere) {
     const auto sent = send(3);
     PublishedStreamReader reader(stream_, PublishedStreamReader::From::anywhere);
     EXPECT_EQ(reader.on_message(sent[1], 2 * kFrame), std::nullopt);
-    EXPECT_THAT(reader.on_message(sent[1], 2 * kFrame), Optional(HasSubstr("before")));
+    EXPECT_THAT(reader.on_message(sent[1], 2 * kFrame), Optional(HasSubstr("already delivered")));
     EXPECT_EQ(reader.on_message(sent[2], 3 * kFrame), std::nullopt);
 }
 

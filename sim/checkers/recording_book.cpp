@@ -56,7 +56,7 @@ std::optional<std::string> RecordingBook::seen(const RecordingDescriptor& now) {
             of_announced_.insert(now.recording_id);
             return std::nullopt;
         }
-        return fmt::format("recording {}: of stream {} session {}, which nobody has published",
+        return fmt::format("recording {} has stream {} session {}, which was never published",
                            now.recording_id, now.stream_id, now.session_id);
     }
     const auto entry = std::make_shared<KnownRecording>(
@@ -72,17 +72,17 @@ std::optional<std::string> RecordingBook::check(KnownRecording& known,
                                                 const RecordingDescriptor& now) const {
     if (known.is_entry_doubtful || known.is_unsettled || !known.is_free()) return std::nullopt;
     if (now.stream_id != known.descriptor.stream_id) {
-        return fmt::format("recording {}: of stream {}, but was of stream {}", now.recording_id,
-                           now.stream_id, known.descriptor.stream_id);
+        return fmt::format("recording {} has stream {}, but previously had stream {}",
+                           now.recording_id, now.stream_id, known.descriptor.stream_id);
     }
     if (now.start_position != known.checker.start_position()) {
-        return fmt::format("recording {}: starts at {}, but should at {}", now.recording_id,
+        return fmt::format("recording {} starts at {}, but should start at {}", now.recording_id,
                            now.start_position, known.checker.start_position());
     }
     if (now.stop_position < 0) return std::nullopt;
     if (known.stop && *known.stop != now.stop_position) {
-        return fmt::format("recording {}: stopped at {}, but had at {}", now.recording_id,
-                           now.stop_position, *known.stop);
+        return fmt::format("recording {} has stop position {}, but previously had {}",
+                           now.recording_id, now.stop_position, *known.stop);
     }
     known.stop = now.stop_position;
     if (known.is_doubtful) return std::nullopt;

@@ -34,8 +34,9 @@ class RecordingBookTest : public ::testing::Test {
 TEST_F(RecordingBookTest, FindsAnotherStopThanBeforeAndAStreamOfNobody) {
     publish(1);
     EXPECT_EQ(book_.seen(recording_of(1, 512)), std::nullopt);
-    EXPECT_THAT(book_.seen(recording_of(1, 768)), Optional(HasSubstr("stopped at 768, but had")));
-    EXPECT_THAT(book_.seen(recording_of(2, 0)), Optional(HasSubstr("nobody has published")));
+    EXPECT_THAT(book_.seen(recording_of(1, 768)),
+                Optional(HasSubstr("stop position 768, but previously had")));
+    EXPECT_THAT(book_.seen(recording_of(2, 0)), Optional(HasSubstr("was never published")));
 }
 
 TEST_F(RecordingBookTest, RecordingsFromBeforeALossyCrashProveNothingWheneverTheyAreSeen) {
@@ -59,7 +60,8 @@ TEST_F(RecordingBookTest, TheCatalogOfALossyCrashIsRightWhereItWasSynced) {
     publish(1);
     EXPECT_EQ(book_.seen(recording_of(1, 512)), std::nullopt);
     book_.host_crashed(0, 1);
-    EXPECT_THAT(book_.seen(recording_of(1, 256)), Optional(HasSubstr("stopped at 256, but had")));
+    EXPECT_THAT(book_.seen(recording_of(1, 256)),
+                Optional(HasSubstr("stop position 256, but previously had")));
     book_.host_crashed(0, 0);
     EXPECT_EQ(book_.seen(recording_of(1, 256)), std::nullopt);
 }

@@ -60,7 +60,7 @@ std::optional<std::string> ReplayChecker::replayed(ConstBytes message, std::int6
 std::optional<std::string> ReplayChecker::finished(std::int64_t position) const {
     if (auto found = named(reader_.finish(writer_->sent_up_to(position)))) return found;
     if (end_ <= position) return std::nullopt;
-    return named(fmt::format("a replay up to {} went on to {}", position, end_));
+    return named(fmt::format("a replay up to {} continued to {}", position, end_));
 }
 
 }  // namespace tern::sim

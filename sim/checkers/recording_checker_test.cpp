@@ -57,7 +57,7 @@ TEST_F(RecordingCheckerTest, ExpectsTheFirstMessageThatBeginsInTheReplay) {
 TEST_F(RecordingCheckerTest, FindsAReplayThatBeginsWithTheWrongMessage) {
     for (const std::uint64_t first : {1U, 3U}) {
         EXPECT_THAT(replay(2 * kFrame).replayed(message(first), end_of(first)),
-                    Optional(AllOf(HasSubstr("recording 33"), HasSubstr("2 was due"))));
+                    Optional(AllOf(HasSubstr("recording 33"), HasSubstr("expected 2"))));
     }
 }
 
@@ -75,7 +75,7 @@ TEST_F(RecordingCheckerTest, FindsAReplayThatEndsTooEarlyOrTooLate) {
     auto checker = replay(2 * kFrame);
     feed(checker, 2, 6);
     EXPECT_THAT(checker.finished(7 * kFrame), Optional(HasSubstr("before message 6")));
-    EXPECT_THAT(checker.finished(5 * kFrame), Optional(HasSubstr("went on to 768")));
+    EXPECT_THAT(checker.finished(5 * kFrame), Optional(HasSubstr("continued to 768")));
 }
 
 TEST_F(RecordingCheckerTest, FollowsThePublicationThatContinuesIt) {

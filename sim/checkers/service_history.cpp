@@ -57,7 +57,7 @@ std::optional<std::string> ServiceHistory::applied(std::int32_t member, const Se
 std::optional<std::string> ServiceHistory::check_known(const ServiceEvent& event,
                                                        std::int64_t from) const {
     if (event.log_position <= from) {
-        return fmt::format("{}, though it is at {} already", named(event), from);
+        return fmt::format("{}, but the service is already at {}", named(event), from);
     }
     const auto next = events_.upper_bound(from);
     if (next == events_.end() || is_same(next->second.view(next->first), event)) {
@@ -72,7 +72,7 @@ std::optional<std::string> ServiceHistory::check_new(const ServiceEvent& event) 
     const bool is_open = session != sessions_.end() && session->second;
     switch (event.kind) {
         case ServiceEvent::Kind::open:
-            if (session != sessions_.end()) return named(event) + ", which was open before";
+            if (session != sessions_.end()) return named(event) + ", which was already open";
             sessions_[event.id] = true;
             return std::nullopt;
         case ServiceEvent::Kind::close:
@@ -88,7 +88,7 @@ std::optional<std::string> ServiceHistory::check_new(const ServiceEvent& event) 
             break;
     }
     const auto expected = expected_.find({event.kind, event.id});
-    if (expected == expected_.end()) return named(event) + ", which nobody asked for";
+    if (expected == expected_.end()) return named(event) + ", which was never requested";
     if (std::exchange(expected->second, true)) return named(event) + ", for the second time";
     --pending_;
     return std::nullopt;

@@ -44,7 +44,7 @@ TEST(ServiceHistory, FindsAnEventThatIsLeftOut) {
 TEST(ServiceHistory, FindsAnEventThatIsAppliedAgain) {
     ServiceHistory history = some_history();
     EXPECT_EQ(history.applied(0, {Kind::command, 128, 2, 7, "put"}),
-              "member 0: command of session 7 at 128, though it is at 128 already");
+              "member 0: command of session 7 at 128, but the service is already at 128");
 }
 
 TEST(ServiceHistory, FindsSessionsThatARestartHasForgotten) {
@@ -55,7 +55,7 @@ TEST(ServiceHistory, FindsSessionsThatARestartHasForgotten) {
 TEST(ServiceHistory, FindsWhatASessionMayNot) {
     ServiceHistory history = some_history();
     EXPECT_EQ(history.applied(0, {Kind::open, 192, 3, 7}),
-              "member 0: open of session 7 at 192, which was open before");
+              "member 0: open of session 7 at 192, which was already open");
     EXPECT_EQ(history.applied(0, {Kind::close, 256, 3, 7}), std::nullopt);
     EXPECT_EQ(history.applied(0, {Kind::command, 320, 3, 7, "put"}),
               "member 0: command of session 7 at 320, which is not open");
@@ -76,7 +76,7 @@ TEST(ServiceHistory, TimersAndMessagesComeOnce) {
     EXPECT_EQ(history.applied(0, {Kind::timer, 320, 3, 5}),
               "member 0: timer 5 at 320, for the second time");
     EXPECT_EQ(history.applied(0, {Kind::message, 384, 3, 6}),
-              "member 0: message 6 at 384, which nobody asked for");
+              "member 0: message 6 at 384, which was never requested");
 }
 
 }  // namespace

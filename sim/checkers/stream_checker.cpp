@@ -10,8 +10,9 @@
 namespace tern::sim {
 
 void StreamWriter::accepted(std::int64_t begin, std::int64_t end) {
-    TERN_ASSERT(ends_.size() < kMaxMessages, "a run sends fewer messages on one stream");
-    TERN_ASSERT(begin >= position() && end > begin, "an accepted message moves the position");
+    TERN_ASSERT(ends_.size() < kMaxMessages,
+                "the number of messages on a stream is within the limit");
+    TERN_ASSERT(begin >= position() && end > begin, "an accepted message advances the position");
     begins_.push_back(begin);
     ends_.push_back(end);
 }
@@ -56,9 +57,9 @@ std::optional<std::string> StreamReader::on_image(std::optional<std::uint64_t> f
     has_image_ = true;
     may_skip_ = gaps_ == Gaps::any || !first;
     const std::uint64_t before = std::exchange(next_, first.value_or(next_));
-    if (had_one) return finding("a second image while the first is there");
+    if (had_one) return finding("a second image appeared while the first is still open");
     if (next_ < before) {
-        return finding(fmt::format("an image goes back to {}, {} was due", next_, before));
+        return finding(fmt::format("an image goes back to message {}; expected {}", next_, before));
     }
     return std::nullopt;
 }
@@ -66,7 +67,7 @@ std::optional<std::string> StreamReader::on_image(std::optional<std::uint64_t> f
 std::optional<std::string> StreamReader::on_image_gone() {
     const bool had_one = has_image_;
     has_image_ = false;
-    if (!had_one) return finding("an image is gone that was not there");
+    if (!had_one) return finding("an image became unavailable that was never available");
     return std::nullopt;
 }
 
@@ -93,10 +94,11 @@ std::optional<std::string> StreamReader::check_order(std::uint64_t sequence) con
     if (sequence > next_) {
         const std::uint64_t due = first_due(next_);
         if (sequence <= due) return std::nullopt;
-        return finding(fmt::format("gap: message {} came where {} was due, which ends at {}",
-                                   sequence, due, writer_->end_of(due)));
+        return finding(
+            fmt::format("gap: received message {}, but expected message {}, which ends at {}",
+                        sequence, due, writer_->end_of(due)));
     }
-    return finding(fmt::format("message {} {}, {} was due", sequence,
+    return finding(fmt::format("message {} {}; expected {}", sequence,
                                sequence + 1 == next_ ? "repeated" : "repeated or out of order",
                                next_));
 }

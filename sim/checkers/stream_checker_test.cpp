@@ -82,7 +82,7 @@ TEST_F(StreamCheckerTest, SaysWhereAMessageIsDamaged) {
     Message damaged = sent_[5];
     std::fill(damaged.begin() + 1344, damaged.begin() + 2688, std::byte{});
     EXPECT_THAT(reader_.on_message(damaged),
-                Optional(AllOf(HasSubstr("says it is 5"), HasSubstr("from byte 1344 on"))));
+                Optional(AllOf(HasSubstr("sequence number 5"), HasSubstr("from byte 1344 on"))));
 }
 
 TEST_F(StreamCheckerTest, FindsTruncatedAndLengthenedMessages) {
@@ -106,7 +106,8 @@ TEST_F(StreamCheckerTest, FindsMessagesOfOthers) {
 TEST_F(StreamCheckerTest, FindsAGapOnce) {
     start();
     read(0, 3);
-    EXPECT_THAT(reader_.on_message(sent_[4]), Optional(HasSubstr("gap: message 4 came where 3")));
+    EXPECT_THAT(reader_.on_message(sent_[4]),
+                Optional(HasSubstr("gap: received message 4, but expected message 3")));
     read(5, 10);
 }
 
@@ -118,7 +119,8 @@ TEST_F(StreamCheckerTest, FindsAGapAtTheBeginning) {
 TEST_F(StreamCheckerTest, FindsARepeatAndAReorder) {
     start();
     read(0, 3);
-    EXPECT_THAT(reader_.on_message(sent_[2]), Optional(HasSubstr("message 2 repeated, 3 was due")));
+    EXPECT_THAT(reader_.on_message(sent_[2]),
+                Optional(HasSubstr("message 2 repeated; expected 3")));
     EXPECT_THAT(reader_.on_message(sent_[0]), Optional(HasSubstr("out of order")));
 }
 
@@ -160,7 +162,7 @@ TEST_F(StreamCheckerTest, AnImageNeverBeginsBeforeWhatWasReadAlready) {
     start();
     read(0, 4);
     EXPECT_EQ(reader_.on_image_gone(), std::nullopt);
-    EXPECT_THAT(reader_.on_image(3), Optional(HasSubstr("goes back to 3, 4 was due")));
+    EXPECT_THAT(reader_.on_image(3), Optional(HasSubstr("goes back to message 3; expected 4")));
 }
 
 TEST_F(StreamCheckerTest, WhatIsAbandonedIsNotMissed) {
@@ -177,7 +179,7 @@ TEST_F(StreamCheckerTest, BesidesWhatIsAbandonedAllIsMissed) {
     start();
     read(0, 3);
     writer_.abandon(3);
-    EXPECT_THAT(reader_.on_message(sent_[5]), Optional(HasSubstr("came where 4 was due")));
+    EXPECT_THAT(reader_.on_message(sent_[5]), Optional(HasSubstr("but expected message 4")));
 }
 
 TEST_F(StreamCheckerTest, TellsTheFirstMessageOfWhoJoinsInTheMiddle) {

@@ -39,7 +39,7 @@ std::string describe_damage(ConstBytes message, const StreamHeader& header) {
     const auto differ = std::mismatch(message.begin() + kMinStreamMessageLength, message.end(),
                                       intact.begin() + kMinStreamMessageLength);
     if (differ.first == message.end()) return "a message with a damaged header";
-    return fmt::format("a message of {} bytes that says it is {} is damaged from byte {} on",
+    return fmt::format("a message of {} bytes with sequence number {} is corrupt from byte {}",
                        message.size(), header.sequence, differ.first - message.begin());
 }
 
@@ -64,15 +64,16 @@ ConstBytes StreamPayload::make(std::uint64_t sequence, std::size_t length) {
 
 std::expected<StreamHeader, std::string> StreamPayload::verify(ConstBytes message) {
     if (message.size() < kMinStreamMessageLength || message.size() > kMaxStreamMessageLength) {
-        return std::unexpected(fmt::format("a message of {} bytes", message.size()));
+        return std::unexpected(
+            fmt::format("a message has the invalid length of {} bytes", message.size()));
     }
     const auto header = load<StreamHeader>(message.data());
     if (header.hash != hash_of_message(message)) {
         return std::unexpected(describe_damage(message, header));
     }
     if (header.length != message.size()) {
-        return std::unexpected(fmt::format("message {} of {} bytes says it has {}", header.sequence,
-                                           message.size(), header.length));
+        return std::unexpected(fmt::format("message {} has {} bytes, but its header says {}",
+                                           header.sequence, message.size(), header.length));
     }
     return header;
 }

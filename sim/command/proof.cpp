@@ -62,7 +62,8 @@ std::optional<Finding> find(const FaultInfo& fault, const ProofOptions& options)
 bool prove_that_faults_are_found(const ProofOptions& options) {
     std::size_t missed = 0;
     std::size_t found = 0;
-    fmt::print("{:<36} {:<10} {:<10} {:>5}  {}\n", "fault", "room", "found by", "seeds", "as");
+    fmt::print("{:<36} {:<10} {:<10} {:>5}  {}\n", "fault", "layer", "found by", "seeds",
+               "violation");
     for (const FaultInfo& fault : kFaults) {
         if (options.only && fault.fault != *options.only) continue;
         const auto finding = find(fault, options);
@@ -83,7 +84,7 @@ bool prove_that_faults_are_found(const ProofOptions& options) {
 #else
 
 bool prove_that_faults_are_found(const ProofOptions& /*options*/) {
-    throw Error("this build has no planted faults; those of the presets sim and debug do");
+    throw Error("this build has no planted faults; build with the preset sim or debug");
 }
 
 #endif

@@ -86,10 +86,10 @@ bool run_one(const Options& options) {
         if (options.is_hashing) {
             fmt::print("{} {} {:016x}\n", scenario->name, report.seed, report.hash);
         } else if (report.is_good()) {
-            fmt::print("{} seed {}: good; {:.1f} virtual s, {} events, hash {:016x}\n",
+            fmt::print("{} seed {}: passed; {:.1f} virtual s, {} events, hash {:016x}\n",
                        scenario->name, report.seed, static_cast<double>(report.virtual_ns) / 1e9,
                        report.event_count, report.hash);
-            fmt::print("drawn from the seed: {}\n", report.drawn_options);
+            fmt::print("options chosen by the seed: {}\n", report.drawn_options);
         }
         if (!report.is_good()) fmt::print("{}", describe(*scenario, report));
         is_good = is_good && report.is_good();
@@ -126,8 +126,9 @@ void count_result(const Scenario& scenario, const Options& options, std::uint64_
     if (result.text) {
         fmt::print("{}\n", result.text->substr(1));
     } else {
-        fmt::print("{} seed {}: the process died: {}\nagain: tern sim --scenario {} --seed {}\n\n",
-                   scenario.name, seed, result.death, scenario.name, seed);
+        fmt::print(
+            "{} seed {}: the process died: {}\nto reproduce: tern sim --scenario {} --seed {}\n\n",
+            scenario.name, seed, result.death, scenario.name, seed);
     }
 }
 
@@ -178,7 +179,7 @@ bool run(Options& options) {
         planted_fault.store(*fault);
 #else
         throw Error(
-            "--plant: this build has no planted faults; those of the presets sim and debug do");
+            "--plant: this build has no planted faults; build with the preset sim or debug");
 #endif
     }
     if (options.seed) return run_one(options);
@@ -207,61 +208,64 @@ bool run(Options& options) {
 
 void add_sim_command(tools::Command& tern) {
     tools::Command command = tern.add_command(
-        "sim",
-        "Run the stack in a simulated world: virtual time, faults, every choice from a seed");
+        "sim", "Run deterministic simulations with virtual time and injected faults");
     auto options = std::make_shared<Options>();
     command.footer(
         "Examples:\n"
-        "  tern sim                                     100 fresh seeds of each scenario\n"
-        "  tern sim --scenario streams --seeds 2000     many of one\n"
-        "  tern sim --scenario streams --seed 42        one again, e.g. one that failed\n"
-        "  tern sim --scenario streams --seed 42 --trace story.txt\n"
+        "  tern sim                                     # run 100 new seeds of each scenario\n"
+        "  tern sim --scenario streams --seeds 2000     # run many seeds of one scenario\n"
+        "  tern sim --scenario streams --seed 42        # rerun one seed, such as one that failed\n"
+        "  tern sim --scenario streams --seed 42 --trace trace.txt\n"
         "  tern sim --scenario archive --seed 42 --disks /tmp/disks\n"
         "  tern archive-tool /tmp/disks/alpha/archive describe\n");
-    command.add_flag("--list", options->is_listing, "Tell the scenarios and end");
-    command.add_option("--scenario", options->scenario, "One of --list; all when it is not given")
+    command.add_flag("--list", options->is_listing, "List the scenarios and exit");
+    command
+        .add_option("--scenario", options->scenario,
+                    "The scenario to run (see --list); default: all")
         .check([](const std::string& name) {
             return find_scenario(name) != nullptr ? std::string()
-                                                  : "no scenario '" + name + "'; see --list";
+                                                  : "unknown scenario '" + name + "'; see --list";
         });
-    command.add_option("--minutes", options->minutes, "Virtual minutes of each run")
+    command.add_option("--minutes", options->minutes, "Length of each run, in virtual minutes")
         .in_range(0.01, 10'000.0)
         .show_default();
-    command.add_option("--seed", options->seed, "Run this seed alone");
+    command.add_option("--seed", options->seed, "Run only this seed");
     command
-        .add_option(
-            "--seeds", options->seeds,
-            fmt::format("How many seeds; {}, with --prove {}", kDefaultSeeds, kDefaultProofSeeds))
+        .add_option("--seeds", options->seeds,
+                    fmt::format("Number of seeds; default: {}, or {} with --prove", kDefaultSeeds,
+                                kDefaultProofSeeds))
         .excludes("--seed");
-    command.add_option("--first-seed", options->first_seed, "Seeds from here on, not fresh ones")
+    command
+        .add_option("--first-seed", options->first_seed,
+                    "Run consecutive seeds from this one instead of new seeds")
         .excludes("--seed");
-    command.add_option("--jobs", options->jobs, "Processes at once; 0: as many as processors")
+    command.add_option("--jobs", options->jobs, "Number of parallel processes; 0: one per CPU")
         .in_range(0, 1024)
         .show_default();
-    command.add_flag("--stop", options->is_stopping, "End at the first seed that fails");
+    command.add_flag("--stop", options->is_stopping, "Stop at the first seed that fails");
     command.add_flag("--hash", options->is_hashing,
-                     "One line for each seed: the hash of its events");
+                     "Print the hash of each seed's events, one per line");
     command
         .add_option("--trace", options->trace,
-                    "Write what happens to this file; '-': to the output")
+                    "Write a trace of the run to this file; '-': standard output")
         .needs("--seed");
     command
-        .add_flag("--events", options->is_tracing_events, "Trace every event, not the story only")
+        .add_flag("--events", options->is_tracing_events,
+                  "Also trace low-level events, such as datagrams and file writes")
         .needs("--trace");
     command
         .add_option("--disks", options->disks,
-                    "Leave what the hosts have on their disks at the end in this directory")
+                    "Save the final contents of the hosts' disks in this directory")
         .needs("--seed");
     command
         .add_option("--plant", options->planted,
-                    "Make a mistake on purpose (test builds only), to see it found")
+                    "Inject this bug, to check that it is detected (test builds only)")
         .check([](const std::string& name) {
-            return parse_fault(name) ? std::string() : "no planted fault '" + name + "'";
+            return parse_fault(name) ? std::string() : "unknown planted fault '" + name + "'";
         });
-    command.add_flag(
-        "--prove", options->is_proving,
-        "Plant every mistake, or the one of --plant, and tell how many seeds find it (test "
-        "builds)");
+    command.add_flag("--prove", options->is_proving,
+                     "Inject each bug in turn, or the one given with --plant, and report how many "
+                     "seeds it takes to detect it (test builds only)");
     command.run_for_code(
         [options] { return run(*options) ? tools::kExitSuccess : tools::kExitFailure; });
 }

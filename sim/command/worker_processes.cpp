@@ -74,7 +74,7 @@ class Workers {
   private:
     void start(Worker& worker) {
         std::array<int, 2> ends{};
-        if (::pipe(ends.data()) != 0) fail("make a pipe");
+        if (::pipe(ends.data()) != 0) fail("create a pipe");
         std::fflush(nullptr);
         worker.pid = ::fork();
         if (worker.pid < 0) fail("start a process");

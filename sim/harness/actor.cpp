@@ -20,7 +20,7 @@ Actor::Actor(Run& run, virtual_world::Host& host, std::string name)
 Actor::~Actor() { TERN_ASSERT(!is_alive(), "an actor is killed before it is destroyed"); }
 
 void Actor::start() {
-    TERN_ASSERT(!is_running(), "an actor has one life at a time");
+    TERN_ASSERT(!is_running(), "an actor is started only when it is not running");
     process_ = &host_.start(name_);
     is_asked_to_end_ = false;
     ++lives_;
@@ -36,7 +36,7 @@ void Actor::main() {
         if (is_alive()) on_error(error);
     }
     if (!is_alive()) return;
-    tell("ends");
+    tell("exits");
     const std::size_t mappings = process_->open_mappings();
     const std::size_t sockets = process_->open_sockets();
     if (mappings + sockets > 0) {
@@ -62,7 +62,7 @@ void Actor::idle(int work_count) {
 }
 
 void Actor::ask_to_end() {
-    if (is_running()) tell("is asked to end");
+    if (is_running()) tell("is asked to stop");
     is_asked_to_end_ = true;
 }
 

@@ -131,7 +131,8 @@ bool CountingClient::offer(std::int64_t value) {
 
 void CountingClient::on_answer(ConstBytes payload) {
     if (payload.size() != sizeof(std::int64_t)) {
-        findings_.push_back(fmt::format("an answer of {} bytes", payload.size()));
+        findings_.push_back(
+            fmt::format("a response has the unexpected length of {} bytes", payload.size()));
         return;
     }
     const auto total = load<std::int64_t>(payload.data());

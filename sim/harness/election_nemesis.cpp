@@ -130,8 +130,8 @@ void ElectionNemesis::cut_off(const Host& victim, std::int64_t duration_ns) {
     }
     auto& network = run_.world().network();
     for (const auto& [from, to] : cuts) network.block(from, to);
-    run_.tell(fmt::format("{} is cut off{}{}", victim.name(), hears ? ", but hears" : "",
-                          is_heard ? ", but is heard" : ""));
+    run_.tell(fmt::format("{} is cut off{}{}", victim.name(), hears ? ", but can receive" : "",
+                          is_heard ? ", but can send" : ""));
     last(duration_ns, [&network, cuts] {
         for (const auto& [from, to] : cuts) network.unblock(from, to);
     });
@@ -144,7 +144,7 @@ void ElectionNemesis::slow_down(const Host& victim, std::int64_t duration_ns) {
     link.delay_ns = {0, std::min(duration_ns, heartbeat_timeout_ns_)};
     const auto others = others_of(victim);
     for (const HostIndex other : others) network.set_link(victim.index(), other, link);
-    run_.tell(victim.name() + " is slow to be heard");
+    run_.tell(victim.name() + ": outgoing datagrams are delayed");
     last(duration_ns, [this, &network, others, from = victim.index()] {
         for (const HostIndex other : others) {
             network.set_link(from, other, run_.faults().world.network.link);

@@ -5,13 +5,14 @@
 namespace tern::sim {
 
 std::optional<std::string> Ledger::answered(std::int64_t total) {
-    if (pending_.empty()) return fmt::format("an answer, {}, to no command", total);
+    if (pending_.empty())
+        return fmt::format("received the response {} with no command pending", total);
     const std::int64_t expected = total_ + pending_.front();
     pending_.pop_front();
     ++count_;
     total_ = total;
     if (total == expected) return std::nullopt;
-    return fmt::format("the answer to command {} is {}, not {}", count_, total, expected);
+    return fmt::format("the response to command {} is {}; expected {}", count_, total, expected);
 }
 
 std::optional<std::string> Ledger::recovered(std::int64_t total) {
@@ -23,8 +24,10 @@ std::optional<std::string> Ledger::recovered(std::int64_t total) {
     pending_.clear();
     total_ = total;
     if (possible == total) return std::nullopt;
-    return fmt::format("recovered {}, but {} was acknowledged, and {} with all {} open commands",
-                       total, acknowledged, possible, open);
+    return fmt::format(
+        "recovered a total of {}; expected between the acknowledged {} and {}, which includes all "
+        "{} pending commands",
+        total, acknowledged, possible, open);
 }
 
 }  // namespace tern::sim

@@ -49,7 +49,7 @@ void Nemesis::step() {
 }
 
 void Nemesis::stop() {
-    run_.tell("faults end");
+    run_.tell("fault injection stops");
     heal_what_is_over(true);
     run_.world().network().heal();
     auto& network = run_.world().network();
@@ -72,8 +72,8 @@ void Nemesis::await_the_leaving() {
     for (const Victim& victim : victims_) {
         const Actor& actor = *victim.actor;
         if (!actor.is_running() || !actor.is_asked_to_end()) continue;
-        run_.await(fmt::format("the end of {} {}", actor.host().name(), actor.name()),
-                   kLeaveTimeoutNs, [&] { return !actor.is_running(); });
+        run_.await(fmt::format("{} {} to exit", actor.host().name(), actor.name()), kLeaveTimeoutNs,
+                   [&] { return !actor.is_running(); });
     }
 }
 
@@ -163,10 +163,10 @@ void Nemesis::cut(FaultKind kind) {
     }
     for (const auto& [from, to] : cuts) {
         run_.world().network().block(from, to);
-        run_.tell(fmt::format("network: nothing from host {} reaches host {}", from, to));
+        run_.tell(fmt::format("network: all traffic from host {} to host {} is dropped", from, to));
     }
     last([this, cuts] {
-        run_.tell(fmt::format("network: {} directions work again", cuts.size()));
+        run_.tell(fmt::format("network: {} blocked directions are restored", cuts.size()));
         for (const auto& [from, to] : cuts) run_.world().network().unblock(from, to);
     });
 }
@@ -186,7 +186,7 @@ void Nemesis::change_link(FaultKind kind) {
     run_.world().network().set_link(from, to, link);
     run_.tell(fmt::format("network: {} from host {} to {}", to_string(kind), from, to));
     last([this, from, to] {
-        run_.tell(fmt::format("network: link from host {} to {} as before", from, to));
+        run_.tell(fmt::format("network: link from host {} to {} is restored", from, to));
         run_.world().network().set_link(from, to, run_.faults().world.network.link);
     });
 }
@@ -201,7 +201,7 @@ void Nemesis::fill_disk() {
     options.capacity = host->disk().used_space("/") + left;
     run_.tell(fmt::format("{}: the disk has {} bytes left", host->name(), left));
     last([this, host, capacity] {
-        run_.tell(fmt::format("{}: the disk has room again", host->name()));
+        run_.tell(fmt::format("{}: the disk has free space again", host->name()));
         host->disk().options().capacity = capacity;
     });
 }
@@ -222,7 +222,7 @@ void Nemesis::pause() {
     run_.tell(fmt::format("{} {} pauses", process->host().name(), process->name()));
     process->pause();
     last([this, process] {
-        run_.tell(fmt::format("{} {} goes on", process->host().name(), process->name()));
+        run_.tell(fmt::format("{} {} resumes", process->host().name(), process->name()));
         process->resume();
     });
 }
@@ -231,7 +231,7 @@ void Nemesis::jump_clock() {
     const std::int64_t most_ns = run_.faults().max_clock_jump_ns;
     const std::int64_t by_ns = run_.prng().between({-most_ns, most_ns});
     Host* host = pick(run_.prng(), hosts_);
-    run_.tell(fmt::format("{}: the wall clock is set by {} ms", host->name(), by_ns / 1'000'000));
+    run_.tell(fmt::format("{}: the wall clock jumps by {} ms", host->name(), by_ns / 1'000'000));
     host->clock().jump(by_ns);
 }
 

@@ -19,7 +19,7 @@ SimNodeOptions draw_node_options(Run& run) {
     SimNodeOptions options;
     options.turns = run.prng().chance(200'000) ? TurnsOf::node : TurnsOf::parts;
     options.is_module_client_given = run.prng().chance(400'000);
-    run.note_option(fmt::format("turns of {}, module's client {}",
+    run.note_option(fmt::format("duty cycles driven by {}, module's client {}",
                                 options.turns == TurnsOf::parts ? "parts" : "the node",
                                 options.is_module_client_given ? "given" : "its own"));
     return options;

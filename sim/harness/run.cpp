@@ -34,7 +34,7 @@ void Run::trace_timeline() {
 void Run::note_option(std::string text) {
     if (!drawn_.empty()) drawn_ += "; ";
     drawn_ += text;
-    tell("drawn: " + std::move(text));
+    tell("option: " + std::move(text));
 }
 
 std::int64_t Run::now_ns() const noexcept { return world_ ? world_->timeline().now_ns() : 0; }
@@ -56,7 +56,7 @@ void Run::check_bound() {
     const std::int64_t seconds = options_.duration_ns / 1'000'000'000 + kEndingSeconds;
     const auto most = static_cast<std::uint64_t>(seconds) * options_.max_events_per_second;
     if (world_->timeline().event_count() < most) return;
-    violation(fmt::format("the run is not over after {} events", most));
+    violation(fmt::format("the run has not finished after {} events", most));
 }
 
 void Run::step() {
@@ -76,7 +76,8 @@ void Run::await(std::string_view what, std::int64_t timeout_ns,
     const std::int64_t deadline_ns = now_ns() + timeout_ns;
     while (!is_so()) {
         if (now_ns() >= deadline_ns) {
-            violation(fmt::format("waited {} ms in vain for {}", timeout_ns / 1'000'000, what));
+            violation(
+                fmt::format("timed out after {} ms waiting for {}", timeout_ns / 1'000'000, what));
         }
         pass(kConditionLookNs);
     }

@@ -172,7 +172,7 @@ ArchiveActorOptions ArchiveScenario::draw_archive(virtual_world::Host& host) {
         archive.file_sync_level, archive.catalog_file_sync_level,
         static_cast<int>(archive.record_checksum), static_cast<int>(archive.replay_checksum),
         archive.segment_file_length, options.is_on_one_thread ? "one thread" : "three threads",
-        options.driver ? "with its driver" : "on its own"));
+        options.driver ? "embedded driver" : "separate driver"));
     return options;
 }
 
@@ -207,7 +207,7 @@ void ArchiveScenario::play() {
     is_over_ = true;
     nemesis_.stop();
     for (auto& worker : workers_) worker->ask_to_end();
-    run_.await("the users' end", kEndNs, [&] {
+    run_.await("the clients to exit", kEndNs, [&] {
         return std::ranges::none_of(workers_,
                                     [](const auto& worker) { return worker->is_running(); });
     });
@@ -242,7 +242,7 @@ void ArchiveScenario::step_misfortunes() {
     auto& disk = hosts_[0]->disk();
     if (disk.find(kArchiveDirectory) == nullptr) return;
     if (run_.faults().on.has(FaultKind::older_files) && run_.prng().chance(500'000)) {
-        run_.tell("the archive's files are copied");
+        run_.tell("the archive's files are backed up");
         backup_ = Backup{disk.keep(kArchiveDirectory), use_.book.copy()};
     }
     if (run_.faults().on.has(FaultKind::host_crash) && power_fails_ns_ < 0 &&
@@ -264,7 +264,7 @@ void ArchiveScenario::before_archive_starts() {
     if (is_catalog_refused && !is_catalog_unsynced_) {
         run_.violation("the archive does not start: " + failure);
     } else if (is_catalog_refused) {
-        run_.tell("the archive's files are given up, and what was copied of them");
+        run_.tell("the archive's files and their backup are discarded");
         is_catalog_unsynced_ = false;
         backup_.reset();
         hosts_[0]->disk().bring_back(kArchiveDirectory, {});
@@ -277,7 +277,7 @@ void ArchiveScenario::before_archive_starts() {
         hosts_[0]->disk().bring_back(kArchiveDirectory, {});
         use_.book.restored({});
     } else if (backup_) {
-        run_.tell("the archive's files are as they were when they were copied");
+        run_.tell("the archive's files are restored from the backup");
         hosts_[0]->disk().bring_back(kArchiveDirectory, backup_->files);
         use_.book.restored(backup_->book);
     }
@@ -302,7 +302,7 @@ void ArchiveScenario::rot() {
         const auto segment = archive::parse_segment_file_name(name);
         if (!segment) continue;
         const bool is_noticed = is_in_payload(hosts_[0]->disk(), bits, bit);
-        run_.tell(fmt::format("byte {} of {} has rotted{}", bit.offset, name,
+        run_.tell(fmt::format("byte {} of {} is corrupted{}", bit.offset, name,
                               is_noticed ? "" : ", which no checksum covers"));
         use_.book.rotted(segment->recording_id, is_noticed);
     }
@@ -350,7 +350,8 @@ void ArchiveScenario::on_archive_error(const std::exception& error) {
     const auto* coded = dynamic_cast<const Error*>(&error);
     if (text.starts_with("recording ") && text.contains("No space left") && coded != nullptr &&
         coded->code() != archive::error_code::kStorageSpace) {
-        run_.violation(fmt::format("a full disk is told with code {}: {}", coded->code(), text));
+        run_.violation(fmt::format("a full disk was reported with the wrong error code {}: {}",
+                                   coded->code(), text));
     }
     if (!is_explained(error.what())) {
         run_.violation(fmt::format("error log of the archive: {}", error.what()));
@@ -361,7 +362,7 @@ void ArchiveScenario::on_archive_error(const std::exception& error) {
 
 /// Everybody has left.
 void ArchiveScenario::check_left_overs() {
-    await("counters of sessions and recordings to go", kServiceNs, [&] {
+    await("the counters of sessions and recordings to be freed", kServiceNs, [&] {
         auto* driver = archive_->options().driver ? archive_->driver() : drivers_[0]->driver();
         if (driver == nullptr) return false;
         bool is_left = false;
@@ -414,13 +415,13 @@ std::string ArchiveScenario::file_of_no_recording() {
 
 void ArchiveScenario::end() {
     auditor_->ask_to_end();
-    run_.await("the auditor's end", kEndNs, [&] { return !auditor_->is_running(); });
+    run_.await("the auditor to exit", kEndNs, [&] { return !auditor_->is_running(); });
     check_left_overs();
     archive_->ask_to_end();
-    run_.await("the archive's end", kEndNs, [&] { return !archive_->is_running(); });
+    run_.await("the archive to exit", kEndNs, [&] { return !archive_->is_running(); });
     for (auto& driver : drivers_) driver->ask_to_end();
     for (auto& driver : drivers_) {
-        run_.await("a driver's end", kEndNs, [&] { return !driver->is_running(); });
+        run_.await("a driver to exit", kEndNs, [&] { return !driver->is_running(); });
     }
     run_.note_option(fmt::format(
         "done: {} recordings, {} extensions, {} replays ({} bounded), {} changes, {} messages",

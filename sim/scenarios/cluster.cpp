@@ -213,8 +213,8 @@ void ClusterScenario::play() {
     settle();
     shut_down();
     node_->start();
-    run_.await("the last start", kServedWithinNs, [&] { return node_->is_serving(); });
-    run_.await("all of the log", kEndsWithinNs, [&] {
+    run_.await("the final restart", kServedWithinNs, [&] { return node_->is_serving(); });
+    run_.await("the service to apply the whole log", kEndsWithinNs, [&] {
         return node_->node()->container()->status().log_position >=
                checks_.history().end_position();
     });
@@ -257,7 +257,7 @@ bool ClusterScenario::is_suspended() const {
 void ClusterScenario::request(ControlToggle toggle) {
     const bool is_taken = operator_->request(toggle);
     run_.tell(fmt::format("operator: request {}{}", static_cast<int>(toggle),
-                          is_taken ? "" : " is not taken"));
+                          is_taken ? "" : " is refused"));
 }
 
 /// What counts as a snapshot is there to stay, from that moment on.
@@ -348,7 +348,7 @@ void ClusterScenario::lose_some_clients() {
 
 void ClusterScenario::end_clients() {
     for_each_client([](KvClientActor& client) { client.ask_to_end(); });
-    run_.await("the clients' ends", kEndsWithinNs, [&] {
+    run_.await("the clients to exit", kEndsWithinNs, [&] {
         bool have_ended = true;
         for_each_client([&](KvClientActor& client) { have_ended &= !client.is_running(); });
         return have_ended;
@@ -367,17 +367,17 @@ void ClusterScenario::settle() {
                node_->node()->container()->status().session_count == 0;
     });
     for (auto& host : client_hosts_) {
-        run_.await(host.host->name() + ": a driver without streams", kTidyWithinNs,
+        run_.await(host.host->name() + ": the driver to release all streams", kTidyWithinNs,
                    [&] { return is_tidy(*host.host, kClientDirectory); });
     }
 }
 
 void ClusterScenario::restart_node() {
     node_->ask_to_end();
-    run_.await("the node's end", kEndsWithinNs, [&] { return !node_->is_running(); });
+    run_.await("the node to exit", kEndsWithinNs, [&] { return !node_->is_running(); });
     check_log();
     node_->start();
-    run_.await("the node to lead", kServedWithinNs, [&] {
+    run_.await("the node to become the leader", kServedWithinNs, [&] {
         resume();
         return node_->is_serving();
     });
@@ -394,10 +394,10 @@ void ClusterScenario::shut_down() {
         run_.violation("the node's driver still has streams after all its clients have closed");
         return true;
     };
-    run_.await("the operator", kEndsWithinNs, [&] { return is_attached(); });
-    run_.await("SHUTDOWN to be taken", kEndsWithinNs,
+    run_.await("the operator to attach", kEndsWithinNs, [&] { return is_attached(); });
+    run_.await("SHUTDOWN to be accepted", kEndsWithinNs,
                [&] { return operator_->request(ControlToggle::shutdown); });
-    run_.await("the node's end after SHUTDOWN", kEndsWithinNs + kTidyWithinNs, [&] {
+    run_.await("the node to exit after SHUTDOWN", kEndsWithinNs + kTidyWithinNs, [&] {
         operator_->watch_error_counters();
         return !node_->is_running();
     });

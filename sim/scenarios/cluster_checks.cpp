@@ -126,7 +126,7 @@ void ClusterChecks::is_answered(CommandId id, node::KvStatus status, std::string
     const auto call = open_calls_.extract(id);
     if (call.empty()) {
         return run_.violation(
-            fmt::format("client {}: command {} answered twice", id.client, id.number));
+            fmt::format("client {}: command {} was acknowledged twice", id.client, id.number));
     }
     report(kv_.answered(call.mapped(), run_.now_ns(), status, value));
 }

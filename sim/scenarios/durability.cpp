@@ -21,9 +21,9 @@ constexpr std::int64_t kMostChanges = 260;
 std::string to_string(const Death& death, int last_change) {
     const auto how = [](bool is_of_host) { return is_of_host ? "the power fails" : "killed"; };
     return fmt::format(
-        "dies after change {}: {}, then{} {}; sync levels {} and {}, checksum {}, pages lost {}, "
-        "torn {}, sizes lost {}, names lost {} ppm",
-        last_change, how(death.is_of_host), death.is_extended ? " as it extends" : "",
+        "crash after disk change {}: {}, then{} {}; sync levels {} and {}, checksum {}, pages lost "
+        "{}, torn {}, sizes lost {}, names lost {} ppm",
+        last_change, how(death.is_of_host), death.is_extended ? " during an extension" : "",
         how(death.is_of_host_again), death.file_sync_level, death.catalog_file_sync_level,
         static_cast<int>(death.checksum), death.crash.lose_page_ppm, death.crash.tear_page_ppm,
         death.crash.lose_size_ppm, death.crash.lose_directory_changes_ppm);
@@ -94,7 +94,7 @@ class Lives {
     }
 
     void die(bool with_its_host) {
-        run_.tell("dies after " + last_path_);
+        run_.tell("crash after a change to " + last_path_);
         if (with_its_host) {
             host_.crash();
         } else {
@@ -113,7 +113,7 @@ class Lives {
 
     void end(Actor& actor) {
         actor.ask_to_end();
-        run_.await("the end of " + actor.name(), kScriptNs,
+        run_.await("the exit of " + actor.name(), kScriptNs,
                    [&] { return has_died_now() || !actor.is_running(); });
     }
     bool has_died_now() const { return has_died_ && archive_.lives() == 1; }
@@ -122,7 +122,7 @@ class Lives {
     void check_files() {
         for (const auto& name : host_.disk().list(kArchiveDirectory)) {
             const auto segment = archive::parse_segment_file_name(name);
-            if (segment && !is_explained(*segment)) run_.violation(name + " is left for ever");
+            if (segment && !is_explained(*segment)) run_.violation(name + " is never deleted");
         }
     }
 

@@ -72,7 +72,7 @@ class ElectionStory {
     bool until(std::string_view what, const std::function<bool()>& is_so) {
         const std::int64_t deadline_ns = run_.now_ns() + patience_ns_;
         while (!is_so() && run_.now_ns() < deadline_ns) stage_.pass(kNanosPerMilli / 10);
-        run_.tell(fmt::format("story: {}{}", what, is_so() ? "" : ", in vain"));
+        run_.tell(fmt::format("script: wait for {}{}", what, is_so() ? "" : ": timed out"));
         return is_so();
     }
     bool until_in(const Member& member, State state) {
@@ -90,17 +90,20 @@ class ElectionStory {
     }
 
     void cut(const Member& from, const Member& to) {
-        run_.tell(fmt::format("story: {} does not hear {}", to.host->name(), from.host->name()));
+        run_.tell(
+            fmt::format("script: {} receives nothing from {}", to.host->name(), from.host->name()));
         run_.world().network().block(from.host->index(), to.host->index());
     }
     /// What one says to the other is late, until heal(); the log goes through.
     void hold_back(const Member& from, const Member& to) {
-        run_.tell(fmt::format("story: {} hears {} late", to.host->name(), from.host->name()));
+        run_.tell(fmt::format("script: {} receives delayed messages from {}", to.host->name(),
+                              from.host->name()));
         run_.world().network().block_port(from.host->index(), to.host->index(),
                                           MembersStage::kConsensusPort);
     }
     void heal(const Member& from, const Member& to) {
-        run_.tell(fmt::format("story: {} hears {}", to.host->name(), from.host->name()));
+        run_.tell(
+            fmt::format("script: {} receives from {} again", to.host->name(), from.host->name()));
         run_.world().network().unblock(from.host->index(), to.host->index());
     }
     void part(const Member& one, const Member& other) {
@@ -125,13 +128,13 @@ class ElectionStory {
         part(leader(), candidate());
         part(leader(), voter());
         speak();
-        until("the leader to let go", [&] { return !is_in(leader(), State::closed); });
+        until("the leader to step down", [&] { return !is_in(leader(), State::closed); });
         hush();
     }
     /// Of the other two one leads the next term, and the other follows.
     void elect_without_leader() {
         leader().node->kill();
-        until("the others to elect",
+        until("the others to elect a leader",
               [&] { return candidate().node->is_in_office() && voter().node->is_in_office(); });
         if (voter().node->is_serving()) std::swap(candidate_, voter_);
     }
@@ -139,7 +142,7 @@ class ElectionStory {
         run_.world().network().heal();
         stage_.bring_back();
         speak();
-        stage_.serve_again("after the story");
+        stage_.serve_again("after the script");
         stage_.finish();
     }
 

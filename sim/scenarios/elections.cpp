@@ -36,7 +36,7 @@ void vote_and_forget(ElectionStory& story) {
     story.cut(leader, story.voter());
     story.until_in(story.voter(), ElectionState::follower_ballot);
     story.cut(story.candidate(), story.voter());
-    story.until("the candidate to have the vote",
+    story.until("the candidate to win the vote",
                 [&] { return story.status(story.candidate()).role == cluster::Role::leader; });
 }
 
@@ -90,7 +90,7 @@ void tail_is_heard(Run& run) {
     story.until_it_commits(leading);
     story.part(leading, story.voter());
     story.part(returning, story.voter());
-    story.until("it to append what nobody gets", [&] {
+    story.until("the leader to append entries that no follower receives", [&] {
         const auto status = story.status(leading);
         return status.append_position > status.commit_position;
     });
@@ -100,7 +100,7 @@ void tail_is_heard(Run& run) {
     story.stage().pass(kAnswersWithinNs);
     leading.node->kill();
     story.join(returning, story.voter());
-    story.until("the others to lead",
+    story.until("one of the others to become the leader",
                 [&] { return returning.node->is_serving() || story.voter().node->is_serving(); });
     story.end();
 }
@@ -117,7 +117,7 @@ void tail_is_longer(Run& run) {
     story.candidate().node->kill();
     story.leader().node->start();
     story.join(story.leader(), story.voter());
-    run.await("the two to lead and to follow", kBackWithinNs, [&] {
+    run.await("the two members to become leader and follower", kBackWithinNs, [&] {
         return story.leader().node->is_in_office() && story.voter().node->is_in_office();
     });
     story.end();
@@ -141,14 +141,14 @@ void tail_votes(Run& run) {
     story.cut(leading, tailed);
     follower.node->start();
     story.join(leading, follower);
-    story.until("it to lead", [&] { return leading.node->is_serving(); });
+    story.until("the member to become the leader", [&] { return leading.node->is_serving(); });
     story.part(leading, follower);
     story.speak();
     story.until_it_commits(leading);
     story.stage().pass(kAnswersWithinNs);
     leading.node->kill();
     story.join(tailed, follower);
-    story.until("the others to lead",
+    story.until("one of the others to become the leader",
                 [&] { return tailed.node->is_serving() || follower.node->is_serving(); });
     story.end();
 }
@@ -162,7 +162,7 @@ void longest_log_loses_a_ballot(Run& run) {
     story.stage().lose(story.candidate(), true);
     story.join(story.leader(), story.voter());
     story.speak();
-    story.stage().serve_again("by the one with the longest log");
+    story.stage().serve_again("by the member with the longest log");
     story.end();
 }
 
@@ -205,7 +205,7 @@ void leader_dies_before_its_log_is_fetched(Run& run) {
     behind.node->start();
     story.until_in(behind, ElectionState::follower_log_replication);
     story.stage().lose(next, true);
-    run.await("the follower to give its leader up", 2 * kElectionsHeartbeatNs,
+    run.await("the follower to give up on its leader", 2 * kElectionsHeartbeatNs,
               [&] { return !story.is_in(behind, ElectionState::follower_log_replication); });
     story.stage().serve_again("without the leader that died");
     story.end();
@@ -224,7 +224,7 @@ void tail_of_a_leader_is_cut(Run& run) {
     story.stage().pass(kElectionsHeartbeatNs / 4);
     story.cut(story.voter(), leader);
     story.join(story.candidate(), story.voter());
-    story.until("the others to elect", [&] {
+    story.until("the others to elect a leader", [&] {
         return story.candidate().node->is_serving() || story.voter().node->is_serving();
     });
     story.end();
@@ -248,14 +248,15 @@ void leads_again_without_its_tail(Run& run) {
     story.until_in(candidate, ElectionState::leader_ready);
     story.join(candidate, leader);
     const auto errors = story.status(leader).error_count;
-    story.until("the leader before to cut its log",
+    story.until("the previous leader to truncate its log",
                 [&] { return story.status(leader).error_count > errors; });
     story.cut(candidate, leader);
     story.stage().pass(kReachesNobodyNs);
     candidate.node->kill();
     story.stage().pass(kElectionsHeartbeatNs);  // then both may stand, and this one is the first
     story.join(leader, story.voter());
-    story.until("it to lead again", [&] { return leader.node->is_serving(); });
+    story.until("the previous leader to become the leader again",
+                [&] { return leader.node->is_serving(); });
     story.end();
 }
 
@@ -268,7 +269,7 @@ void vote_comes_late(Run& run) {
     auto* voter = &story.voter();
     story.cut(*candidate, leader);
     story.cut(*voter, leader);
-    story.until("one of them to stand", [&] {
+    story.until("one of them to become a candidate", [&] {
         return story.is_in(*candidate, ElectionState::candidate_ballot) ||
                story.is_in(*voter, ElectionState::candidate_ballot);
     });
@@ -281,12 +282,12 @@ void vote_comes_late(Run& run) {
     story.until_in(*candidate, ElectionState::candidate_ballot);
     story.cut(leader, *candidate);
     story.join(leader, *voter);
-    story.until("another to be elected",
+    story.until("another member to be elected",
                 [&] { return story.is_elected(leader) || story.is_elected(*voter); });
     story.join(*candidate, *voter);
     story.until_not_in(*candidate, ElectionState::candidate_ballot);
     story.part(*candidate, *voter);
-    story.until("the others to elect",
+    story.until("the others to elect a leader",
                 [&] { return leader.node->is_in_office() && voter->node->is_in_office(); });
     story.end();
 }
@@ -332,8 +333,7 @@ void lead_with_tail(ElectionStory& story) {
     story.until("a new leader", [&] { return story.is_elected(fetching); });
     story.hush();
     story.cut(joining, fetching);
-    story.until("the term to be written down by its follower alone",
-                [&] { return last_term() > first_term; });
+    story.until("only the follower to persist the term", [&] { return last_term() > first_term; });
     story.part(joining, fetching);
     fetching.node->kill();
     fetching.node->start();
@@ -378,15 +378,16 @@ void fetched_tail_is_cut(Run& run) {
         expect_no_term_beyond_log(run, fetching);
     }
     story.speak();
-    story.stage().serve_again("by the one that joined");
-    story.until("its follower to be in office", [&] { return fetching.node->is_in_office(); });
+    story.stage().serve_again("by the member that joined");
+    story.until("its follower to finish the election",
+                [&] { return fetching.node->is_in_office(); });
     story.until_it_commits(fetching);
     story.hush();
     story.stage().pass(kAnswersWithinNs);
     joining.node->kill();
     story.join(tailed, fetching);
     tailed.node->start();
-    run.await("the two to lead and to follow", kBackWithinNs,
+    run.await("the two members to become leader and follower", kBackWithinNs,
               [&] { return tailed.node->is_in_office() && fetching.node->is_in_office(); });
     story.end();
 }
@@ -397,7 +398,7 @@ void word_of_a_dead_leader(Run& run) {
     fetch_tail(story);
     story.join(story.voter(), story.candidate());
     story.speak();
-    story.stage().serve_again("by the one that joined");
+    story.stage().serve_again("by the member that joined");
     story.end();
 }
 
@@ -408,7 +409,7 @@ void snapshot_of_a_tail(Run& run) {
     auto& tailed = story.leader();
     auto& fetching = story.candidate();
     story.part_from_all(tailed);
-    run.await("a snapshot to be asked for", kAnswersWithinNs,
+    run.await("a snapshot request to be accepted", kAnswersWithinNs,
               [&] { return story.stage().request(tailed, cluster::ControlToggle::snapshot); });
     lead_with_tail(story);
     run.world().network().block_port(tailed.host->index(), fetching.host->index(),
@@ -419,7 +420,7 @@ void snapshot_of_a_tail(Run& run) {
     story.stage().lose(tailed, true);
     story.join(story.voter(), fetching);
     story.speak();
-    story.stage().serve_again("by the one that joined");
+    story.stage().serve_again("by the member that joined");
     story.end();
 }
 
@@ -471,7 +472,8 @@ void candidate_stands_still(Run& run) {
     story.until_not_in(candidate, ElectionState::candidate_ballot);
     // Among members of this kind a late vote is as good as any. One of upstream's kind may follow
     // the leader before again, and commit with it what this candidate would cut.
-    if (story.is_elected(candidate)) run.violation("a ballot was won that its voters had left");
+    if (story.is_elected(candidate))
+        run.violation("a candidate won a ballot after its voters had timed out");
     story.end();
 }
 
@@ -482,13 +484,13 @@ void follower_was_away(Run& run) {
     const auto end = story.status(away).append_position;
     story.stage().lose(away, true);
     story.speak();
-    run.await("the log to go on by more than a term", kLongLogWithinNs, [&] {
+    run.await("the log to grow by more than a term buffer", kLongLogWithinNs, [&] {
         const auto* leader = story.stage().leader();
         return leader != nullptr && story.status(*leader).commit_position > end + kMoreThanATerm;
     });
     story.stage().bring_back();
     const auto delays_ns = kCaughtUpWithinDelays * run.faults().world.network.link.delay_ns.max;
-    run.await("the follower to be back", kCaughtUpWithinNs + delays_ns,
+    run.await("the follower to rejoin", kCaughtUpWithinNs + delays_ns,
               [&] { return away.node->is_in_office(); });
     story.end();
 }
@@ -513,7 +515,7 @@ void live_log_comes_late(Run& run) {
     });
     if (run.now_ns() < free_ns) run.violation("a catch-up has ended without the live log");
     port->reset();
-    run.await("the follower to be back", kSlowHeartbeatNs,
+    run.await("the follower to rejoin", kSlowHeartbeatNs,
               [&] { return late.node->is_in_office(); });
     story.end();
 }
@@ -526,12 +528,12 @@ void clock_is_set_back(Run& run) {
     dead.node->kill();
     dead.host->clock().jump(-kHourNs);
     dead.node->start();
-    run.await("the follower to be back", kBackWithinNs, [&] { return dead.node->is_in_office(); });
+    run.await("the follower to rejoin", kBackWithinNs, [&] { return dead.node->is_in_office(); });
     dead.host->clock().jump(-kHourNs);
     story.stage().pass(2 * memory::kMarkUpdateIntervalMs * kNanosPerMilli);
     const auto now_ms = dead.node->process()->platform().clock.epoch_ms();
     if (dead.node->node()->container()->last_sign_of_life_ms() > now_ms) {
-        run.violation("a service shows no life since its clock was set back");
+        run.violation("a service has not updated its heartbeat since its clock was set back");
     }
     dead.host->clock().jump(2 * kHourNs);
     story.end();
@@ -545,24 +547,24 @@ constexpr std::array kElectionStories{
     NamedStory{"follower was away", follower_was_away},
     NamedStory{"older leader answers", older_leader_answers},
     NamedStory{"voter restarts", voter_restarts},
-    NamedStory{"voter stands against leader", voter_stands_against_leader},
-    NamedStory{"tail is heard", tail_is_heard},
-    NamedStory{"tail is longer", tail_is_longer},
-    NamedStory{"tail votes", tail_votes},
+    NamedStory{"voter becomes a candidate against the leader", voter_stands_against_leader},
+    NamedStory{"uncommitted tail is reported", tail_is_heard},
+    NamedStory{"uncommitted tail is longer", tail_is_longer},
+    NamedStory{"member with an uncommitted tail votes", tail_votes},
     NamedStory{"longest log loses a ballot", longest_log_loses_a_ballot},
-    NamedStory{"leader dies before its word", leader_dies_before_its_word},
-    NamedStory{"tail of a leader is cut", tail_of_a_leader_is_cut},
-    NamedStory{"leads again without its tail", leads_again_without_its_tail},
-    NamedStory{"vote comes late", vote_comes_late},
-    NamedStory{"tail of two is cut", tail_of_two_is_cut},
-    NamedStory{"fetched tail is cut", fetched_tail_is_cut},
-    NamedStory{"word of a dead leader", word_of_a_dead_leader},
-    NamedStory{"candidate stands still", candidate_stands_still},
+    NamedStory{"leader dies before it sends its commit position", leader_dies_before_its_word},
+    NamedStory{"leader's uncommitted tail is truncated", tail_of_a_leader_is_cut},
+    NamedStory{"leader is re-elected without its uncommitted tail", leads_again_without_its_tail},
+    NamedStory{"vote arrives late", vote_comes_late},
+    NamedStory{"uncommitted tail of two members is truncated", tail_of_two_is_cut},
+    NamedStory{"replicated tail is truncated", fetched_tail_is_cut},
+    NamedStory{"commit position from a dead leader", word_of_a_dead_leader},
+    NamedStory{"candidate stalls", candidate_stands_still},
     NamedStory{"clock is set back", clock_is_set_back},
-    NamedStory{"live log comes late", live_log_comes_late},
-    NamedStory{"leader dies before its log is fetched", leader_dies_before_its_log_is_fetched},
-    NamedStory{"answer comes late", answer_comes_late},
-    NamedStory{"snapshot of a tail", snapshot_of_a_tail},
+    NamedStory{"live log arrives late", live_log_comes_late},
+    NamedStory{"leader dies before its log is replicated", leader_dies_before_its_log_is_fetched},
+    NamedStory{"response arrives late", answer_comes_late},
+    NamedStory{"snapshot of an uncommitted tail", snapshot_of_a_tail},
 };
 static_assert(kElectionStories.size() <= kStorySeedStep);
 
@@ -579,7 +581,7 @@ std::span<const std::string_view> election_stories() noexcept { return kStoryNam
 void play_elections(Run& run) {
     run.make_world(kElectionsWeather);
     const auto& story = kElectionStories[run.seed() % kStorySeedStep % kElectionStories.size()];
-    run.note_option(fmt::format("story: {}", story.name));
+    run.note_option(fmt::format("script: {}", story.name));
     story.play(run);
 }
 

@@ -55,43 +55,43 @@ TEST_P(ElectionsPlantedFaults, AreFoundSoon) {
     }
 }
 
-INSTANTIATE_TEST_SUITE_P(Each, ElectionsPlantedFaults,
-                         ::testing::ValuesIn(std::to_array<StoryOfFault>({
-                             {Fault::candidate_term_reused, "longest log loses a ballot"},
-                             {Fault::catchup_ends_before_live, "live log comes late"},
-                             {Fault::catchup_ends_early, "follower was away"},
-                             {Fault::catchup_ends_unheard, "follower was away"},
-                             {Fault::cut_close_forgotten, "leads again without its tail"},
-                             {Fault::cut_service_message_lost, "leads again without its tail"},
-                             {Fault::cut_session_kept, "leads again without its tail"},
-                             {Fault::cut_timer_lost, "leads again without its tail"},
-                             {Fault::dead_leader_awaited, "leader dies before its log is fetched"},
-                             {Fault::dead_leader_awaited, "leader dies before its word"},
-                             {Fault::followed_term_not_durable, "tail is heard"},
-                             {Fault::former_word_kept, "word of a dead leader"},
-                             {Fault::future_sign_of_life_awaited, "clock is set back"},
-                             {Fault::late_ballot_won, "candidate stands still"},
-                             {Fault::late_vote_counted, "vote comes late"},
-                             {Fault::leaders_term_cut, "answer comes late"},
-                             {Fault::logged_service_message_queued, "voter restarts"},
-                             {Fault::lone_leader_stays, "longest log loses a ballot"},
-                             {Fault::longer_log_wins, "tail is longer"},
-                             {Fault::older_leader_followed, "older leader answers"},
-                             {Fault::older_terms_counted, "tail is heard"},
-                             {Fault::own_term_forgotten, "voter restarts"},
-                             {Fault::replay_beyond_commit, "tail of two is cut"},
-                             {Fault::snapshot_listed_at_once, "snapshot of a tail"},
-                             {Fault::tail_told_as_committed, "tail of a leader is cut"},
-                             {Fault::truncation_keeps_row, "fetched tail is cut"},
-                             {Fault::truncation_skipped, "tail is heard"},
-                             {Fault::vote_counts_whole, "tail votes"},
-                             {Fault::vote_request_ignored, "voter stands against leader"},
-                             {Fault::vote_twice_in_a_term, "word of a dead leader"},
-                         })),
-                         [](const auto& test) {
-                             return std::string(to_string(test.param.fault)) + "_in_" +
-                                    test_name(test.param.story);
-                         });
+INSTANTIATE_TEST_SUITE_P(
+    Each, ElectionsPlantedFaults,
+    ::testing::ValuesIn(std::to_array<StoryOfFault>({
+        {Fault::candidate_term_reused, "longest log loses a ballot"},
+        {Fault::catchup_ends_before_live, "live log arrives late"},
+        {Fault::catchup_ends_early, "follower was away"},
+        {Fault::catchup_ends_unheard, "follower was away"},
+        {Fault::cut_close_forgotten, "leader is re-elected without its uncommitted tail"},
+        {Fault::cut_service_message_lost, "leader is re-elected without its uncommitted tail"},
+        {Fault::cut_session_kept, "leader is re-elected without its uncommitted tail"},
+        {Fault::cut_timer_lost, "leader is re-elected without its uncommitted tail"},
+        {Fault::dead_leader_awaited, "leader dies before its log is replicated"},
+        {Fault::dead_leader_awaited, "leader dies before it sends its commit position"},
+        {Fault::followed_term_not_durable, "uncommitted tail is reported"},
+        {Fault::former_word_kept, "commit position from a dead leader"},
+        {Fault::future_sign_of_life_awaited, "clock is set back"},
+        {Fault::late_ballot_won, "candidate stalls"},
+        {Fault::late_vote_counted, "vote arrives late"},
+        {Fault::leaders_term_cut, "response arrives late"},
+        {Fault::logged_service_message_queued, "voter restarts"},
+        {Fault::lone_leader_stays, "longest log loses a ballot"},
+        {Fault::longer_log_wins, "uncommitted tail is longer"},
+        {Fault::older_leader_followed, "older leader answers"},
+        {Fault::older_terms_counted, "uncommitted tail is reported"},
+        {Fault::own_term_forgotten, "voter restarts"},
+        {Fault::replay_beyond_commit, "uncommitted tail of two members is truncated"},
+        {Fault::snapshot_listed_at_once, "snapshot of an uncommitted tail"},
+        {Fault::tail_told_as_committed, "leader's uncommitted tail is truncated"},
+        {Fault::truncation_keeps_row, "replicated tail is truncated"},
+        {Fault::truncation_skipped, "uncommitted tail is reported"},
+        {Fault::vote_counts_whole, "member with an uncommitted tail votes"},
+        {Fault::vote_request_ignored, "voter becomes a candidate against the leader"},
+        {Fault::vote_twice_in_a_term, "commit position from a dead leader"},
+    })),
+    [](const auto& test) {
+        return std::string(to_string(test.param.fault)) + "_in_" + test_name(test.param.story);
+    });
 #endif
 
 }  // namespace

@@ -42,8 +42,8 @@ Link draw_link(Run& run) {
          {"bursts of loss, 1 %", bursts(10'000)},
          {"bursts of loss, 10 %", bursts(100'000)},
          {"20 % reordered", {.reorder_ppm = 200'000}},
-         {"5 % repeated", {.duplicate_ppm = 50'000}},
-         {"loss of 1 %, 20 % reordered, 5 % repeated",
+         {"5 % duplicated", {.duplicate_ppm = 50'000}},
+         {"loss of 1 %, 20 % reordered, 5 % duplicated",
           {.loss_ppm = 10'000, .duplicate_ppm = 50'000, .reorder_ppm = 200'000}}}};
     const auto last = static_cast<std::int64_t>(links.size()) - 1;
     return links[static_cast<std::size_t>(run.prng().between({0, last}))];
@@ -122,10 +122,12 @@ class LossScenario {
 
     void check_costs() {
         const std::int64_t repeated = stage_.count(SystemCounter::retransmitted_bytes);
-        run_.tell(fmt::format("{} bytes lost, {} sent again", lost_bytes_, repeated));
+        run_.tell(fmt::format("{} bytes lost, {} retransmitted", lost_bytes_, repeated));
         if (!link_.keeps_order()) return;  // what is late counts as lost
         if (repeated > kMaxRecovery * lost_bytes_ + kSomeBytes) {
-            run_.violation(fmt::format("{} bytes were lost, {} sent again", lost_bytes_, repeated));
+            run_.violation(fmt::format(
+                "too many retransmissions: {} bytes were lost, and {} were retransmitted",
+                lost_bytes_, repeated));
         }
     }
 

@@ -175,12 +175,12 @@ void PersistentScenario::play() {
 
 void PersistentScenario::await_all_to_have_everything() {
     try {
-        await("all readers to have everything", kCatchUpNs, [&] {
+        await("all readers to receive every message", kCatchUpNs, [&] {
             return use_.is_complete &&
                    std::ranges::all_of(readers_, &RecordedStreamReader::is_complete);
         });
     } catch (const RunEnded&) {
-        if (!use_.is_complete) run_.tell("the publisher is not through");
+        if (!use_.is_complete) run_.tell("the publisher has not finished");
         for (const auto& reader : readers_) run_.tell(reader->progress());
         throw;
     }
@@ -226,16 +226,16 @@ void PersistentScenario::check_left_overs() {
 void PersistentScenario::end() {
     for (auto& reader : readers_) reader->ask_to_end();
     publisher_->ask_to_end();
-    run_.await("the users' end", kEndNs, [&] {
+    run_.await("the clients to exit", kEndNs, [&] {
         return !publisher_->is_running() &&
                std::ranges::none_of(readers_, [](const auto& r) { return r->is_running(); });
     });
     check_left_overs();
     archive_->ask_to_end();
-    run_.await("the archive's end", kEndNs, [&] { return !archive_->is_running(); });
+    run_.await("the archive to exit", kEndNs, [&] { return !archive_->is_running(); });
     for (auto& driver : drivers_) driver->ask_to_end();
     for (auto& driver : drivers_) {
-        run_.await("a driver's end", kEndNs, [&] { return !driver->is_running(); });
+        run_.await("a driver to exit", kEndNs, [&] { return !driver->is_running(); });
     }
     run_.note_option(fmt::format(
         "done: {} publications, {} messages, live joined {} times and left {}, merged {}, cut off "

@@ -160,18 +160,18 @@ void ReplicationScenario::play() {
     is_over_ = true;
     nemesis_.stop();
     for (auto& program : programs_) program->ask_to_end();
-    for (auto& program : programs_) await_end("a program's end", *program);
+    for (auto& program : programs_) await_end("a program to exit", *program);
     await("the archives to serve", kServiceNs,
           [&] { return source_.archive->is_serving() && destination_.archive->is_serving(); });
     settle();
     completer_->start();
     await("all recordings to be replicated", kCompletionNs, [&] { return completer_->is_done(); });
     completer_->ask_to_end();
-    await_end("the completer's end", *completer_);
+    await_end("the completer to exit", *completer_);
     auditor_->start();
     await("the audit", kCompletionNs, [&] { return auditor_->is_done(); });
     auditor_->ask_to_end();
-    await_end("the auditor's end", *auditor_);
+    await_end("the auditor to exit", *auditor_);
     end();
 }
 
@@ -263,7 +263,7 @@ void ReplicationScenario::check_left_overs(Side& side) {
         });
         return is_any;
     };
-    await("sessions, recordings and replays to go", kServiceNs, [&] {
+    await("sessions, recordings and replays to be released", kServiceNs, [&] {
         auto* const driver = side.driver->driver();
         return driver != nullptr && !is_left(driver->counters());
     });
@@ -280,9 +280,9 @@ void ReplicationScenario::end() {
     for (Side* side : {&source_, &destination_}) check_left_overs(*side);
     for (Side* side : {&source_, &destination_}) {
         side->archive->ask_to_end();
-        await_end("an archive's end", *side->archive);
+        await_end("an archive to exit", *side->archive);
         side->driver->ask_to_end();
-        await_end("a driver's end", *side->driver);
+        await_end("a driver to exit", *side->driver);
     }
     run_.note_option(fmt::format(
         "done: {} recordings, {} live streams, {} replications, {} in sync, {} merged, {} stopped, "

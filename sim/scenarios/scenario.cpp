@@ -23,27 +23,30 @@ namespace {
 constexpr std::array kScenarios{
     Scenario{"cluster", "a node with the kv service, its clients on other hosts, and an operator",
              "cluster node", play_cluster},
-    Scenario{"members", "three or five nodes that elect a leader, and their clients", "cluster",
+    Scenario{"members", "three or five nodes that elect a leader and serve clients", "cluster",
              play_members},
-    Scenario{"elections", "three nodes whose links and lives end where weaker rules lose commands",
+    Scenario{"elections",
+             "scripted partitions and crashes in which weaker consensus rules would lose commands",
              "cluster", play_elections},
-    Scenario{"backup", "the same, with a running copy that a node is started on in the end",
+    Scenario{"backup", "a cluster with a running backup, from which a node is restored at the end",
              "cluster node", play_backup},
-    Scenario{"shutdown", "a node is started and ends, in every way, and leaves nothing to say",
+    Scenario{"shutdown", "a node starts and stops in every possible way, and must log no errors",
              "archive cluster node", play_shutdown},
     Scenario{"streams", "publishers and subscribers on three hosts with a media driver each",
              "driver client logbuffer memory", play_streams},
-    Scenario{"channels", "streams over channels of every kind, whose destinations come and go",
+    Scenario{"channels",
+             "streams over every kind of channel, while destinations are added and removed",
              "driver client logbuffer", play_channels},
-    Scenario{"loss", "streams over links that lose, reorder and repeat, and what recovery costs",
+    Scenario{"loss", "loss, reordering and duplication of datagrams, and the cost of recovery",
              "driver", play_loss},
-    Scenario{"archive", "an archive, and users of it on three hosts", "archive", play_archive},
-    Scenario{"persistent", "a stream that is read from its recording and live, without a gap",
+    Scenario{"archive", "an archive with clients on three hosts", "archive", play_archive},
+    Scenario{"persistent", "a stream that is read from its recording and then live, without a gap",
              "archive", play_persistent},
-    Scenario{"durability", "an archive dies after one single change of its disk, and starts again",
+    Scenario{"durability", "an archive crashes after a chosen disk operation, and restarts",
              "archive", play_durability},
-    Scenario{"replication", "an archive that replicates another's recordings, live ones too",
-             "archive", play_replication},
+    Scenario{"replication",
+             "an archive replicates another archive's recordings, including live ones", "archive",
+             play_replication},
 };
 
 }  // namespace
@@ -80,11 +83,12 @@ std::string describe(const Scenario& scenario, const Report& report) {
     std::string text = fmt::format("{} seed {}: {} violation(s)\n", scenario.name, report.seed,
                                    report.violations.size());
     for (const auto& violation : report.violations) text += "  " + violation + "\n";
-    text += "drawn from the seed: " + report.drawn_options + "\nlast events (virtual ms):\n";
+    text += "options chosen by the seed: " + report.drawn_options + "\nlast events (virtual ms):\n";
     for (const auto& event : report.last_events) text += "  " + event + "\n";
     return text +
-           fmt::format("again, with the whole story: tern sim --scenario {} --seed {} --trace -\n",
-                       scenario.name, report.seed);
+           fmt::format(
+               "to reproduce with a full trace: tern sim --scenario {} --seed {} --trace -\n",
+               scenario.name, report.seed);
 }
 
 }  // namespace tern::sim

@@ -31,7 +31,7 @@ TEST_P(EveryScenario, TellsItsStory) {
     options.trace = [&](std::string_view) { ++lines; };
     const Report report = play(*GetParam(), options);
     EXPECT_GT(lines, 3);
-    EXPECT_THAT(describe(*GetParam(), report), testing::HasSubstr("drawn from the seed: faults"));
+    EXPECT_THAT(describe(*GetParam(), report), testing::HasSubstr("chosen by the seed: faults"));
 }
 
 INSTANTIATE_TEST_SUITE_P(Of, EveryScenario, ::testing::ValuesIn([] {
@@ -52,7 +52,7 @@ TEST(AViolation, IsToldWithItsSeedItsOptionsAndWhatCameBefore) {
     const Scenario scenario{"bad", "fails", "none", play_badly};
     const Report report = play(scenario, {.seed = 42});
     ASSERT_FALSE(report.is_good());
-    EXPECT_EQ(report.violations.front(), "waited 2 ms in vain for what never comes");
+    EXPECT_EQ(report.violations.front(), "timed out after 2 ms waiting for what never comes");
     EXPECT_THAT(
         describe(scenario, report),
         testing::AllOf(testing::HasSubstr("bad seed 42"), testing::HasSubstr("faults: none"),
@@ -69,7 +69,7 @@ TEST(ARunThatDoesNotGetOn, EndsByTheNumberOfItsEvents) {
     const Scenario scenario{"busy", "waits", "none", wait_for_ever};
     const Report report = play(scenario, {.seed = 1, .duration_ns = 0, .max_events_per_second = 1});
     ASSERT_FALSE(report.is_good());
-    EXPECT_EQ(report.violations.front(), "the run is not over after 120 events");
+    EXPECT_EQ(report.violations.front(), "the run has not finished after 120 events");
 }
 
 }  // namespace

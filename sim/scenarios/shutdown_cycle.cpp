@@ -82,7 +82,7 @@ void ShutdownCycle::serve() {
     await("the client's session and the recovered state", [&] { return client_.is_ready(); });
     const std::int64_t commands = stage_.prng().between({1, options_.max_commands});
     for (std::int64_t i = 0; i < commands; ++i) client_.add(stage_.prng().between({1, 1000}));
-    await("the answers to the commands", [&] { return client_.is_idle(); });
+    await("the responses to the commands", [&] { return client_.is_idle(); });
     delay();
 }
 
@@ -120,7 +120,7 @@ void ShutdownCycle::end(Ending ending) {
         case Ending::abort:
             request(ControlToggle::abort);
             disturb();
-            await("the node's end after ABORT", [&] { return node_.has_ended(); });
+            await("the node to exit after ABORT", [&] { return node_.has_ended(); });
             break;
         case Ending::close:
             break;
@@ -185,7 +185,7 @@ void ShutdownCycle::await_shutdown() {
         return !operator_.counter(counter_type::kClusteredServiceErrorCount) || node_.has_ended();
     });
     disturb();
-    await("the node's end after SHUTDOWN", [&] { return node_.has_ended(); });
+    await("the node to exit after SHUTDOWN", [&] { return node_.has_ended(); });
 }
 
 void ShutdownCycle::close_node() {
@@ -201,8 +201,8 @@ void ShutdownCycle::await(const char* what, const std::function<bool()>& conditi
     const bool done = stage_.await(condition, options_.patience_ns);
     operator_.watch_error_counters();
     if (!done) {
-        throw TimeoutError(
-            fmt::format("waited {} ms for {}", options_.patience_ns / 1'000'000, what));
+        throw TimeoutError(fmt::format("timed out after {} ms waiting for {}",
+                                       options_.patience_ns / 1'000'000, what));
     }
 }
 
@@ -222,7 +222,7 @@ void play_shutdown(Run& run) {
     // The slower everybody looks, the longer each step of a start or an end can be interrupted.
     if (prng.chance(kSlowWorldPpm)) {
         world.world().scheduler().options().max_idle_ns = prng.between(kSlowIdleNs);
-        run.note_option("slow turns");
+        run.note_option("slow duty cycles");
     }
     for (int i = 0; run.now_ns() < run.duration_ns() && !run.is_violated(); ++i) {
         CycleOptions options;

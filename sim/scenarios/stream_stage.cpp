@@ -187,7 +187,7 @@ void StreamStage::draw_links_of_the_end() {
         link.loss_ppm = static_cast<std::uint32_t>(prng.between({0, 150'000}));
     if (prng.chance(300'000)) link.duplicate_ppm = 20'000;
     if (prng.chance(300'000)) link.reorder_ppm = 20'000;
-    run_.note_option(fmt::format("links of the end: loss {} ppm", link.loss_ppm));
+    run_.note_option(fmt::format("links in the final phase: loss {} ppm", link.loss_ppm));
     set_links();
 }
 
@@ -238,8 +238,8 @@ void StreamStage::flow(std::int64_t timeout_ns) {
     await("messages on all streams", timeout_ns + kNanosPerSecond, [&] {
         missing = what_does_not_flow();
         if (!missing.empty() && run_.now_ns() >= deadline_ns) {
-            run_.violation(
-                fmt::format("waited {} s in vain for {}", timeout_ns / kNanosPerSecond, missing));
+            run_.violation(fmt::format("timed out after {} s waiting for {}",
+                                       timeout_ns / kNanosPerSecond, missing));
         }
         return missing.empty();
     });
@@ -251,13 +251,13 @@ void StreamStage::flow(std::int64_t timeout_ns) {
 /// streams go on.
 void StreamStage::rest() {
     traffic_.is_sending = false;
-    run_.tell("the streams rest");
+    run_.tell("the streams are idle");
     run_.pass(kDrainTimeoutNs);
     ledger_.for_each([](std::uint64_t, std::int32_t, StreamSession& session) {
         session.mark = session.writer.sent();
     });
     const std::string missing = what_does_not_flow(/*is_all=*/false);
-    if (!missing.empty()) run_.violation("at rest, there is still no " + missing);
+    if (!missing.empty()) run_.violation("the streams are idle, but still waiting for " + missing);
     run_.pass(kIdleNs - kDrainTimeoutNs);
     traffic_.is_sending = true;
     flow(kResumeTimeoutNs + 20 * kNanosPerSecond);
@@ -266,7 +266,7 @@ void StreamStage::rest() {
 /// The power of one host fails, for good: what the others had with it ends all the same.
 void StreamStage::lose_host() {
     const auto lost = static_cast<std::size_t>(run_.prng().between({0, kStreamHosts - 1}));
-    run_.tell(std::string(kHostNames[lost]) + ": the power fails, for good");
+    run_.tell(std::string(kHostNames[lost]) + ": the power fails permanently");
     hosts_[lost]->crash();
     hosts_.erase(hosts_.begin() + static_cast<std::ptrdiff_t>(lost));
 }
@@ -276,7 +276,7 @@ void StreamStage::end_streams() {
     run_.tell("the streams end");
     if (!is_link_given_ && run_.prng().chance(500'000)) be_unheard();
     const std::int64_t deadline_ns = run_.now_ns() + kEndTimeoutNs;
-    await("the end of all streams", kEndTimeoutNs + kNanosPerSecond, [&] {
+    await("all streams to end", kEndTimeoutNs + kNanosPerSecond, [&] {
         std::string open;
         for (const auto& program : programs_) {
             if (open.empty()) open = program->open_stream();
@@ -294,7 +294,7 @@ void StreamStage::be_unheard() {
     const auto* host = hosts_[static_cast<std::size_t>(run_.prng().between({0, last}))];
     auto bad_link = link_of_the_end_;
     bad_link.loss_ppm = kUnheardLossPpm;
-    run_.tell(host->name() + ": nothing from there reaches others");
+    run_.tell(host->name() + ": outgoing datagrams are dropped");
     for (const auto* other : hosts_) {
         if (other == host) continue;
         network.block(host->index(), other->index());
@@ -306,7 +306,7 @@ void StreamStage::be_unheard() {
         network.unblock(host->index(), other->index());
         network.set_link(other->index(), host->index(), link_of_the_end_);
     }
-    run_.tell(host->name() + ": is heard again");
+    run_.tell(host->name() + ": outgoing datagrams are delivered again");
 }
 
 std::int64_t StreamStage::count(memory::SystemCounter counter) {
@@ -321,14 +321,14 @@ std::int64_t StreamStage::count(memory::SystemCounter counter) {
 
 void StreamStage::end_programs() {
     for (auto& program : programs_) program->ask_to_end();
-    await("the end of all programs", kCloseTimeoutNs, [&] {
+    await("all programs to exit", kCloseTimeoutNs, [&] {
         return std::ranges::none_of(programs_, [](const auto& p) { return p->is_running(); });
     });
     std::vector<virtual_world::Process*> inspectors;
     for (auto* host : hosts_) inspectors.push_back(&host->start("inspector"));
     std::vector<std::string> left;
     const std::int64_t deadline_ns = run_.now_ns() + kReleaseTimeoutNs;
-    await("drivers without anything of clients", kReleaseTimeoutNs + kNanosPerSecond, [&] {
+    await("the drivers to release all client resources", kReleaseTimeoutNs + kNanosPerSecond, [&] {
         left.clear();
         for (auto* inspector : inspectors) {
             for (const auto& line : left_in_driver(inspector->platform(), kAeronDirectory)) {
@@ -355,14 +355,14 @@ bool StreamStage::is_tolerated(std::string_view error) const {
 
 void StreamStage::end_drivers() {
     for (auto& driver : drivers_) driver->ask_to_end();
-    await("the end of all drivers", kCloseTimeoutNs, [&] {
+    await("all drivers to exit", kCloseTimeoutNs, [&] {
         return std::ranges::none_of(drivers_, [](const auto& d) { return d->is_running(); });
     });
     for (auto* host : hosts_) {
         for (const auto& name : host->disk().list("/dev/shm")) {
             // It tells of those errors.
             if (!tolerated_errors_.empty() && name.ends_with("-error.log")) continue;
-            run_.violation(fmt::format("{}: /dev/shm/{} is left", host->name(), name));
+            run_.violation(fmt::format("{}: /dev/shm/{} was not deleted", host->name(), name));
         }
     }
 }
