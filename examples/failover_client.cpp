@@ -110,13 +110,13 @@ class Client {
                         return answered_ == number ||
                                session_->async().leadership_term_id() != term;
                     },
-                    "an answer");
+                    "a response");
                 if (answered_ == number) return answer_;
             } catch (const tern::cluster::SessionError&) {
                 throw;  // the cluster has rejected the request, and would reject it again
             } catch (const tern::Error& error) {  // no answer, no leader, or the session has ended
                 if (++tries == kMaxTries) throw;
-                fmt::print(stderr, "asking again: {}\n", error.what());
+                fmt::print(stderr, "retrying: {}\n", error.what());
                 session_.reset();
             }
         }
@@ -132,7 +132,7 @@ class Client {
             on_message(tern::as_text(message.payload));
         };
         context.listener.on_new_leader = [](const auto& event) {
-            fmt::print(stderr, "member {} leads\n", event.leader_member_id);
+            fmt::print(stderr, "the new leader is member {}\n", event.leader_member_id);
         };
         tern::client::Context aeron;
         aeron.aeron_directory = aeron_directory_;

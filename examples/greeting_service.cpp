@@ -31,7 +31,8 @@ class GreetingService final : public tern::cluster::ClusteredService {
         bool is_loaded = snapshot == nullptr;  // a fresh start has nothing to load
         while (!is_loaded) {
             const auto load = [&](ConstBytes message, const tern::client::Header&) {
-                if (message.size() != sizeof(visitors_)) throw tern::Error("not my snapshot");
+                if (message.size() != sizeof(visitors_))
+                    throw tern::Error("the snapshot was not written by this service");
                 visitors_ = tern::load<std::int64_t>(message.data());
                 is_loaded = true;
             };

@@ -62,7 +62,7 @@ class KeyValueStore final : public tern::cluster::StateMachine {
         }
         if (verb == "add") return add(key, command);
         const auto found = values_.find(key);
-        if (found == values_.end()) return "nothing there";
+        if (found == values_.end()) return "not found";
         if (verb == "get") return found->second;
         if (verb != "delete") return fmt::format("unknown command: {}", verb);
         values_.erase(found);
@@ -74,7 +74,7 @@ class KeyValueStore final : public tern::cluster::StateMachine {
         const auto more = to_number(number);
         std::int64_t sum = 0;
         if (!before || !more || __builtin_add_overflow(*before, *more, &sum)) {
-            return "these are no numbers that have a sum";
+            return "both values must be integers, and their sum must fit in 64 bits";
         }
         return values_[key] = std::to_string(sum);
     }

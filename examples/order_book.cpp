@@ -129,7 +129,7 @@ class OrderBook final : public tern::cluster::StateMachine {
                 if (order == level->second.end() || order->client != client) continue;
                 level->second.erase(order);
                 if (level->second.empty()) side->erase(level);
-                return fmt::format("order {} is cancelled", id);
+                return fmt::format("order {} was cancelled", id);
             }
         }
         return fmt::format("you have no order {} in the book", id);

@@ -132,7 +132,7 @@ bool Properties::get_bool(std::string_view name, bool fallback) const {
     // Upstream's Java reads anything but "true" as false: what means no is to be no here, too.
     const std::string folded = fold(*value);
     if (folded == "FALSE" || folded == "0" || folded == "OFF" || folded == "NO") return false;
-    warn(fmt::format("{}={}: expected true or false; taken as {}", name, *value, fallback));
+    warn(fmt::format("{}={}: expected true or false; using {}", name, *value, fallback));
     return fallback;
 }
 

@@ -101,11 +101,12 @@ TEST(Properties, RefusesWhatIsNoPropertyFileAndSaysWhatToDo) {
                                         "\xFE\xFF\0a\0=\0"
                                         "1"sv,
                                         "a\0=\0"sv}) {
-        EXPECT_THAT(refusal_of(text), testing::AllOf(HasSubstr("a.properties: not a text in UTF-8"),
-                                                     HasSubstr("save it as UTF-8")));
+        EXPECT_THAT(refusal_of(text),
+                    testing::AllOf(HasSubstr("a.properties: the file is not UTF-8"),
+                                   HasSubstr("Save it with UTF-8 encoding")));
     }
     EXPECT_EQ(refusal_of("# one\naeron.dir=\\u12G4\n"),
-              "a.properties: line 2 malformed: expected four hexadecimal digits behind \\u");
+              "a.properties: line 2 malformed: expected four hexadecimal digits after \\u");
     EXPECT_EQ(refusal_of("=1\n"), "a.properties: line 1 malformed: expected name=value");
 }
 
@@ -139,9 +140,8 @@ TEST(Properties, ATruthThatIsNoneIsTheDefaultAndTold) {
     properties.set("b", "maybe");
     EXPECT_TRUE(properties.get_bool("b", true));
     EXPECT_FALSE(properties.get_bool("b", false));
-    EXPECT_THAT(properties.warnings(),
-                ElementsAre("b=maybe: expected true or false; taken as true",
-                            "b=maybe: expected true or false; taken as false"));
+    EXPECT_THAT(properties.warnings(), ElementsAre("b=maybe: expected true or false; using true",
+                                                   "b=maybe: expected true or false; using false"));
     properties.set("b", "No");
     EXPECT_FALSE(properties.get_bool("b", true));
 }

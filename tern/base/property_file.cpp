@@ -66,10 +66,10 @@ bool is_utf8(std::string_view text) {
 std::string_view checked_text(std::string_view text, std::string_view source) {
     if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF") ||
         text.find('\0') != std::string_view::npos) {
-        throw ConfigurationError(fmt::format(
-            "{}: not a text in UTF-8 (it looks like UTF-16): save it as UTF-8, which editors call "
-            "its encoding, or run: iconv -f UTF-16 -t UTF-8",
-            source));
+        throw ConfigurationError(
+            fmt::format("{}: the file is not UTF-8 (it looks like UTF-16). Save it with UTF-8 "
+                        "encoding, or convert it with: iconv -f UTF-16 -t UTF-8",
+                        source));
     }
     if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
     return text;
@@ -124,7 +124,7 @@ std::optional<char32_t> parse_unit(std::string_view digits) {
 /// What stands behind "\u", of which it takes the digits. Characters beyond 16 bits are two units.
 char32_t take_character(std::string_view& text, std::string_view source, int line) {
     const auto unit = parse_unit(text);
-    if (!unit) fail_at(source, line, "expected four hexadecimal digits behind \\u");
+    if (!unit) fail_at(source, line, "expected four hexadecimal digits after \\u");
     text.remove_prefix(4);
     if (*unit < 0xD800 || *unit > 0xDFFF) return *unit;
     const auto low = text.starts_with("\\u") ? parse_unit(text.substr(2)) : std::nullopt;

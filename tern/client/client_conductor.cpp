@@ -70,7 +70,7 @@ int ClientConductor::receive_events() {
         ++received;
         if (result == memory::BroadcastResult::lost) {
             // What images and registrations there are is not known any more.
-            terminate(Error("unable to keep up with broadcast: events of the driver were lost"));
+            terminate(Error("unable to keep up with broadcast: events from the driver were lost"));
         }
     }
     return received;
@@ -133,8 +133,9 @@ std::optional<std::string> ClientConductor::driver_end() {
     } catch (const Error&) {
         return std::nullopt;  // a file that this process cannot open says nothing of the driver
     }
-    return fmt::format("MediaDriver ({}) has ended: its directory was removed or taken by another",
-                       directory);
+    return fmt::format(
+        "MediaDriver ({}) has exited: its directory was removed or taken over by another driver",
+        directory);
 }
 
 void ClientConductor::expire_registrations(std::int64_t now_ns) {
@@ -510,8 +511,8 @@ void ClientConductor::on_close() {
     command.correlation_id = kNullValue;
     if (!proxy_.send(wire::CommandId::client_close, command)) {
         report(
-            Error("the ring to the driver is full: it will notice the close of this client by "
-                  "the missing keepalive",
+            Error("the driver's command buffer is full, so the driver will only notice that this "
+                  "client has closed when its keepalive times out",
                   error_code::kDriverBufferFull));
     }
 }

@@ -273,7 +273,7 @@ std::int64_t ClientConductor::send_add(wire::CommandId id, Command command,
     }
     if (!is_sent) {
         registrations_.erase(correlation_id);
-        throw Error("failed to write command, the ring to the driver is full: " + what,
+        throw Error("failed to write command, the driver's command buffer is full: " + what,
                     error_code::kDriverBufferFull);
     }
     return correlation_id;

@@ -37,7 +37,7 @@ void ClientConductor::on_event(std::int32_t type_id, ConstBytes record) {
     const auto decoded = [&](auto event, auto handle) {
         const auto result = decltype(event)::decode(record);
         if (!result) {
-            report(Error(fmt::format("event {:#x} of the driver is malformed: {}, length={}",
+            report(Error(fmt::format("event {:#x} from the driver is malformed: {}, length={}",
                                      type_id, wire::to_string(result.error()), record.size()),
                          static_cast<std::int32_t>(wire::ErrorCode::malformed_command)));
             return;

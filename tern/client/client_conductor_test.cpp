@@ -574,7 +574,7 @@ TEST_F(ClientEnds, another_driver_has_taken_the_directory) {
     driver_->send(ResponseId::on_available_image,
                   wire::ImageReady{99, 1, kStream, subscription_->registration_id(), 0,
                                    "/nowhere/99.logbuffer", "source"});
-    expect_ended("has ended: its directory was removed or taken by another");
+    expect_ended("has exited: its directory was removed or taken over by another driver");
 }
 
 TEST_F(ClientEnds, driver_dies_silently) {

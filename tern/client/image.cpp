@@ -15,7 +15,7 @@ Image::Image(Spec spec)
       join_position_(spec_.subscriber_position.get()) {
     if (join_position_ < 0 ||
         !is_aligned<std::int64_t>(join_position_, logbuffer::kFrameAlignment)) {
-        throw Error(fmt::format("subscriber position counter {} has no position of a frame: {}",
+        throw Error(fmt::format("subscriber position counter {} is not on a frame boundary: {}",
                                 subscriber_position_id(), join_position_));
     }
 }

@@ -39,8 +39,8 @@ void Registrations::add(std::int64_t id, Registration registration) {
     // Closing is never refused; there are at most as many removals as there were adds.
     if (registration.kind != RegistrationKind::removal && table_.size() >= kMaxRegistrations) {
         throw Error(
-            fmt::format("{} registrations of this client wait for their outcome to be "
-                        "taken: find or abandon them",
+            fmt::format("this client has too many pending registrations ({}): find or abandon them "
+                        "before adding more",
                         table_.size()));
     }
     table_.insert_or_assign(id, std::move(registration));

@@ -30,10 +30,10 @@ void MarkFilePlaces::keep_previous_errors(platform::Storage& storage,
                                   format_file_timestamp(now_epoch_ms));
     const auto path = platform::join_path(mark_file_directory, name);
     if (memory::write_text_file(storage, path, mark_file.previous_errors())) return;
-    std::fputs(
-        fmt::format("WARNING: the disk has no room for {}:\n{}", path, mark_file.previous_errors())
-            .c_str(),
-        stderr);
+    std::fputs(fmt::format("WARNING: not enough disk space to save previous errors to {}:\n{}",
+                           path, mark_file.previous_errors())
+                   .c_str(),
+               stderr);
 }
 
 void MarkFilePlaces::write_link(platform::Storage& storage, std::string_view link_name) const {
@@ -41,8 +41,8 @@ void MarkFilePlaces::write_link(platform::Storage& storage, std::string_view lin
     if (mark_file_directory == cluster_directory) {
         storage.remove(link);
     } else if (!memory::write_link_file(storage, link, mark_file_directory)) {
-        std::fputs(fmt::format("WARNING: the disk has no room for {}: until the next start tools "
-                               "find the mark file in {} only\n",
+        std::fputs(fmt::format("WARNING: not enough disk space to write {}: until the next start, "
+                               "tools can find the mark file only in {}\n",
                                link, mark_file_directory)
                        .c_str(),
                    stderr);

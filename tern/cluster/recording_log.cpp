@@ -85,8 +85,8 @@ bool same_set(const RecordingLogEntry& a, const RecordingLogEntry& b) {
 [[noreturn]] void refuse_damaged(const std::string& path, std::int64_t offset,
                                  std::string_view why) {
     throw Error(
-        fmt::format("{}: damaged at offset {}: {}; restore the file from a copy, or, with "
-                    "other members in the cluster, move this member's cluster and archive "
+        fmt::format("{}: damaged at offset {}: {}; restore the file from a copy. If the cluster "
+                    "has other members, you can instead move this member's cluster and archive "
                     "directories away and let it catch up from them",
                     path, offset, why));
 }
@@ -101,8 +101,7 @@ void check_plausible(const RecordingLogEntry& entry) {
     if (entry.leadership_term_id < 0 || entry.term_base_log_position < 0 ||
         (!is_open_term && entry.log_position < entry.term_base_log_position)) {
         throw Error(fmt::format(
-            "impossible row: leadershipTermId={} termBaseLogPosition={} "
-            "logPosition={}",
+            "invalid entry: leadershipTermId={} termBaseLogPosition={} logPosition={}",
             entry.leadership_term_id, entry.term_base_log_position, entry.log_position));
     }
 }
@@ -139,7 +138,7 @@ void RecordingLog::load() {
         const auto available = std::min(size - offset, kMaxEntryLength);
         const Bytes window(buffer.data(), static_cast<std::size_t>(available));
         if (file_->read_at(offset, window) != window.size()) {
-            throw Error(fmt::format("{}: shrank while it was read", file_->path()));
+            throw Error(fmt::format("{}: the file shrank while it was being read", file_->path()));
         }
         if (is_blank(window.first(kSlotLength))) {
             ++blank_rows;
@@ -147,7 +146,7 @@ void RecordingLog::load() {
             continue;
         }
         if (blank_rows > 0) {
-            notices_.push_back(fmt::format("{}: {} blank rows before offset {} ignored",
+            notices_.push_back(fmt::format("{}: ignored {} blank entries before offset {}",
                                            file_->path(), blank_rows, offset));
             next_entry_index_ += std::exchange(blank_rows, 0);
         }
@@ -178,7 +177,7 @@ void RecordingLog::load() {
     }
     offset -= blank_rows * kSlotLength;
     if (offset != size) {
-        notices_.push_back(fmt::format("{}: incomplete row of {} bytes at offset {} dropped",
+        notices_.push_back(fmt::format("{}: dropped an incomplete entry of {} bytes at offset {}",
                                        file_->path(), size - offset, offset));
     }
     next_offset_ = offset;
@@ -206,7 +205,7 @@ void RecordingLog::add_loaded(ConstBytes slot, std::int64_t offset, std::int32_t
     check_plausible(entry);
     if (entry.type == Type::term) {
         if (entry.service_id != kConsensusModuleServiceId) {
-            throw Error(fmt::format("TERM row with serviceId={}", entry.service_id));
+            throw Error(fmt::format("TERM entry with serviceId={}", entry.service_id));
         }
         check_term_recording_id(entry.recording_id);
     }

@@ -76,7 +76,7 @@ class PropertyReader final : public SettingVisitor {
             const std::string text =
                 fmt::format("{}={}: expected one of {}", name, *given, fmt::join(expected, ", "));
             if (unknown == UnknownWord::refused) throw ConfigurationError(text);
-            properties_.warn(fmt::format("{}; taken as {}", text, value));
+            properties_.warn(fmt::format("{}; using {}", text, value));
         }
         return value;
     }
@@ -98,7 +98,7 @@ class PropertyReader final : public SettingVisitor {
             }
             return properties_.get_int(name, 0);
         } catch (const ConfigurationError& error) {
-            properties_.warn(fmt::format("{}; the default is taken", error.what()));
+            properties_.warn(fmt::format("{}; using the default", error.what()));
             return std::nullopt;
         }
     }
@@ -106,9 +106,9 @@ class PropertyReader final : public SettingVisitor {
     std::int64_t clamp(std::string_view name, Unit unit, SettingRange range, std::int64_t given) {
         const std::int64_t taken = std::clamp(given, range.min, range.max);
         if (taken != given) {
-            properties_.warn(fmt::format("{}={}: taken as {}, the {} that is possible", name,
+            properties_.warn(fmt::format("{}={} is out of range; using {}, which is the {}", name,
                                          properties_.get(name, ""), number_text(unit, taken),
-                                         taken < given ? "most" : "least"));
+                                         taken < given ? "maximum" : "minimum"));
         }
         return taken;
     }

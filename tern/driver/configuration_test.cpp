@@ -295,8 +295,8 @@ TEST(Configuration, refusal_names_the_setting_and_the_reason) {
         FAIL();
     } catch (const ConfigurationError& error) {
         EXPECT_STREQ(error.what(),
-                     "aeron.driver.dynamic.libraries=libmine.so is not supported: this driver "
-                     "loads no libraries and no classes");
+                     "aeron.driver.dynamic.libraries=libmine.so is not supported: Tern's driver "
+                     "cannot load shared libraries or Java classes");
     }
 }
 
@@ -311,10 +311,10 @@ TEST(Configuration, numbers_out_of_range_are_clamped_and_told) {
     EXPECT_EQ(context.timer_interval_ns, DriverContext{}.timer_interval_ns);
     EXPECT_THAT(properties.warnings(),
                 ::testing::UnorderedElementsAre(
-                    "aeron.max.resend=1000: taken as 256, the most that is possible",
-                    "aeron.error.buffer.length=64k: taken as 4m, the least that is possible",
+                    "aeron.max.resend=1000 is out of range; using 256, which is the maximum",
+                    "aeron.error.buffer.length=64k is out of range; using 4m, which is the minimum",
                     "aeron.timer.interval=soon: expected a duration such as 10s, 200ms, 50us or "
-                    "1000ns; the default is taken"));
+                    "1000ns; using the default"));
 }
 
 TEST(Configuration, two_names_of_a_renamed_setting_have_to_agree) {
@@ -329,8 +329,8 @@ TEST(Configuration, two_names_of_a_renamed_setting_have_to_agree) {
     } catch (const ConfigurationError& error) {
         EXPECT_STREQ(error.what(),
                      "aeron.driver.cpuset.warnings.as.errors=false and "
-                     "aeron.thread.affinity.fail.on.validation.errors=true are one setting that "
-                     "upstream has renamed: take one away");
+                     "aeron.thread.affinity.fail.on.validation.errors=true conflict: they are the "
+                     "old and new names of the same setting, so remove one of them");
     }
 }
 

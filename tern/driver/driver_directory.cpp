@@ -86,8 +86,10 @@ void tell_what_stays(platform::Storage& storage, const std::string& directory) {
     if (names.empty()) return;
     const std::string more =
         names.size() > 1 ? fmt::format(" and {} more", names.size() - 1) : std::string();
-    std::fprintf(stderr, "WARNING: %s is not deleted as a whole: no driver has made %s%s in it\n",
-                 directory.c_str(), names.front().c_str(), more.c_str());
+    std::fprintf(
+        stderr,
+        "WARNING: %s was not deleted completely: it contains %s%s, which no driver created\n",
+        directory.c_str(), names.front().c_str(), more.c_str());
 }
 
 /// A file of `length` whose blocks are reserved.
@@ -100,8 +102,8 @@ std::unique_ptr<platform::Mapping> create_whole(const DriverContext& context,
     } catch (const platform::StorageError& error) {
         if (error.error_number() != ENOSPC) throw;
         throw platform::StorageError(
-            fmt::format("{}: the file takes {} bytes, and {} are free; give the driver a larger "
-                        "file system, or a smaller {}",
+            fmt::format("{}: the file needs {} bytes, but only {} are free; give the driver a "
+                        "larger file system, or reduce {}",
                         error.what(), length, storage.free_space(context.aeron_directory),
                         settings),
             ENOSPC);
@@ -191,7 +193,8 @@ std::unique_ptr<platform::Mapping> create_cnc(const DriverContext& context,
                                    .file_page_size = context.file_page_size};
     return create_whole(
         context, platform.storage, memory::cnc_file_length(header),
-        "aeron.counters.buffer.length (which counts five times) or aeron.error.buffer.length",
+        "aeron.counters.buffer.length (the file needs five times its value) or "
+        "aeron.error.buffer.length",
         [&] { return memory::create_cnc_file(platform.storage, context.aeron_directory, header); });
 }
 

@@ -142,7 +142,7 @@ TEST_F(DriverDirectory, keeps_what_no_driver_has_made) {
     ::testing::internal::CaptureStderr();
     launch()->close();
     EXPECT_THAT(::testing::internal::GetCapturedStderr(),
-                HasSubstr(directory_ + " is not deleted as a whole: no driver has made archive"));
+                HasSubstr(directory_ + " was not deleted completely: it contains archive"));
     EXPECT_TRUE(exists("archive/archive.catalog"));
     EXPECT_TRUE(exists("archive/0-0.rec"));
     EXPECT_THAT(world_.platform.storage.list(directory_), ElementsAre("archive"));

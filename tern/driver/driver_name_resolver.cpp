@@ -89,8 +89,8 @@ void DriverNames::add_bootstraps(std::string_view list) {
         if (text.empty()) continue;
         if (const auto parts = split_host_and_port(text); !parts) {
             services_.errors.warn(
-                fmt::format("WARNING: {}: \"{}\" is left out: {}, expected host:port", kSetting,
-                            text, parts.error()));
+                fmt::format("WARNING: {}: ignoring \"{}\": {}, expected host:port", kSetting, text,
+                            parts.error()));
             continue;
         }
         if (bootstraps_.size() == kMaxBootstrapNeighbors) {

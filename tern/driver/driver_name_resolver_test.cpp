@@ -73,7 +73,7 @@ TEST_F(Gossip, goes_on_without_a_bootstrap_neighbour_that_is_none) {
     world_.pass(4 * kSecond);
     EXPECT_TRUE(knows(alpha, "bravo"));
     EXPECT_THAT(bravo.error_log(),
-                ::testing::AllOf(HasSubstr("\"nonsense\" is left out: port invalid"),
+                ::testing::AllOf(HasSubstr("ignoring \"nonsense\": port invalid"),
                                  HasSubstr("\"x:70000\" is left out: port out of range")));
 }
 

@@ -61,8 +61,9 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
 /// Ids of clients begin anew with each driver: a file made there could be in its way.
 void LogStore::check_owner() const {
     if (cnc_.is_in_place() || !storage_.exists(cnc_.path())) return;
-    throw Error(fmt::format("another driver has taken over {}: connect to that one, and stop this",
-                            context_.aeron_directory));
+    throw Error(fmt::format(
+        "another driver has taken over {}: connect to the new driver, and stop this one",
+        context_.aeron_directory));
 }
 
 void LogStore::check_space(std::int64_t length) {
@@ -77,10 +78,9 @@ void LogStore::check_space(std::int64_t length) {
         throw control_error(
             wire::ErrorCode::storage_space,
             fmt::format("insufficient usable storage for new log of length={} usable={} in {}, "
-                        "besides what the present logs may still take; use shorter terms "
-                        "(term-length= in the channel of the publication, or "
-                        "aeron.term.buffer.length, aeron.ipc.term.buffer.length), or give the "
-                        "driver a larger file system",
+                        "after reserving space for the existing logs; use shorter terms "
+                        "(term-length= in the publication's channel, aeron.term.buffer.length or "
+                        "aeron.ipc.term.buffer.length), or give the driver a larger file system",
                         length, told(free - promised_), directory));
     }
     if (free <= context_.low_file_store_warning_threshold) {

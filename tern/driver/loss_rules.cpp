@@ -174,10 +174,8 @@ std::unique_ptr<LossRule> make_rule(std::string_view name, const LossConfig& con
     if (name == "multi-gap-loss") {
         return std::make_unique<MultiGapLoss>(Arguments(name, config.multi_gap_loss_args));
     }
-    throw ConfigurationError(
-        fmt::format("unknown interceptor \"{}\": this driver has loss, fixed-loss and "
-                    "multi-gap-loss",
-                    name));
+    throw ConfigurationError(fmt::format(
+        "unknown interceptor \"{}\": expected loss, fixed-loss or multi-gap-loss", name));
 }
 
 }  // namespace

@@ -12,18 +12,20 @@
 namespace tern::driver {
 namespace {
 
-constexpr std::string_view kNoLibraries = "this driver loads no libraries and no classes";
-constexpr std::string_view kNoInterceptors = "this driver intercepts incoming datagrams only";
+constexpr std::string_view kNoLibraries =
+    "Tern's driver cannot load shared libraries or Java classes";
+constexpr std::string_view kNoInterceptors = "Tern's driver can intercept only incoming datagrams";
 constexpr std::string_view kNoResourceAgent =
-    "the conductor does this work, and idles as aeron.conductor.idle.strategy says";
-constexpr std::string_view kNoCpuAdvice = "this driver does not judge which CPUs it is given";
+    "Tern's driver does this work in the conductor, which uses aeron.conductor.idle.strategy";
+constexpr std::string_view kNoCpuAdvice =
+    "Tern's driver does not check whether its CPU affinity is well chosen";
 constexpr std::string_view kNoSuppliers =
-    "this driver has its own channel endpoints; aeron.udp.channel.incoming.interceptors loses "
-    "datagrams on purpose";
-constexpr std::string_view kOwnPolling = "this driver polls all sockets that have something";
+    "Tern's driver does not support custom channel endpoints; to inject packet loss, use "
+    "aeron.udp.channel.incoming.interceptors";
+constexpr std::string_view kOwnPolling = "Tern's driver polls every socket that has data waiting";
 constexpr std::string_view kNoDebugEndpoint =
-    "it needs aeron.ReceiveChannelEndpoint.supplier="
-    "io.aeron.driver.ext.DebugReceiveChannelEndpointSupplier";
+    "it requires "
+    "aeron.ReceiveChannelEndpoint.supplier=io.aeron.driver.ext.DebugReceiveChannelEndpointSupplier";
 
 constexpr std::string_view kReceiveSupplier = "aeron.ReceiveChannelEndpoint.supplier";
 constexpr std::string_view kDebugReceiver =
@@ -90,14 +92,14 @@ constexpr std::array kUnsupported{
         "aeron.debug.send.control.loss.seed", Fate::without_effect, kNoInterceptors, {"-1"}},
     Unsupported{"aeron.debug.receive.control.loss.rate",
                 Fate::without_effect,
-                "name them with aeron.udp.channel.incoming.interceptors",
+                "to drop incoming control frames, use aeron.udp.channel.incoming.interceptors",
                 {"0"}},
     Unsupported{"aeron.debug.receive.control.loss.seed",
                 Fate::without_effect,
-                "name them with aeron.udp.channel.incoming.interceptors",
+                "to drop incoming control frames, use aeron.udp.channel.incoming.interceptors",
                 {"-1"}},
     Unsupported{"aeron.flow.control.sm.applicationSpecificFeedback", Fate::without_effect,
-                "upstream has replaced it by aeron.receiver.group.tag"},
+                "Aeron has replaced it with aeron.receiver.group.tag"},
 };
 
 struct Renamed {
@@ -146,7 +148,8 @@ std::string_view old_name_of(std::string_view name, const Properties& properties
     const auto value = properties.find_word(name);
     if (before && value && *before != *value) {
         throw ConfigurationError(
-            fmt::format("{}={} and {}={} are one setting that upstream has renamed: take one away",
+            fmt::format("{}={} and {}={} conflict: they are the old and new names of the same "
+                        "setting, so remove one of them",
                         renamed->old_name, *before, name, *value));
     }
     return renamed->old_name;
@@ -183,8 +186,9 @@ void refuse_unsupported_settings(const Properties& properties) {
     static_cast<void>(properties.find(kReadByNobody));
     for (const std::string& name : properties.unused()) {
         if (!Properties::fold(name).starts_with(kTransportSecurity)) continue;
-        throw ConfigurationError(
-            fmt::format("{} is not supported: this driver has no transport security", name));
+        throw ConfigurationError(fmt::format(
+            "{} is not supported: Tern's driver does not implement Aeron Transport Security (ATS)",
+            name));
     }
 }
 

@@ -23,10 +23,9 @@ ExclusiveAppender::ExclusiveAppender(const LogBuffers& log)
     term_begin_position_ = compute_position(term_id_, 0, log.shift(), log.initial_term_id());
     if (count < 0 || count != term_count(term_id_, log.initial_term_id()) ||
         !is_aligned(term_offset_, kFrameAlignment)) {
-        throw Error(
-            fmt::format("log buffer's tail is in no term: termCount={} termId={} "
-                        "initialTermId={} termOffset={}",
-                        count, term_id_, log.initial_term_id(), term_offset_));
+        throw Error(fmt::format(
+            "log buffer has an invalid tail: termCount={} termId={} initialTermId={} termOffset={}",
+            count, term_id_, log.initial_term_id(), term_offset_));
     }
     term_ = log.term(partition_).data();
 }
@@ -109,7 +108,8 @@ void ExclusiveAppender::check_block(const wire::DataHeader& first, std::int64_t 
                                 available_in_term()));
     }
     if (length < kDataHeaderLength || !is_aligned<std::int64_t>(length, kFrameAlignment)) {
-        throw Error(fmt::format("invalid block length {}, not whole frames", length));
+        throw Error(fmt::format("invalid block length {}: a block must consist of complete frames",
+                                length));
     }
     if (first.term_offset != term_offset_ || first.session_id != log_.session_id() ||
         first.stream_id != log_.stream_id() || first.term_id != term_id_ ||

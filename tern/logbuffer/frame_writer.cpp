@@ -10,7 +10,7 @@ std::int32_t message_length(std::span<const ConstBytes> parts) {
     std::size_t length = 0;
     for (const ConstBytes part : parts) {
         if (part.size() > INT32_MAX - length) {
-            throw Error("the parts of a message are longer than 2 GiB together");
+            throw Error("the total length of a message's parts exceeds 2 GiB");
         }
         length += part.size();
     }

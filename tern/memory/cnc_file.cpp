@@ -68,8 +68,9 @@ std::unique_ptr<platform::Mapping> try_map(platform::Storage& storage, const std
         if (error.error_number() == ENOENT) return nullptr;
         const std::string_view remedy =
             error.error_number() == EACCES
-                ? " (a client reads and writes the files of its driver: run both as one user, or "
-                  "give them a group, and the driver a umask, that let them)"
+                ? " (a client needs read and write access to its driver's files: run both as the "
+                  "same user, or put them in the same group and give the driver a umask that lets "
+                  "the group write)"
                 : "";
         throw Error(fmt::format("cannot open CnC file: {} reason={}{}", path, error.what(), remedy),
                     error.code());

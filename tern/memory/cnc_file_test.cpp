@@ -204,7 +204,7 @@ TEST_F(CncFileTest, FileThatMayNotBeOpenedIsToldAtOnce) {
     } catch (const Error& error) {
         const std::string text = error.what();
         EXPECT_NE(text.find("/tmp/cnc.dat: Permission denied"), std::string::npos) << text;
-        EXPECT_NE(text.find("as one user"), std::string::npos) << text;
+        EXPECT_NE(text.find("as the same user"), std::string::npos) << text;
     }
 }
 

@@ -51,9 +51,9 @@ std::int64_t file_length(const MarkFileAcquisition& acquisition) {
 
 [[noreturn]] void refuse_for_room(const std::string& path, std::int64_t length) {
     throw platform::StorageError(
-        fmt::format("no room for the mark file {}: it takes {} bytes; free some of the disk, or "
-                    "put the file on another (aeron.archive.mark.file.dir, "
-                    "aeron.cluster.mark.file.dir)",
+        fmt::format("not enough disk space for the mark file {}, which needs {} bytes; free some "
+                    "space, or move the file to another disk with aeron.archive.mark.file.dir or "
+                    "aeron.cluster.mark.file.dir",
                     path, length),
         ENOSPC);
 }
@@ -123,8 +123,8 @@ std::string read_link_file(platform::Storage& storage, const std::string& path) 
     const auto size = file->size();
     if (size > kMaxLinkLength) {
         throw Error(
-            fmt::format("{}: {} bytes are too many for the name of a directory; delete the "
-                        "link, or write the mark file's directory into it",
+            fmt::format("{}: the link file is too long ({} bytes) to hold a directory name; delete "
+                        "it, or write the mark file's directory into it",
                         path, size));
     }
     std::string text(static_cast<std::size_t>(size), '\0');
@@ -209,17 +209,16 @@ void MarkFile::take_over_existing(const MarkFileAcquisition& acquisition) {
     const bool version_fits = version_major(found_version) == version_major(format_.version) ||
                               (unready && format_.accepts_unready);
     if (!version_fits && unready && !abandoned && acquisition.system != nullptr) {
-        throw OwnerActiveError(
-            fmt::format("mark file is created but not initialised: {}; its process {} is starting, "
-                        "or died while it was",
-                        path(), pid()),
-            pid());
+        throw OwnerActiveError(fmt::format("mark file is created but not initialised: {}; its "
+                                           "process {} is starting, or died during startup",
+                                           path(), pid()),
+                               pid());
     }
     if (!version_fits && !(abandoned && unready)) {
         throw Error(
-            fmt::format("mark file ({}) major version {} does not match software: {}; if "
-                        "nothing runs in this directory, the file is damaged or of another "
-                        "release: delete it, it holds no state",
+            fmt::format("mark file ({}) major version {} does not match software: {}; if nothing "
+                        "is running in this directory, the file is damaged or comes from another "
+                        "release. It holds no state, so you can delete it",
                         path(), version_major(found_version), version_major(format_.version)));
     }
     const std::int64_t activity = activity_timestamp_ms();

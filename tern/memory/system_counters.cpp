@@ -113,7 +113,8 @@ SystemCounters::SystemCounters(CountersManager& manager, const SystemCounterLabe
                                          .label = label,
                                          .registration_id = id,
                                          .owner_id = kNullValue});
-        TERN_ASSERT(counters_[i].id() == id, "the first counters of a driver");
+        TERN_ASSERT(counters_[i].id() == id,
+                    "the system counters are the first that a driver allocates");
     }
     get(SystemCounter::aeron_version).set(kCompatibleVersionPacked);
     get(SystemCounter::control_protocol_version).set(kControlProtocolVersion);

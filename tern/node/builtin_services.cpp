@@ -71,7 +71,8 @@ class BuiltinService : public ClusteredService {
         save(snapshot, bytes);
     }
     static std::int64_t restore_number(ConstBytes message) {
-        if (message.size() != sizeof(std::int64_t)) throw Error("snapshot of an unexpected form");
+        if (message.size() != sizeof(std::int64_t))
+            throw Error("the snapshot has an unexpected format");
         return load<std::int64_t>(message.data());
     }
 

@@ -32,8 +32,8 @@ void warn_of_upstreams_threading(const Properties& properties, NodeThreading thr
         const std::string given = properties.get(name, mode);
         if (given == mode) continue;
         properties.warn(
-            fmt::format("{}={} has no effect: a node has its threads from tern.node.threading, "
-                        "which makes this {}",
+            fmt::format("{}={} has no effect: a node's threading is set by tern.node.threading, "
+                        "which selects {}",
                         name, given, mode));
     }
 }
@@ -185,8 +185,8 @@ NodeContext NodeContext::from_properties(const Properties& properties,
                         .module = cluster::ConsensusModuleContext::from_properties(properties)};
     if (!context.archive.auth_file.empty()) {
         throw ConfigurationError(
-            "tern.archive.auth.file: the members and services of a cluster connect to its archives "
-            "without credentials, so it is for `tern archive` only");
+            "tern.archive.auth.file is supported only by `tern archive`, because a cluster's "
+            "members and services connect to its archives without credentials");
     }
     context.threading = parse_threading(properties.get("tern.node.threading", "shared"));
     warn_of_upstreams_threading(properties, context.threading);

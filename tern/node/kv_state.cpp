@@ -122,7 +122,7 @@ bool KvState::load(ConstBytes chunk) {
         if (key_length + value_length > chunk.size()) throw Error("kv snapshot: truncated entry");
         if (put(as_text(chunk.first(key_length)),
                 as_text(chunk.subspan(key_length, value_length))) != KvStatus::ok) {
-            throw Error("kv snapshot: entry beyond the limits");
+            throw Error("kv snapshot: an entry exceeds the size limits");
         }
         chunk = chunk.subspan(key_length + value_length);
     }

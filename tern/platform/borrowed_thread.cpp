@@ -53,7 +53,8 @@ void BorrowedThread::leave() {
     } catch (const std::system_error& error) {
         runner_.reset();
         may_leave_ = false;
-        error_handler_(Error(fmt::format("{} gets no thread of its own, and goes on without: {}",
+        error_handler_(Error(fmt::format("could not start a dedicated thread for {}, which "
+                                         "continues on its shared thread: {}",
                                          role_name(), error.what()),
                              kGenericError, Severity::warn));
     }

@@ -112,7 +112,8 @@ TEST_F(BorrowedThreads, AreDoneWithoutWhereNoneIsToBeHad) {
     const NoThreads no_threads;
     agent_.percent = 100;
     for (int cycle = 0; cycle < 100; ++cycle) ASSERT_EQ(borrowed.do_work(), 1);
-    EXPECT_THAT(warnings, ::testing::ElementsAre(::testing::HasSubstr("busy gets no thread")));
+    EXPECT_THAT(warnings, ::testing::ElementsAre(
+                              ::testing::HasSubstr("could not start a dedicated thread for busy")));
 }
 
 }  // namespace

@@ -13,8 +13,8 @@ ThreadSettings ThreadSettings::from_properties(const Properties& properties) {
     if (naming == "new") {
         settings.naming = ThreadNaming::prefixed;
     } else if (naming != "classic") {
-        properties.warn(fmt::format(
-            "aeron.thread.naming={} is neither classic nor new: taken as classic", naming));
+        properties.warn(
+            fmt::format("aeron.thread.naming={}: expected classic or new; using classic", naming));
     }
     settings.are_cpus_offsets =
         properties.get_bool("aeron.thread.affinity.use.cpuset.offsets", false);

@@ -128,7 +128,7 @@ void run(const ArchiveCommandOptions& options) {
     say("Shutdown Archive...");
     launched.close();
     if (const std::string failure = launched.archive().failure(); !failure.empty()) {
-        throw Error(fmt::format("the archive ended by a failure: {}", failure));
+        throw Error(fmt::format("the archive failed: {}", failure));
     }
     say("archive closed");
 }

@@ -48,8 +48,8 @@ std::string newest_snapshot(std::span<const cluster::RecordingLogEntry> rows) {
 cluster::BackupListener say_progress() {
     return {.on_response =
                 [](const cluster::BackupAnswer& answer) {
-                    say("copying from member {}, which {}", answer.member_id,
-                        answer.member_id == answer.leader_member_id ? "leads" : "follows");
+                    say("copying from member {}, which is {}", answer.member_id,
+                        answer.member_id == answer.leader_member_id ? "the leader" : "a follower");
                 },
             .on_recording_log_updated =
                 [](std::span<const cluster::RecordingLogEntry> rows) {
@@ -99,10 +99,10 @@ void run_backup(const ConfigurationArguments& configuration) {
     while (node->is_invoked() && process.goes_on()) idle->idle(node->invoke());
     process.wait();
     process.closing();
-    say("{}", node->failure().empty() ? "asked to stop, closing" : "backup has ended, closing");
+    say("{}", node->failure().empty() ? "asked to stop, closing" : "backup has stopped, closing");
     node->close();
     if (const std::string failure = node->failure(); !failure.empty()) {
-        throw Error(fmt::format("the backup ended by a failure: {}", failure));
+        throw Error(fmt::format("the backup failed: {}", failure));
     }
     say("backup closed");
 }

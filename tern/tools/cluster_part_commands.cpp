@@ -62,7 +62,7 @@ class PartProcess {
         process_.closing();
         before_close();
         runner.close();
-        if (!failure.empty()) throw Error(fmt::format("ended by a failure: {}", failure));
+        if (!failure.empty()) throw Error(fmt::format("stopped after a failure: {}", failure));
     }
 
   private:

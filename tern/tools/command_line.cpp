@@ -100,12 +100,12 @@ template Option& Option::in_range(double, double);
 template Option& Option::in_range(std::size_t, std::size_t);
 
 Option& Option::positive() {
-    option_->check(in_words(CLI::PositiveNumber, "not a number above 0"));
+    option_->check(in_words(CLI::PositiveNumber, "not a positive number"));
     return *this;
 }
 
 Option& Option::not_negative() {
-    option_->check(in_words(CLI::NonNegativeNumber, "not a number from 0 up"));
+    option_->check(in_words(CLI::NonNegativeNumber, "not zero or a positive number"));
     return *this;
 }
 
@@ -213,7 +213,7 @@ CommandLine::CommandLine(const std::string& name, const std::string& description
 CommandLine::~CommandLine() = default;
 
 void CommandLine::add_version(std::function<std::string(bool is_json)> tell) {
-    CLI::Option* json = app_->add_flag("--json", is_json_, "With --version: as a JSON object");
+    CLI::Option* json = app_->add_flag("--json", is_json_, "With --version: print a JSON object");
     const auto print = [this, tell = std::move(tell)] {
         throw CLI::CallForVersion(tell(is_json_), kExitSuccess);
     };

@@ -55,7 +55,7 @@ TEST_F(CommandLineTest, tells_a_mistake_in_words) {
     EXPECT_EQ(run({"greet", "--number", "11"}), kExitUsage);
     EXPECT_THAT(complaint_, HasSubstr("--number: 11 is not a number from 1 to 10\n"));
     EXPECT_EQ(run({"greet", "--size", "0"}), kExitUsage);
-    EXPECT_THAT(complaint_, HasSubstr("--size: 0 is not a number above 0\n"));
+    EXPECT_THAT(complaint_, HasSubstr("--size: 0 is not a positive number\n"));
     EXPECT_EQ(run({"meet"}), kExitUsage);
     EXPECT_EQ(complaint_, "tern: there is no command meet; tern --help lists them\n");
     EXPECT_EQ(run({"greet", "--nubmer", "1"}), kExitUsage);

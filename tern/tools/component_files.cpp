@@ -21,11 +21,11 @@ class ComponentSearch {
         look_for_archive(directory);
         if (storage_.is_directory(directory)) look_for_member(directory);
         if (found_.size() > before || drivers_.contains(directory)) return;
-        throw NoComponentError(fmt::format(
-            "nothing to examine in {}: there is no {}, {} or {}. Start what should run there, or "
-            "name the directory of a driver, archive or cluster member",
-            directory, memory::kCncFileName, memory::kArchiveMarkFileName,
-            memory::kClusterMarkFileName));
+        throw NoComponentError(
+            fmt::format("nothing to examine in {}: there is no {}, {} or {}. Start the component "
+                        "first, or specify the directory of a driver, archive or cluster member",
+                        directory, memory::kCncFileName, memory::kArchiveMarkFileName,
+                        memory::kClusterMarkFileName));
     }
 
     [[nodiscard]] std::vector<ComponentFiles> take() { return std::move(found_); }

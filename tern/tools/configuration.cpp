@@ -60,16 +60,16 @@ void refuse_other_than_file(const std::string& word, const platform::Platform& p
             fmt::format("could not open properties file: {}: {}", word, reason));
     };
     if (platform.storage.is_directory(word)) {
-        refuse("it is a directory; --dir names the Aeron directory");
+        refuse("it is a directory; use --dir to specify the Aeron directory");
     }
     const bool is_setting = word.starts_with("aeron.") || word.starts_with("tern.");
-    if (is_setting && word.contains('=')) refuse(fmt::format("a property is set by -D{}", word));
+    if (is_setting && word.contains('=')) refuse(fmt::format("to set a property, use -D{}", word));
 }
 
 }  // namespace
 
 void add_configuration_arguments(Command& command, ConfigurationArguments& arguments) {
-    command.add_option("--dir", arguments.directory, "Aeron directory, as by -Daeron.dir=DIR")
+    command.add_option("--dir", arguments.directory, "Aeron directory; same as -Daeron.dir=DIR")
         .value_name("DIR");
     command.add_option("-D", arguments.defines, "Set one property; may be repeated")
         .value_name("NAME=VALUE")
@@ -86,7 +86,7 @@ Properties read_configuration(const ConfigurationArguments& arguments,
     for (const std::string& file : arguments.files) {
         if (file.starts_with("http://") || file.starts_with("https://")) {
             throw ConfigurationError(fmt::format(
-                "{}: property files are not fetched from the network; name a local copy", file));
+                "{}: property files cannot be loaded from a URL; use a local copy", file));
         }
         const std::string path =
             file.starts_with(kFileScheme) ? file.substr(kFileScheme.size()) : file;
@@ -110,7 +110,7 @@ void refuse_unknown_settings(const Properties& properties) {
         const auto meant = meant_setting(name, properties);
         if (is_own(name)) {
             throw ConfigurationError(
-                fmt::format("{} is not a setting of this command (--help lists those it has){}",
+                fmt::format("{} is not a setting of this command (--help lists its settings){}",
                             name, did_you_mean(meant)));
         }
         if (meant) warn("{} is not a setting{}", name, did_you_mean(meant));

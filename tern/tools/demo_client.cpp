@@ -96,7 +96,7 @@ void DemoClient::await_answers() {
     const std::int64_t last = sent_;
     while (answered_ < last) {
         send_up_to(last);
-        await([&] { return is_leader_new() || answered_ == last; }, "the last answers");
+        await([&] { return is_leader_new() || answered_ == last; }, "the last responses");
         if (is_leader_new()) ask_for_total();
     }
 }
@@ -116,11 +116,10 @@ void DemoClient::ask_for_total() {
     std::int64_t has = answered_;
     while (has < sent_ && sum_up_to(has) < total_) ++has;
     if (sum_up_to(has) != total_) {
-        throw Error(
-            fmt::format("member {} has a total of {}; that of all {} numbers that were "
-                        "answered is {}",
-                        leader(), group_thousands(total_), group_thousands(answered_),
-                        group_thousands(sum_up_to(answered_))));
+        throw Error(fmt::format(
+            "member {} has a total of {}, but the sum of all {} acknowledged numbers is {}",
+            leader(), group_thousands(total_), group_thousands(answered_),
+            group_thousands(sum_up_to(answered_))));
     }
     sent_ = answered_ = has;
 }

@@ -167,7 +167,7 @@ class Demo {
         const std::int64_t deadline_ns = now_ns() + kPatienceNs;
         while (!condition()) {
             if (now_ns() > deadline_ns) {
-                throw TimeoutError(fmt::format("waited for {} longer than {}", what,
+                throw TimeoutError(fmt::format("timed out waiting for {} after {}", what,
                                                format_duration_ns(kPatienceNs)));
             }
             pause(0);
@@ -190,9 +190,8 @@ class Demo {
 
 /// A port is free until it is used; between the two somebody else may have taken it.
 std::string advice(const DemoCluster& cluster) {
-    return cluster.has_missed_a_port() ? "\ntern: another program has taken a port of a member "
-                                         "since the demo began, when it "
-                                         "was free: run the demo again"
+    return cluster.has_missed_a_port() ? "\ntern: another program took a member's port after the "
+                                         "demo had chosen it; run the demo again"
                                        : "";
 }
 

@@ -101,8 +101,8 @@ void DemoMember::kill() { process_.reset(); }
 
 void DemoMember::check() {
     if (!process_ || process_->is_running()) return;
-    throw Error(fmt::format("member {} has ended with exit code {}; {}", id_, *process_->wait(0),
-                            last_words()));
+    throw Error(
+        fmt::format("member {} exited with code {}; {}", id_, *process_->wait(0), last_words()));
 }
 
 bool DemoMember::has_ended() {

@@ -24,7 +24,7 @@ struct DirectoryArgument {
 };
 
 inline constexpr std::string_view kDriverDirectoryHelp =
-    "Aeron directory of the driver; default: AERON_DIR, or this user's";
+    "Aeron directory of the driver; default: AERON_DIR, or this user's default directory";
 
 /// Gives the command all three.
 void add_directory_argument(Command& command, DirectoryArgument& argument,

@@ -16,20 +16,18 @@ std::unique_ptr<platform::Mapping> map_cnc(platform::Storage& storage, const std
                                            const std::string& path) {
     if (!storage.exists(path)) throw Error(no_driver_text(directory));
     if (storage.file_size(path) <= memory::kCncHeaderLength) {
-        throw Error(
-            fmt::format("{} has no content yet: its driver is still starting, or was "
-                        "killed while it did",
-                        path));
+        throw Error(fmt::format(
+            "{} has no content yet: its driver is still starting, or was killed during startup",
+            path));
     }
     return storage.open_mapped(path, platform::Access::read_only);
 }
 
 void check_version(std::int32_t version, const std::string& path) {
     if (version == 0) {
-        throw Error(
-            fmt::format("{} is not initialised yet: its driver is still starting, or was "
-                        "killed while it did",
-                        path));
+        throw Error(fmt::format(
+            "{} is not initialised yet: its driver is still starting, or was killed during startup",
+            path));
     }
     if (version >> kMajorShift != memory::kCncVersion >> kMajorShift) {
         throw Error(fmt::format("CnC version not compatible: app={} file={} ({})",
@@ -51,15 +49,15 @@ std::string default_aeron_directory(platform::Platform& platform) {
 
 std::string no_driver_text(const std::string& directory) {
     return fmt::format(
-        "no media driver in {}: there is no {}. Start one with `tern driver`, or name the "
-        "directory of one that runs with --dir or AERON_DIR",
+        "no media driver in {}: there is no {}. Start one with `tern driver`, or specify the "
+        "directory of a running driver with --dir or AERON_DIR",
         directory, memory::kCncFileName);
 }
 
 std::string dead_driver_text(const std::string& directory) {
     return fmt::format(
-        "the media driver of {} does not run any more. Start one with `tern driver`, or name the "
-        "directory of one that runs with --dir or AERON_DIR",
+        "the media driver in {} is no longer running. Start one with `tern driver`, or specify the "
+        "directory of a running driver with --dir or AERON_DIR",
         directory);
 }
 

@@ -67,8 +67,8 @@ std::vector<ErrorLogFile> find_error_logs(platform::Storage& storage, const std:
     }
     if (logs.empty()) {
         throw Error(
-            fmt::format("{}: no error log here: looked for {}, {} and {}; name the "
-                        "directory of a driver, an archive or a cluster node",
+            fmt::format("{}: no error log found: looked for {}, {} and {}. Specify the directory "
+                        "of a driver, an archive or a cluster node",
                         path, memory::kCncFileName, memory::kArchiveMarkFileName,
                         memory::kClusterMarkFileName));
     }

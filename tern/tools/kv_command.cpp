@@ -112,9 +112,7 @@ std::int64_t begin_watch(const KvOptions& options, ServiceClient& client, std::i
     if (position < 0) {
         write_line(stderr, Level::info, "watching");
     } else if (from > position) {
-        warn(
-            "changes may be missing here: the new leader does not remember those before it was "
-            "started");
+        warn("changes may be missing here: the new leader has no history from before it started");
     }
     return from;
 }

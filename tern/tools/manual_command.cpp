@@ -26,7 +26,7 @@ void write_manual(const Command& tern, std::string_view version, const std::stri
         storage.create_directories(path.substr(0, path.rfind('/')), platform::Visibility::shared);
         storage.create(path, {.exclusive = false})->write_at(0, as_bytes(file.text));
     }
-    say("{} has man pages and the completion for bash", share);
+    say("wrote the man pages and bash completion to {}", share);
 }
 
 constexpr std::string_view kManualHelp =

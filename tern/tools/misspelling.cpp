@@ -126,7 +126,7 @@ void warn_of_misspelt_parameters(const std::string& channel) {
         const std::vector<std::string> words = one_slip_from(name);
         const auto meant = std::ranges::find_if(words, is_parameter);
         if (meant == words.end()) return;
-        warn("{} is not a parameter of a channel; it has no effect in {}: did you mean {}?", name,
+        warn("{} is not a channel parameter; it has no effect in {}: did you mean {}?", name,
              channel, *meant);
     });
 }

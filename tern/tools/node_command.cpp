@@ -110,10 +110,10 @@ void run(const NodeOptions& options) {
         {node->context().module.cluster_directory, node->context().archive.archive_directory});
     process.wait();
     process.closing();
-    say("{}", node->ended() ? "node has ended, closing" : "asked to stop, closing");
+    say("{}", node->ended() ? "node has stopped, closing" : "asked to stop, closing");
     node->close();
     if (const std::string failure = node->failure(); !failure.empty()) {
-        throw Error(fmt::format("the node ended by a failure: {}", one_line(failure)));
+        throw Error(fmt::format("the node failed: {}", one_line(failure)));
     }
     say("node closed");
 }

@@ -48,7 +48,7 @@ struct ReplayCommand {
 void run_replay(const ReplayCommand& command) {
     const ReplayOptions& options = command.replay;
     if (command.list == (options.recording >= 0)) {
-        throw ConfigurationError("name one recording by its id, or use --list to see them all");
+        throw ConfigurationError("specify the id of one recording, or use --list to see them all");
     }
     ArchiveSession session(options.archive);
     if (command.list) {
@@ -93,10 +93,9 @@ void add_replay_options(Command& command, ReplayCommand& options) {
         .positive();
     add_channel_option(command, "--to", replay.to, "Replay to this channel, for other subscribers");
     command.add_option("-s,--stream", replay.stream, "Stream id of the replay").show_default();
-    add_channel_option(
-        command, "--via", replay.via,
-        "Channel on which to receive the replay; default: aeron:ipc if --control is, "
-        "else aeron:udp?endpoint=localhost:0")
+    add_channel_option(command, "--via", replay.via,
+                       "Channel on which to receive the replay; default: aeron:ipc if --control is "
+                       "IPC, otherwise aeron:udp?endpoint=localhost:0")
         .excludes("--to");
     command.add_flag("--print", replay.print, "Print each message").excludes("--to");
     command
@@ -115,8 +114,9 @@ void add_record_command(Command& tern) {
         .required();
     command.add_option("-s,--stream", options->stream, "Stream id").show_default();
     command
-        .add_option("--source", options->source,
-                    "local: what the archive's driver publishes; remote: what it receives")
+        .add_option(
+            "--source", options->source,
+            "local: a stream that the archive's driver publishes; remote: one that it receives")
         .one_of({"local", "remote"});
     command.add_option("--extend", options->extend, "Append to this recording")
         .not_negative()

@@ -145,7 +145,7 @@ std::string ServiceClient::egress_channel() const {
         }
         failure = socket.error().text;
     }
-    throw Error(fmt::format("no way to {}: {}", context_.ingress_endpoints, failure));
+    throw Error(fmt::format("cannot reach {}: {}", context_.ingress_endpoints, failure));
 }
 
 void ServiceClient::connect() {
@@ -163,7 +163,8 @@ void ServiceClient::idle(int work_count) {
     if (stop_.is_raised()) throw Error("interrupted");
     if (platform_.clock.nano_time() >= deadline_ns_) {
         throw TimeoutError(
-            fmt::format("no answer from {} within {}: is there a leader, and is this its service?",
+            fmt::format("no response from {} within {}: check that the cluster has a leader and "
+                        "runs the service that this command is for",
                         context_.ingress_endpoints, format_duration_ns(timeout_ns_)));
     }
     idle_strategy_->idle(work_count);
@@ -225,7 +226,8 @@ ServiceClient::Message ServiceClient::change(ConstBytes command) {
     if (session_->is_closed() || !changes_) {
         const Message told = read(last_answer_.question);
         if (told.size() < last_answer_.offset) {
-            throw Error("the cluster has another service than this command is for");
+            throw Error(
+                "the cluster runs a different service from the one that this command is for");
         }
         changes_ = count_changes(told, answer);
     }
@@ -238,7 +240,8 @@ ServiceClient::Message ServiceClient::change(ConstBytes command) {
                 return *std::move(given);
             }
             const auto changes = count_changes(ask(last_answer_.question), answer);
-            if (!changes || !changes_) throw Error("the service does not know what became of it");
+            if (!changes || !changes_)
+                throw Error("the service cannot determine whether the command was applied");
             if (changes == changes_) continue;  // the cluster never had it, nor will it
             changes_ = changes;
             return answer;
@@ -246,7 +249,8 @@ ServiceClient::Message ServiceClient::change(ConstBytes command) {
             throw;  // the cluster refused the command, so it was not applied
         } catch (const Error& error) {
             throw Unconfirmed(fmt::format(
-                "unconfirmed: it was sent, and may have been applied or not: {}", error.what()));
+                "unconfirmed: the command was sent, and may or may not have been applied: {}",
+                error.what()));
         }
     }
 }

@@ -37,12 +37,12 @@ class Unconfirmed : public Error {
 inline constexpr int kExitUnconfirmed = 4;
 /// Of ServiceClient, for --help.
 inline constexpr std::string_view kServiceClientHelp =
-    "ENDPOINTS are those of the members for clients, as in 0=alpha:9002,1=beta:9002, or without\n"
-    "the ids. One that is up is enough to find the leader; all of them are better.\n"
+    "ENDPOINTS are the members' ingress endpoints, such as 0=alpha:9002,1=beta:9002. The ids are\n"
+    "optional. One reachable member is enough to find the leader, but it is best to list them "
+    "all.\n"
     "  export AERON_CLUSTER_INGRESS_ENDPOINTS=alpha:9002,beta:9002,gamma:9002\n"
-    "A change that was under way when a leader died is applied once: the next leader is asked "
-    "what\n"
-    "became of it.";
+    "A change that is in flight when the leader dies is applied only once, because the command\n"
+    "asks the next leader whether it was applied.";
 
 struct ServiceOptions {
     DirectoryArgument where;

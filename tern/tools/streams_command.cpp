@@ -27,7 +27,7 @@ void show_streams(const DriverReportOptions& options) {
         std::string text = title_text("Streams", files.cnc(), now_ms) +
                            (streams.empty() ? "no streams\n" : streams_text(streams));
         for (const SilentChannel& each : silent_channels(counters)) {
-            text += fmt::format("\nno publisher is heard on {}\n", printable(each.channel));
+            text += fmt::format("\nno publisher is connected to {}\n", printable(each.channel));
         }
         return text;
     };

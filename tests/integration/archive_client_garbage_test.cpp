@@ -288,7 +288,7 @@ TEST_F(ArchiveClientGarbage, IsReportedOrIgnored) {
     EXPECT_FALSE(client_->take_outcome(request));
     EXPECT_FALSE(client_->take_outcome(listing));
     EXPECT_THAT(errors_, testing::Contains(HasSubstr("malformed response")));
-    EXPECT_THAT(errors_, testing::Contains(HasSubstr("foreign schema")));
+    EXPECT_THAT(errors_, testing::Contains(HasSubstr("unexpected schema")));
     expect_works();
 }
 

@@ -27,7 +27,7 @@ TEST_F(ArchiveClientWaits, NothingIsAskedFromWithinACallback) {
             call();
             ADD_FAILURE() << "a call within a call";
         } catch (const Error& error) {
-            EXPECT_THAT(error.what(), HasSubstr("from within one of its callbacks"));
+            EXPECT_THAT(error.what(), HasSubstr("not allowed in the client's callbacks"));
             ++refused;
         }
     };

@@ -266,7 +266,7 @@ TEST_F(ArchiveCommand, RunsOnADriverThatSomebodyElseHasStarted) {
     await_line(*process_, "is running");
     driver->terminate();
     expect_exit(*driver, 0);
-    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive ended by a failure: "));
+    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive failed: "));
 }
 
 /// As upstream's agent, with a driver beside it and without.
@@ -318,7 +318,7 @@ TEST_F(ArchiveCommand, TellsWhatItIsAskedAndDoesInAnEventLog) {
 TEST_F(ArchiveCommand, EndsWithItsArchive) {
     start(settings({{"aeron.archive.control.channel", "aeron:udp?endpoint=no.such.host.invalid:1"},
                     {"tern.host.resolve.timeout", "0"}}));
-    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive ended by a failure: "));
+    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive failed: "));
     EXPECT_THAT(support::driver_error_log(platform_, aeron_directory()),
                 HasSubstr("archive could not start"));
 }

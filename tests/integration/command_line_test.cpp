@@ -95,7 +95,7 @@ TEST_F(CommandLine, AConfigurationMistakeIsOneClearLineAndExitCodeTwo) {
         {{"driver", "/nowhere.properties"}, "could not open properties file: /nowhere.properties"},
         {{"driver", scratch_.path()}, "it is a directory"},
         {{"driver", file}, "bad.properties: line 2 malformed"},
-        {{"driver", "http://localhost/x"}, "not fetched from the network"},
+        {{"driver", "http://localhost/x"}, "cannot be loaded from a URL"},
         {{"driver", "-Dtern.node.threds=1"}, "tern.node.threds is not a setting"},
         {{"driver", "-Dtern.driver.profil=low-jitter"}, "did you mean tern.driver.profile?"},
         {{"driver", "-Daeron.conductor.idle.strategy=nap"}, "nap"},
@@ -125,15 +125,15 @@ TEST_F(CommandLine, WhatUpstreamStartsWithStartsHere) {
     const MemberFiles member(platform_, scratch_.path());
     const std::vector<Start> starts = {
         {{"driver", "-Daeron.event.log=admin", "-Daeron.event.log.disable="}, "log started"},
-        {{"driver", "-Daeron.max.resend=1000"}, "aeron.max.resend=1000: taken as 256"},
+        {{"driver", "-Daeron.max.resend=1000"}, "aeron.max.resend=1000 is out of range; using 256"},
         {{"driver", "-Daeron.threading.mode=FAST"}, "aeron.threading.mode=FAST: expected one of"},
         {{"driver", "-Daeron.driver.cpuset.warnings.as.errors=true"},
          "cpuset.warnings.as.errors=true has no effect"},
         {{"driver", "debug-loss-10.properties", "-Daeron.print.configuration=true"},
          "loss.args=rate=0.10"},
         {with_defines({"node", "-Daeron.threading.mode=DEDICATED"}, member.settings()),
-         "aeron.threading.mode=DEDICATED has no effect: a node has its threads from "
-         "tern.node.threading, which makes this SHARED"},
+         "aeron.threading.mode=DEDICATED has no effect: a node's threading is set by "
+         "tern.node.threading, which selects SHARED"},
         {with_defines({"node", "-Daeron.event.cluster.log=all"}, member.settings()),
          "enabled loggers: {DRIVER: "},
         {{"driver", "-Daeorn.dir=/elsewhere", "-Djava.io.tmpdir=/tmp"},
@@ -213,7 +213,7 @@ TEST_P(NodeCommand, EndsByItselfAfterTheClustersShutdownOrAbort) {
         auto node = start("counter");
         await_line(*node, "LEADER in leadership term");
         member_.toggle(static_cast<std::int64_t>(toggle));
-        EXPECT_THAT(expect_exit(*node, 0), HasSubstr("node has ended, closing"));
+        EXPECT_THAT(expect_exit(*node, 0), HasSubstr("node has stopped, closing"));
         EXPECT_EQ(member_.error_logs(), "");
     }
 }
@@ -232,7 +232,7 @@ TEST_P(NodeCommand, SaysWhyItFailed) {
     auto node = start(
         "none", {{"aeron.client.liveness.timeout", "200ms"}, {"aeron.timer.interval", "50ms"}});
     EXPECT_THAT(expect_exit(*node, 1),
-                AllOf(HasSubstr("tern: the node ended by a failure: "),
+                AllOf(HasSubstr("tern: the node failed: "),
                       HasSubstr("must be longer than the keepalive interval")));
 }
 

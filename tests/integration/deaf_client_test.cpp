@@ -71,7 +71,7 @@ TEST_P(DeafClient, HoldsUpNeitherOthersNorTheEnd) {
         },
         "the shutdown");
     EXPECT_THAT(node_.errors(),
-                ::testing::ElementsAre(::testing::HasSubstr("has not read its answers")));
+                ::testing::ElementsAre(::testing::HasSubstr("has not read its responses")));
     node_.close();
     EXPECT_EQ(node_.node().failure(), "");
 }

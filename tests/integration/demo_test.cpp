@@ -122,7 +122,7 @@ TEST_F(DemoCommand, tells_a_port_that_was_taken_meanwhile_from_other_failures) {
         [&] {
             while (!cluster.member(1).is_ready()) std::this_thread::yield();
         },
-        ThrowsMessage<Error>(HasSubstr("member 1 has ended with exit code 1")));
+        ThrowsMessage<Error>(HasSubstr("member 1 exited with code 1")));
     EXPECT_TRUE(cluster.has_missed_a_port());
 }
 

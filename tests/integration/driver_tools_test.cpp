@@ -128,12 +128,12 @@ TEST_F(DriverTools, StreamsTellAnEndWithoutItsOther) {
         silent = run_json("streams")["silent_channels"];
     }
     EXPECT_EQ(silent, json::array({udp()}));
-    EXPECT_THAT(run("streams"), HasSubstr("no publisher is heard on " + udp()));
+    EXPECT_THAT(run("streams"), HasSubstr("no publisher is connected to " + udp()));
 
     auto unheard = start("publish", {"-c", "aeron:ipc", "-s", "78"});
     await_line(*unheard, "Waiting for a subscriber");
     EXPECT_EQ(run_json("streams")["streams"][0]["connected"], false);
-    EXPECT_THAT(run("streams"), HasSubstr("aeron:ipc  (nobody listens)"));
+    EXPECT_THAT(run("streams"), HasSubstr("aeron:ipc  (no subscribers)"));
     unheard->signal(SIGINT);
     expect_exit(*unheard, 0);
 
@@ -175,8 +175,8 @@ TEST_F(DriverTools, AfterTheDriversEndEachSaysSoAndFails) {
     expect_exit(*driver, 0);
     for (const std::string command : {"stat", "streams", "backlog", "loss", "errors"}) {
         const std::string output = expect_exit(*start(command), 1);
-        EXPECT_THAT(output, HasSubstr("\ntern: the media driver of " + directory() +
-                                      " does not run any more. Start one with `tern driver`"))
+        EXPECT_THAT(output, HasSubstr("\ntern: the media driver in " + directory() +
+                                      " is no longer running. Start one with `tern driver`"))
             << command;
     }
 }
@@ -188,14 +188,14 @@ TEST_F(DriverTools, AMistakeIsOneClearLine) {
     };
     const std::vector<Mistake> mistakes = {
         {{"stat", "kind=1"}, "Unrecognised argument: 'kind=1'"},
-        {{"stat", "type=["}, "'type=[': no regular expression"},
+        {{"stat", "type=["}, "'type=[': invalid regular expression"},
         {{"stat", "--watch", "often"}, "--watch: often is not a number"},
-        {{"publish", "--rate", "-1"}, "--rate: -1 is not a number"},
+        {{"publish", "--rate", "-1"}, "--rate: -1 is not zero or a positive number"},
         {{"publish", "--length", "17m"}, "--length: 17825792 is not a number from 0 to 16777216"},
         {{"publish", "--driver", "--length", "8", "--verify"}, "--verify needs at least 12 bytes"},
         {{"publish", "--driver", "--length", "1m", "-c", "aeron:ipc?term-length=64k"},
          "--length 1048576: messages on aeron:ipc?term-length=64k have at most 8192 bytes"},
-        {{"ping", "--driver", "--length", "7"}, "--length 7: a ping has at least 8 bytes"},
+        {{"ping", "--driver", "--length", "7"}, "--length 7: a ping needs at least 8 bytes"},
         {{"pong", "--idle", "nap"}, "idle strategy \"nap\""},
     };
     for (const Mistake& mistake : mistakes) {
@@ -346,7 +346,7 @@ TEST_P(Samples, VerificationFailsOnWhatWasNotMeantForIt) {
     auto publisher =
         start("publish", {"-c", channel(), "--text", "no checksum in this", "-m", "0"});
     EXPECT_THAT(expect_exit(*subscriber, 1), AllOf(HasSubstr("Verification FAILED: 0 good, 1"),
-                                                   HasSubstr("not those that were sent")));
+                                                   HasSubstr("differ from those that were sent")));
     publisher->signal(SIGINT);
     expect_exit(*publisher, 0);
 }
@@ -410,7 +410,7 @@ TEST_F(DriverTools, PingSaysThatPongHasGone) {
     await_line(*ping, "Pinging");
     pong->terminate();
     expect_exit(*pong, 0);
-    EXPECT_THAT(expect_exit(*ping, 1), HasSubstr("tern: pong has gone after "));
+    EXPECT_THAT(expect_exit(*ping, 1), HasSubstr("tern: pong disconnected after "));
 }
 
 TEST_F(DriverTools, ASampleCanBringItsDriver) {
@@ -425,7 +425,7 @@ TEST_F(DriverTools, ASampleCanBringItsDriver) {
     await_line(*publisher, "Waiting for a subscriber");
     pong->signal(SIGINT);
     expect_exit(*pong, 0);
-    EXPECT_THAT(expect_exit(*publisher, 1), HasSubstr("the media driver has gone"));
+    EXPECT_THAT(expect_exit(*publisher, 1), HasSubstr("the media driver has disconnected"));
 }
 
 TEST_F(DriverTools, ALowJitterDriverSaysWhatItSet) {

@@ -52,7 +52,8 @@ class Asker {
         for (;;) {
             const auto line = process_.read_line(support::kPatienceNs);
             if (!line) throw Error("the client says nothing more");
-            if (!line->contains(" leads") && !line->starts_with("asking again")) return *line;
+            if (!line->starts_with("the new leader") && !line->starts_with("retrying"))
+                return *line;
         }
     }
     std::string ask(std::string_view command) {
@@ -189,7 +190,7 @@ TEST_F(Examples, a_client_that_reads_nothing_and_dies_holds_up_nobody) {
         ::testing::StartsWith("Hello Ada, you are visitor "));
     EXPECT_LT(platform_.clock.nano_time() - killed_ns, kSoonNs);
     const std::int64_t ending_ns = platform_.clock.nano_time();
-    EXPECT_THAT(served.end(), ::testing::HasSubstr("has not read its answers"));
+    EXPECT_THAT(served.end(), ::testing::HasSubstr("has not read its responses"));
     EXPECT_LT(platform_.clock.nano_time() - ending_ns, kSoonNs);
 }
 
@@ -210,7 +211,7 @@ TEST_F(Examples, key_value_store_starts_again_with_all_it_had) {
     EXPECT_EQ(again.ask("get story99"), story);
     EXPECT_EQ(again.ask("size"), "101");
     EXPECT_EQ(again.ask("delete story99"), "done");
-    EXPECT_EQ(again.ask("get story99"), "nothing there");
+    EXPECT_EQ(again.ask("get story99"), "not found");
     again.leave();
     served.shut_down();
 }
@@ -232,7 +233,7 @@ TEST_F(Examples, order_book_matches_by_price_and_time) {
     served.start_both();
     EXPECT_EQ(grace.ask("buy 5 at 240"), "order 5: 0 traded, 5 in the book");
     EXPECT_EQ(ada.ask("book"), "5 at 240 | 30 at 250");
-    EXPECT_EQ(ada.ask("cancel 1"), "order 1 is cancelled");
+    EXPECT_EQ(ada.ask("cancel 1"), "order 1 was cancelled");
     ada.leave();
     grace.leave();
     served.shut_down();

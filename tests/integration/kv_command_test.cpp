@@ -83,7 +83,7 @@ TEST_F(ServiceCommands, KvReadsChangesAndWatches) {
         (*process)->signal(SIGINT);
         EXPECT_EQ(expect_exit(**process, 0), "");
     }
-    EXPECT_THAT(expect({"counter", "add", "5"}, 1), HasSubstr("another service"));
+    EXPECT_THAT(expect({"counter", "add", "5"}, 1), HasSubstr("a different service"));
     end();
     EXPECT_THAT(expect({"kv", "get", "colour", "--timeout", "1"}, 1), HasSubstr("within 1s"));
 }

@@ -561,7 +561,7 @@ TEST_F(PersistentSubscriptions, FailWhereTheRecordingWasExtendedByAnotherStream)
     EXPECT_EQ(reader->next(), 25);
     EXPECT_EQ((*reader)->failure()->reason(), Reason::invalid_start_position);
     EXPECT_THAT((*reader)->failure()->what(),
-                testing::AnyOf(HasSubstr("does not continue what was delivered"),
+                testing::AnyOf(HasSubstr("does not match the data that was delivered"),
                                HasSubstr("does not point to a valid frame")));
 }
 

@@ -75,7 +75,7 @@ class RecordReplay : public ::testing::Test {
         await_line(*recorder, "waiting for a publisher");
         run("publish", {"-c", "aeron:ipc", "-s", "7", "--messages", std::to_string(messages),
                         "--length", "100", "--verify"});
-        await_line(*recorder, "has begun at position 0");
+        await_line(*recorder, "started at position 0");
         EXPECT_THAT(expect_exit(*recorder, 0), HasSubstr("`tern replay 0` replays it"));
     }
 
@@ -180,7 +180,7 @@ TEST_F(RecordReplay, AReplayThroughAnotherDriverSaysThatItsEndIsNotSeen) {
     await_line(*driver, "ready");
     const auto replay = start_tern({"replay", "0", "--dir", other, "--control", control(), "--to",
                                     "aeron:udp?endpoint=" + support::free_endpoint(platform_)});
-    await_line(*replay, "when the replay ends cannot be seen from here");
+    await_line(*replay, "the end of the replay cannot be detected");
     replay->signal(SIGINT);
     expect_exit(*replay, 0);
 }
@@ -195,7 +195,7 @@ TEST_F(RecordReplay, AMistakeSaysWhatToDo) {
     const auto driver = start_tern({"driver", "-Daeron.dir=" + directory()});
     await_line(*driver, "ready");
     EXPECT_THAT(run("replay", {"--list"}, 1),
-                AllOf(HasSubstr("no archive answers on aeron:ipc stream 10"),
+                AllOf(HasSubstr("no archive responds on aeron:ipc stream 10"),
                       HasSubstr("Start one with `tern archive`"), HasSubstr(directory())));
     EXPECT_THAT(run("replay", {"--list", "--control", control()}, 1),
                 HasSubstr("--response aeron:udp?endpoint=THIS-HOST:0"));
@@ -220,15 +220,15 @@ TEST_F(RecordReplay, CredentialsComeFromAFile) {
         return path;
     };
     start_archive({{"tern.archive.auth.file", write("users", "bob s3cret read\n")}});
-    EXPECT_THAT(run("replay", {"--list"}, 1), HasSubstr("the archive wants credentials"));
+    EXPECT_THAT(run("replay", {"--list"}, 1), HasSubstr("the archive requires credentials"));
     EXPECT_THAT(run("replay", {"--list", "--credentials", write("wrong", "bob:other")}, 1),
-                HasSubstr("does not take the credentials of "));
+                HasSubstr("rejected the credentials in "));
     const auto right = write("right", "bob:s3cret\n");
     EXPECT_THAT(run("replay", {"--list", "--credentials", right}), HasSubstr("no recordings"));
     EXPECT_THAT(run("record", {"aeron:ipc", "--credentials", right}, 1),
                 HasSubstr("unauthorised action"));
     EXPECT_THAT(run("replay", {"--list", "--credentials", write("malformed", "bob\n")}, 2),
-                HasSubstr("its first line has to be name:secret"));
+                HasSubstr("the first line must be name:secret"));
 }
 
 }  // namespace

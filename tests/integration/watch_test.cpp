@@ -136,7 +136,7 @@ TEST_F(WatchOnTerminal, ADumbTerminalGetsLines) {
 TEST_F(WatchOnTerminal, AMistakeIsSaidWithoutTakingTheTerminal) {
     start("stat --watch --sort colour");
     expect_end(2);
-    EXPECT_THAT(await("there is no such column"), Not(HasSubstr("\x1b[?1049h")));
+    EXPECT_THAT(await("unknown column"), Not(HasSubstr("\x1b[?1049h")));
     auto machine = support::start_tern({"stat", "--dir", directory(), "--filter", "NAK"});
     EXPECT_THAT(expect_exit(*machine, 2), HasSubstr("are for --watch on a terminal"));
 }

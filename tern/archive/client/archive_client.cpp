@@ -65,8 +65,8 @@ ArchiveClient::~ArchiveClient() {
 AsyncArchiveClient& ArchiveClient::requests() {
     if (async_.is_working()) {
         throw Error(
-            "archive client: a call that waits for the archive from within one of its callbacks; "
-            "async() can be asked there");
+            "archive client: blocking calls are not allowed in the client's callbacks; use async() "
+            "instead");
     }
     return async_;
 }

@@ -45,11 +45,12 @@ void ArchiveClientContext::validate() const {
     const auto require = [](bool condition, std::string_view what) {
         if (!condition) throw ConfigurationError(fmt::format("archive client: {}", what));
     };
-    require(!control_request_channel.empty(), "control_request_channel must be given");
-    require(!control_response_channel.empty(), "control_response_channel must be given");
+    require(!control_request_channel.empty(), "control_request_channel must be set");
+    require(!control_response_channel.empty(), "control_response_channel must be set");
     require(message_timeout_ns > 0, "message_timeout_ns must be positive");
     require(message_retry_attempts > 0, "message_retry_attempts must be positive");
-    require(client_name.size() <= kMaxClientNameLength, "client_name is longer than 100");
+    require(client_name.size() <= kMaxClientNameLength,
+            "client_name must be at most 100 characters long");
 }
 
 }  // namespace tern::archive

@@ -71,7 +71,7 @@ TEST(ArchiveClientContext, says_what_cannot_be) {
     EXPECT_THAT(refusal(context), HasSubstr("client_name"));
     context = {};
     context.control_response_channel = "";
-    EXPECT_THAT(refusal(context), HasSubstr("control_response_channel must be given"));
+    EXPECT_THAT(refusal(context), HasSubstr("control_response_channel must be set"));
     context = {};
     context.message_timeout_ns = 0;
     EXPECT_THAT(refusal(context), HasSubstr("message_timeout_ns"));

@@ -86,7 +86,7 @@ int AsyncArchiveClient::Impl::send_close_session() {
         return 1;
     }
     if (sent == SendResult::again && clock_.nano_time() - deadline_ns_ < 0) return 0;
-    report(TimeoutError("archive client: the archive did not take CloseSession"));
+    report(TimeoutError("archive client: timed out sending CloseSession to the archive"));
     release();
     return 1;
 }

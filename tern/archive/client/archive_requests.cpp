@@ -15,7 +15,8 @@ message::SourceLocation to_wire(SourceLocation source) {
 /// An archive does not answer a listing of no recordings, and does not end one of fewer.
 std::int32_t positive(std::int32_t count) {
     if (count > 0) return count;
-    throw client::InvalidArgument(fmt::format("archive client: a listing of {} recordings", count));
+    throw client::InvalidArgument(fmt::format(
+        "archive client: the number of recordings to list must be positive, not {}", count));
 }
 
 }  // namespace
@@ -278,7 +279,7 @@ std::int64_t AsyncArchiveClient::replicate(std::int64_t source_recording_id,
                                            const ReplicationParams& params) {
     if (!params.live_destination.empty() && params.replication_session_id != kNullValue) {
         throw client::InvalidArgument(
-            "archive client: a replication takes a live destination or a session id, not both");
+            "archive client: a replication cannot have both a live destination and a session id");
     }
     return impl_->request("replicate", message::ReplicateRequest2{
                                            .src_recording_id = source_recording_id,

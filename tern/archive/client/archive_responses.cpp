@@ -34,7 +34,8 @@ int AsyncArchiveClient::Impl::poll_responses() {
 void AsyncArchiveClient::Impl::on_message(ConstBytes message) {
     const auto header = wire::MessageHeader::read(message);
     if (!header || header->schema_id != message::kSchema.id) {
-        report(Error("archive client: a message of a foreign schema on the response stream"));
+        report(Error(
+            "archive client: received a message with an unexpected schema on the response stream"));
         return;
     }
     const auto deliver = [&]<typename Message>(void (Impl::*handler)(const Message&)) {

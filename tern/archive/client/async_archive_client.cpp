@@ -26,7 +26,8 @@ AsyncArchiveClient::Impl::~Impl() {
 }
 
 int AsyncArchiveClient::Impl::do_work() {
-    if (is_working_) throw Error("archive client: do_work() from one of its own callbacks");
+    if (is_working_)
+        throw Error("archive client: do_work() must not be called from the client's callbacks");
     struct Working {
         bool& flag;
         explicit Working(bool& is_working) : flag(is_working) { flag = true; }

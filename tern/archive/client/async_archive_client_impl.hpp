@@ -175,8 +175,8 @@ std::int64_t AsyncArchiveClient::Impl::queue(const char* name, Message message,
     (void)wire::encode(Bytes(pending.message), message);
     if (pending.message.size() > static_cast<std::size_t>(publication_->max_message_length())) {
         throw Error(
-            fmt::format("archive client: {} request of {} bytes does not fit the control "
-                        "channel, whose messages have at most {}",
+            fmt::format("archive client: {} request of {} bytes exceeds the control channel's "
+                        "maximum message length of {}",
                         name, pending.message.size(), publication_->max_message_length()));
     }
     requests_.add(std::move(pending));

@@ -10,8 +10,10 @@ namespace tern::archive {
 
 void PendingRequests::add(PendingRequest request) {
     if (requests_.size() >= AsyncArchiveClient::kMaxPendingRequests) {
-        throw Error(fmt::format("archive client: {} requests are pending; take their outcomes",
-                                requests_.size()));
+        throw Error(
+            fmt::format("archive client: too many pending requests ({}); collect their results "
+                        "with take_outcome()",
+                        requests_.size()));
     }
     requests_.push_back(std::move(request));
     ++unanswered_;

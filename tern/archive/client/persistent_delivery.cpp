@@ -92,7 +92,7 @@ int PersistentSubscription::Impl::verify_continuation() {
     if (is_other) {
         fail(PersistentSubscriptionError(
             PersistentSubscriptionError::Reason::invalid_start_position,
-            fmt::format("recording {} does not continue what was delivered up to position={}",
+            fmt::format("recording {} does not match the data that was delivered up to position={}",
                         context_.recording_id, position_),
             error_code::kInvalidPosition));
     } else if (fragments > 0) {
@@ -181,7 +181,7 @@ void PersistentSubscription::Impl::join_live() {
 
 /// As of a publisher that has died, and whose last messages were not recorded.
 void PersistentSubscription::Impl::on_other_live_stream() {
-    report(Error(fmt::format("the live stream is another than recording {} behind position={}",
+    report(Error(fmt::format("the live stream differs from recording {} after position={}",
                              context_.recording_id, position_),
                  kGenericError, Severity::warn));
     next_live_ns_ = clock_.nano_time() + kOtherStreamPauseNs;

@@ -26,14 +26,14 @@ void PersistentSubscriptionContext::validate() const {
     const auto require = [](bool condition, std::string_view what) {
         if (!condition) throw ConfigurationError(fmt::format("persistent subscription: {}", what));
     };
-    require(recording_id >= 0, "recording_id must be given");
+    require(recording_id >= 0, "recording_id must be set");
     require(start_position >= PersistentSubscription::kFromLive,
             fmt::format("invalid start_position {}", start_position));
-    require(live_stream_id != kNullValue, "live_stream_id must be given");
-    require(!replay_channel.empty(), "replay_channel must be given");
-    require(replay_stream_id != kNullValue, "replay_stream_id must be given");
+    require(live_stream_id != kNullValue, "live_stream_id must be set");
+    require(!replay_channel.empty(), "replay_channel must be set");
+    require(replay_stream_id != kNullValue, "replay_stream_id must be set");
     require(!live_channel.empty() || start_position != PersistentSubscription::kFromLive,
-            "live_channel must be given to start from live");
+            "live_channel must be set to start from the live stream");
     archive.validate();
 }
 
@@ -356,8 +356,8 @@ int PersistentSubscription::Impl::on_live_image(std::shared_ptr<Image> image) {
         // By now the recording may have been extended; the image may also be of a publisher that
         // has died, and had not been recorded to its end.
         if (!is_gap_reported_) {
-            report(Error(fmt::format("live stream joined at position {}, but recording {} was "
-                                     "stopped at {}: it has to be extended",
+            report(Error(fmt::format("live stream joined at position {}, but recording {} stopped "
+                                     "at {}; extend the recording to close the gap",
                                      joined_at, context_.recording_id, position_),
                          kGenericError, Severity::warn));
         }

@@ -135,23 +135,24 @@ void BackupContext::validate() const {
     };
     const auto endpoints = member_endpoints();
     require(!endpoints.empty(),
-            "aeron.cluster.consensus.endpoints must be set: where the members' consensus modules "
-            "are, host:port,host:port");
+            "aeron.cluster.consensus.endpoints must be set to the members' consensus endpoints, as "
+            "host:port,host:port");
     for (const auto& endpoint : endpoints) {
         require(has_port(endpoint),
                 fmt::format("aeron.cluster.consensus.endpoints={}: expected host:port,host:port",
                             consensus_endpoints));
     }
     require(!catchup_endpoint.empty(),
-            "ClusterBackup.Context.catchupEndpoint must be set: aeron.cluster.backup.catchup."
-            "endpoint, this machine's name and a port, or 0");
+            "ClusterBackup.Context.catchupEndpoint must be set: set "
+            "aeron.cluster.backup.catchup.endpoint to this machine's host:port (port 0 picks a "
+            "free port)");
     require(has_port(catchup_endpoint),
             fmt::format("aeron.cluster.backup.catchup.endpoint={}: expected host:port",
                         catchup_endpoint));
     const auto consensus = wire::ChannelUri::parse(consensus_channel);
     require(has_port(consensus.get_or(wire::uri_key::kEndpoint, "")),
-            fmt::format("aeron.cluster.consensus.channel={}: needs the endpoint where members "
-                        "answer, such as aeron:udp?endpoint=this-machine:9003",
+            fmt::format("aeron.cluster.consensus.channel={}: the channel needs an endpoint for the "
+                        "members' responses, such as aeron:udp?endpoint=this-machine:9003",
                         consensus_channel));
     require(archive.control_request_channel.starts_with(wire::kIpcChannel) &&
                 archive.control_response_channel.starts_with(wire::kIpcChannel),

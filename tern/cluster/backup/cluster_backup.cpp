@@ -204,7 +204,9 @@ int ClusterBackup::Impl::find_copy() {
         const auto outcome = local_->take_outcome(request_id_);
         if (!outcome) return 0;
         request_id_ = -1;
-        if (!outcome->ok()) throw Error("failed to look for the copy: " + outcome->message);
+        if (!outcome->ok())
+            throw Error("failed to look up the backup's recording in the local archive: " +
+                        outcome->message);
     }
     phase_ = Phase::running;
     files_.signal_ready();
@@ -362,9 +364,11 @@ int ClusterBackup::Impl::query() {
 
 void ClusterBackup::Impl::adopt(BackupAnswer answer) {
     if (answer_ && answer_->member_id != answer.member_id) {
-        throw Error(fmt::format("member {} no longer answers, but member {} does",
-                                answer_->member_id, answer.member_id),
-                    kGenericError, Severity::warn);
+        throw Error(
+            fmt::format(
+                "the backup's source has changed: member {} no longer responds, but member {} does",
+                answer_->member_id, answer.member_id),
+            kGenericError, Severity::warn);
     }
     answer_ = std::move(answer);
     auto members = parse_cluster_members(answer_->members);
@@ -601,8 +605,9 @@ void ClusterBackup::Impl::close() {
         }
         close_step("local archive", [&] {
             if (await_closed(local_, platform_.clock.nano_time() + ctx_.close_timeout_ns)) return;
-            throw TimeoutError(fmt::format("no end of the archive's control session within {} ms",
-                                           ctx_.close_timeout_ns / kNanosPerMilli));
+            throw TimeoutError(
+                fmt::format("the archive's control session did not close within {} ms",
+                            ctx_.close_timeout_ns / kNanosPerMilli));
         });
         close_step("state", [&] { set_state(BackupState::closed); });
     }

@@ -115,9 +115,10 @@ void LiveLogCopy::await_end() {
     request_id_ = -1;
     if (!outcome->ok()) {
         throw archive_refusal(
-            fmt::format("the copy of the log, recording {} of the archive, cannot be gone on with; "
-                        "if it was deleted, empty {} and the archive's directory",
-                        recording_id_, ctx_.cluster_directory),
+            fmt::format(
+                "cannot extend the backup of the log, which is recording {} in the archive; if "
+                "that recording was deleted, empty {} and the archive's directory",
+                recording_id_, ctx_.cluster_directory),
             *outcome);
     }
     if (step_ == Step::await_end && outcome->relevant_id != kNullPosition) {

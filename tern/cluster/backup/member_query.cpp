@@ -48,7 +48,7 @@ int MemberQuery::poll(bool is_asking) {
     const bool is_silent = now_ns - query_ns_ > ctx_.response_timeout_ns;
     if (publication_.is_idle() || is_silent) {
         if (is_silent && has_asked_) {
-            notice_ = fmt::format("no answer from {} within {} ms", current_endpoint(),
+            notice_ = fmt::format("no response from {} within {} ms", current_endpoint(),
                                   ctx_.response_timeout_ns / kNanosPerMilli);
         }
         ask_next(now_ns);
@@ -105,7 +105,7 @@ bool MemberQuery::send_query() {
 void MemberQuery::on_message(ConstBytes message) {
     const auto header = wire::MessageHeader::read(message);
     if (!header || header->schema_id != msg::kSchema.id) {
-        refusal_ = fmt::format("a message of another schema has come: expected schemaId={}",
+        refusal_ = fmt::format("received a message with an unexpected schema: expected schemaId={}",
                                msg::kSchema.id);
         return;
     }
@@ -146,11 +146,12 @@ void MemberQuery::on_response(const msg::BackupResponse& response) {
     if (response.correlation_id != pending_id_) return;
     pending_id_ = -1;
     if (response.member_id == wire::kNullInt32) {
-        refusal_ = current_endpoint() + " is too old to be copied from: it does not tell its id";
+        refusal_ = current_endpoint() +
+                   " runs a version that is too old to be backed up: its response has no member id";
         return leave_current();
     }
     if (!is_plausible(response)) {
-        refusal_ = current_endpoint() + " answers with rows that cannot be";
+        refusal_ = current_endpoint() + " responded with invalid recording.log entries";
         return leave_current();
     }
     if (!is_acceptable(response)) return exclude_current();
@@ -191,7 +192,7 @@ void MemberQuery::on_event(const msg::SessionEvent& event) {
     using Code = msg::EventCode;
     if (event.code == Code::redirect) return exclude_current();
     if (event.code != Code::error && event.code != Code::authentication_rejected) return;
-    refusal_ = fmt::format("{} refuses to be copied: {}: {}", current_endpoint(),
+    refusal_ = fmt::format("{} refused the backup request: {}: {}", current_endpoint(),
                            msg::to_string(event.code), event.detail);
     leave_current();
 }

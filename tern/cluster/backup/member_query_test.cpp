@@ -31,7 +31,7 @@ TEST_F(MemberQueryTest, asks_the_next_member_when_one_does_not_answer_in_time) {
     const auto first = ask_for(context_.response_timeout_ns / 2);
     const auto second = ask_for(context_.response_timeout_ns);
     EXPECT_NE(second, first);
-    EXPECT_EQ(query_->take_notice(), "no answer from " + first + " within 5000 ms");
+    EXPECT_EQ(query_->take_notice(), "no response from " + first + " within 5000 ms");
     EXPECT_NE(ask_for(context_.response_timeout_ns), second);
 }
 

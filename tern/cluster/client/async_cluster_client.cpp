@@ -440,7 +440,9 @@ int AsyncClusterClient::Impl::send_close_request() {
         .leadership_term_id = leadership_term_id_, .cluster_session_id = cluster_session_id_});
     const bool again = result == client::kBackPressured || result == client::kAdminAction;
     if (again && clock_.nano_time() - deadline_ns_ < 0) return 0;
-    if (again) report(TimeoutError("cluster client: the cluster did not take SessionCloseRequest"));
+    if (again)
+        report(
+            TimeoutError("cluster client: timed out sending SessionCloseRequest to the cluster"));
     set_state(State::pending_close);
     return 1;
 }

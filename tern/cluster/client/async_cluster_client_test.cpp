@@ -448,7 +448,7 @@ TEST_F(AsyncClusterClientTest, close_gives_up_at_its_deadline_and_says_so) {
     client_->begin_close();
     elapse(context_.message_timeout_ns);
     EXPECT_TRUE(client_->is_closed());
-    EXPECT_THAT(reported_, ElementsAre(HasSubstr("did not take SessionCloseRequest")));
+    EXPECT_THAT(reported_, ElementsAre(HasSubstr("timed out sending SessionCloseRequest")));
 }
 
 TEST_F(AsyncClusterClientTest, destroyed_while_open_it_tells_the_cluster) {

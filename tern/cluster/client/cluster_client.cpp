@@ -113,13 +113,13 @@ void ClusterClient::poll_until(const std::function<bool()>& condition, const cha
         if (!async_.is_connected()) deadline_ns = clock_.nano_time() + message_timeout_ns_;
         if (is_closed()) {
             throw ClusterClientError(
-                async_.error().empty() ? "cluster client: it is closed" : async_.error(),
+                async_.error().empty() ? "cluster client: the client is closed" : async_.error(),
                 async_.end_reason());
         }
         if (clock_.nano_time() - deadline_ns >= 0) {
-            throw TimeoutError(fmt::format("cluster client: waited for {} longer than {}; state {}",
-                                           what, format_duration_ns(message_timeout_ns_),
-                                           to_string(async_.state())));
+            throw TimeoutError(
+                fmt::format("cluster client: timed out waiting for {} after {}; state {}", what,
+                            format_duration_ns(message_timeout_ns_), to_string(async_.state())));
         }
         idle_(poll());
     }
@@ -138,8 +138,8 @@ void ClusterClient::request_snapshot() {
     is_admin_answered_ = false;
     admin_error_.clear();
     poll_until([&] { return async_.request_snapshot(admin_correlation_id_); },
-               "the request for a snapshot to be accepted");
-    poll_until([&] { return is_admin_answered_; }, "the answer to the request for a snapshot");
+               "the snapshot request to be accepted");
+    poll_until([&] { return is_admin_answered_; }, "the response to the snapshot request");
     admin_correlation_id_ = -1;
     if (!admin_error_.empty()) {
         throw Error(fmt::format("the cluster refused to take a snapshot: {}", admin_error_));

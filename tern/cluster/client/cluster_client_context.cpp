@@ -38,7 +38,7 @@ void ClusterClientContext::validate() const {
     require(!ingress.is_ipc() || ingress_endpoints.empty(),
             "AeronCluster.Context ingressEndpoints must be null when using IPC ingress");
     require(ingress_endpoints.empty() || !parse_ingress_endpoints(ingress_endpoints).empty(),
-            "the list of ingress endpoints names no endpoint: expected HOST:PORT,HOST:PORT");
+            "the list of ingress endpoints is empty: expected HOST:PORT,HOST:PORT");
     require(!egress_channel.empty(), "egressChannel must be specified");
     (void)wire::ChannelUri::parse(egress_channel);
     require(client_name.size() <= kMaxClientNameLength,
@@ -48,7 +48,7 @@ void ClusterClientContext::validate() const {
             "new_leader_timeout_ns must be positive, or -1");
     require(keep_alive_interval_ns >= 0, "keep_alive_interval_ns must not be negative");
     require(!listener.on_message != !listener.on_controlled_message,
-            "the listener needs on_message or on_controlled_message, and not both");
+            "the listener must set exactly one of on_message and on_controlled_message");
 }
 
 }  // namespace tern::cluster

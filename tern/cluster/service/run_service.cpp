@@ -77,8 +77,7 @@ void run_container(ServiceContainerContext context, const platform::Platform& pl
     manager.tell("STOPPING=1");
     container->interrupt_after(kCallbackTimeoutNs);  // the service may still wait for somebody
     runner.close();
-    if (!failure.empty())
-        throw Error(fmt::format("the service was ended by a failure: {}", failure));
+    if (!failure.empty()) throw Error(fmt::format("the service failed: {}", failure));
 }
 
 }  // namespace

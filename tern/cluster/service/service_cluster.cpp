@@ -70,8 +70,9 @@ std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
         const auto max_length = logbuffer::max_message_length(log_image_->term_buffer_length()) -
                                 static_cast<std::int64_t>(kSessionHeaderLength);
         if (std::ssize(message) > max_length) {
-            throw Error(fmt::format("a message of {} bytes cannot be offered: the log takes {}",
-                                    message.size(), max_length));
+            throw Error(fmt::format(
+                "a message of {} bytes cannot be offered: the maximum for the cluster's log is {}",
+                message.size(), max_length));
         }
     }
     std::int64_t result = 0;
@@ -116,9 +117,8 @@ bool ServiceContainer::Impl::wait_for(ClientSession& waiting) {
     const std::int64_t limit_ns = patience_.limit_ns(now_ns);
     if (waited_ns < limit_ns) return true;
     patience_.gave_up(now_ns);
-    report(Error(fmt::format("the client of session {} has not read its answers for {} and held up "
-                             "the service: its session is closed "
-                             "(tern.cluster.service.slow.session.limit)",
+    report(Error(fmt::format("closing session {}: its client has not read its responses for {} and "
+                             "is blocking the service (tern.cluster.service.slow.session.limit)",
                              session.id(), format_duration_ns(limit_ns)),
                  kGenericError, Severity::warn));
     session.miss_answers();

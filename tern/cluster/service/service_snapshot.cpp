@@ -60,7 +60,7 @@ int ServiceSnapshotTaker::do_work() {
         if (archive_.is_failed() && state_ < State::close_archive) throw_connect_error(archive_);
         step();
     } catch (const AgentTermination&) {
-        abort("the container ended during a snapshot");
+        abort("the container terminated during a snapshot");
         throw;
     } catch (const std::exception& error) {
         abort(error.what());

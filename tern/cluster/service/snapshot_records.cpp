@@ -33,7 +33,7 @@ SnapshotWriter::SnapshotWriter(Cluster& cluster, client::ExclusivePublication& s
 
 void SnapshotWriter::write(ConstBytes record) {
     if (record.size() > kMaxSnapshotRecordLength) {
-        throw Error(fmt::format("a snapshot record of {} bytes is too long: at most {}",
+        throw Error(fmt::format("a snapshot record of {} bytes exceeds the maximum of {}",
                                 record.size(), kMaxSnapshotRecordLength));
     }
     append_length(static_cast<std::uint32_t>(record.size()));
@@ -75,7 +75,7 @@ void SnapshotWriter::flush() {
 }
 
 void SnapshotRecords::take(ConstBytes payload) {
-    if (is_complete_) throw Error("the snapshot goes on behind its end");
+    if (is_complete_) throw Error("the snapshot has data after its end marker");
     rest_.insert(rest_.end(), payload.begin(), payload.end());
     ConstBytes unread = rest_;
     if (!has_begun_) {
@@ -91,12 +91,12 @@ void SnapshotRecords::take(ConstBytes payload) {
         const auto length = load<std::uint32_t>(unread.data());
         const ConstBytes behind = unread.subspan(sizeof(length));
         if (length == kEndOfRecords) {
-            if (!behind.empty()) throw Error("the snapshot goes on behind its end");
+            if (!behind.empty()) throw Error("the snapshot has data after its end marker");
             is_complete_ = true;
             return;
         }
         if (length > kMaxSnapshotRecordLength) {
-            throw Error(fmt::format("a snapshot record cannot have {} bytes", length));
+            throw Error(fmt::format("invalid snapshot record length: {} bytes", length));
         }
         if (behind.size() < length) break;
         on_record_(behind.first(length));

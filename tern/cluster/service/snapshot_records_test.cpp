@@ -61,9 +61,9 @@ TEST(SnapshotRecords, OfAnotherFormAreRefused) {
     };
     EXPECT_EQ(refusal("12345678"), "the snapshot was not written as records (TERNREC1)");
     EXPECT_EQ(refusal("TERNREC2"), "the snapshot was not written as records (TERNREC1)");
-    EXPECT_EQ(refusal(kMark + kEnd + "x"), "the snapshot goes on behind its end");
+    EXPECT_EQ(refusal(kMark + kEnd + "x"), "the snapshot has data after its end marker");
     EXPECT_EQ(refusal(kMark + with_length(0x7fffffff)),
-              "a snapshot record cannot have 2147483647 bytes");
+              "invalid snapshot record length: 2147483647 bytes");
     EXPECT_EQ(refusal(kMark + with_length(9, "12345678")), "goes on");
 }
 

@@ -18,7 +18,7 @@ void fill(Pool& pool) noexcept {
     do {
         length = ::getrandom(pool.data(), sizeof(Pool), 0);
     } while (length < 0 && errno == EINTR);
-    TERN_ASSERT(length == sizeof(Pool), "getrandom gives 256 bytes at once");
+    TERN_ASSERT(length == sizeof(Pool), "getrandom returns all 256 bytes in one call");
 }
 
 }  // namespace

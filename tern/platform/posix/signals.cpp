@@ -27,7 +27,7 @@ extern "C" void on_shutdown_signal(int /*number*/) {
 
 ShutdownSignal::ShutdownSignal() : event_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
     if (!event_.valid()) {
-        throw Error("cannot make an eventfd: " + std::generic_category().message(errno));
+        throw Error("cannot create an eventfd: " + std::generic_category().message(errno));
     }
     ShutdownSignal* none = nullptr;
     TERN_ASSERT(installed.compare_exchange_strong(none, this), "one ShutdownSignal at a time");

@@ -309,7 +309,7 @@ SendResult PosixUdpSocket::send(std::span<const Train> trains) noexcept {
     };
     for (const Train& train : trains) {
         TERN_ASSERT(train.segment_length > 0 || train.bytes.empty(),
-                    "a train has a segment length");
+                    "a GSO batch has a segment length");
     }
     for (skip_sent(); at.train < trains.size(); skip_sent()) {
         const std::size_t prepared = prepare(trains, at);

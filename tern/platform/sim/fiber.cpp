@@ -43,7 +43,7 @@ class Stacks {
         if (spare_.empty()) {
             memory = ::mmap(nullptr, kGuardLength + kFiberStackLength, PROT_READ | PROT_WRITE,
                             MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-            TERN_ASSERT(memory != MAP_FAILED, "the machine under the simulator has memory left");
+            TERN_ASSERT(memory != MAP_FAILED, "the simulator's host has free memory");
             ::mprotect(memory, kGuardLength, PROT_NONE);
         } else {
             memory = spare_.back();

@@ -14,7 +14,7 @@ namespace tern::platform::sim {
 namespace {
 
 /// The simulator's own memory: a failure of the real machine ends the simulation.
-void require(bool done) { TERN_ASSERT(done, "the machine under the simulator has memory left"); }
+void require(bool done) { TERN_ASSERT(done, "the simulator's host has free memory"); }
 
 void write_content(int fd, std::int64_t offset, ConstBytes from) {
     while (!from.empty()) {

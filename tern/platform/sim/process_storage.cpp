@@ -21,7 +21,7 @@ class SimMapping final : public Mapping {
           size_(static_cast<std::size_t>(inode_->size())),
           protection_(access == Access::read_only ? PROT_READ : PROT_READ | PROT_WRITE) {
         memory_ = ::mmap(nullptr, size_, protection_, MAP_SHARED, inode_->fd(), 0);
-        TERN_ASSERT(memory_ != MAP_FAILED, "the machine under the simulator can map memory");
+        TERN_ASSERT(memory_ != MAP_FAILED, "the simulator's host can map memory");
     }
     ~SimMapping() override {
         storage_.forget(*this);
@@ -34,7 +34,7 @@ class SimMapping final : public Mapping {
     void cut_off() {
         void* memory =
             ::mmap(memory_, size_, protection_, MAP_PRIVATE | MAP_FIXED, inode_->fd(), 0);
-        TERN_ASSERT(memory == memory_, "the machine under the simulator can map memory");
+        TERN_ASSERT(memory == memory_, "the simulator's host can map memory");
     }
 
     Bytes bytes() noexcept override { return {static_cast<std::byte*>(memory_), size_}; }

@@ -151,7 +151,7 @@ void Scheduler::retire(std::uint64_t number) {
     entry.has_ended = true;
     entry.is_retired = true;
     if (&entry == current_) return;
-    TERN_ASSERT(!entry.is_under_way, "only an agent between two turns is forgotten");
+    TERN_ASSERT(!entry.is_under_way, "an agent is removed only between duty cycles");
     if (entry.fiber && !entry.fiber->finished()) entry.fiber->resume();
     const auto index = static_cast<std::ptrdiff_t>(entry.index);
     next_turns_ns_.erase(next_turns_ns_.begin() + index);
@@ -205,7 +205,7 @@ void Scheduler::drain(const Process& process) {
 void Scheduler::drain(Entry& entry) {
     Entry* const before = std::exchange(current_, &entry);
     for (int i = 0; entry.is_under_way && &entry != before; ++i) {
-        TERN_ASSERT(i < kMaxResumesOfTheKilled, "whoever waits has a deadline");
+        TERN_ASSERT(i < kMaxResumesOfTheKilled, "every wait has a deadline");
         entry.fiber->resume();
     }
     current_ = before;

@@ -44,7 +44,7 @@ SendResult SimSocket::send(std::span<const Train> trains) noexcept {
     std::size_t count = 0;
     for (const Train& train : trains) {
         TERN_ASSERT(train.segment_length > 0 || train.bytes.empty(),
-                    "a train has a segment length");
+                    "a GSO batch has a segment length");
         if (train.bytes.empty()) continue;
         count += (train.bytes.size() + train.segment_length - 1) / train.segment_length;
     }

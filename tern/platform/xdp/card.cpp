@@ -70,7 +70,7 @@ std::expected<std::unique_ptr<Card>, std::string> Card::open(const std::string& 
     card->mtu_ = static_cast<std::uint32_t>(answer->ifr_mtu);
     const std::uint32_t frame_length = PacketQueue::frame_length(card->mtu_);
     if (frame_length == 0) {
-        return std::unexpected(fmt::format("its MTU of {} is too long", card->mtu_));
+        return std::unexpected(fmt::format("its MTU of {} is too large", card->mtu_));
     }
 
     auto filter = PortFilter::open(card->interface_index_, card->mtu_);

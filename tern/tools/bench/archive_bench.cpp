@@ -276,34 +276,39 @@ void run(const ArchiveBenchOptions& options) {
 void add_archive_bench(Command& bench) {
     auto options = std::make_shared<ArchiveBenchOptions>();
     Command command = bench.add_command(
-        "archive", "Recording, replaying and starting an archive, beside upstream's and the disk");
+        "archive", "Measure archive recording, replay and startup against Aeron and the raw disk");
     command
         .add_option("--dir", options->directory,
-                    "Where the archives' directories lie, each afresh in one of its own")
+                    "Parent directory for the archives; each gets a new subdirectory")
         .check([](const std::string& path) {
             const bool is_there = platform::posix::make_platform().storage.is_directory(path);
             return is_there ? std::string() : "no such directory: " + path;
         })
         .show_default();
-    command.add_option("--threading", options->threading, "Threads of drivers and archives")
+    command
+        .add_option("--threading", options->threading, "Threading mode of the drivers and archives")
         .one_of({"shared", "dedicated"})
         .show_default();
-    command.add_option("-D", options->settings, "A setting of both archives, as NAME=VALUE")
+    command.add_option("-D", options->settings, "A setting for both archives, as NAME=VALUE")
         .value_name("NAME=VALUE");
-    command.add_option("--volume", options->volume, "Bytes of stream in each recording")
+    command.add_option("--volume", options->volume, "Length of each recording, in bytes")
         .as_size()
         .positive()
         .show_default();
-    command.add_option("--messages", options->messages, "Messages whose latency is measured")
+    command
+        .add_option("--messages", options->messages,
+                    "Number of messages for the latency measurement")
         .positive()
         .show_default();
-    command.add_option("--recordings", options->recordings, "Recordings in the catalog at a start")
+    command
+        .add_option("--recordings", options->recordings,
+                    "Number of recordings in the catalog at startup")
         .not_negative()
         .show_default();
-    command.add_option("--rounds", options->rounds, "Rounds; each starts both archives afresh")
+    command.add_option("--rounds", options->rounds, "Number of rounds; each restarts both archives")
         .positive()
         .show_default();
-    command.add_flag("--json", options->json, "All rounds, as one JSON object");
+    command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer(
         "Examples:\n  ./dev bench archive\n"
         "  ./dev bench archive --dir /data --volume 2g -Daeron.archive.file.sync.level=1 "

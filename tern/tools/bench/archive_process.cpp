@@ -29,7 +29,7 @@ ArchiveProcess::ArchiveProcess(DriverKind kind, const std::string& archive_direc
     memory::CncConnector connector(platform.storage, platform.clock, aeron_directory(),
                                    kConnectTimeoutMs);
     process_.await([&] { return connector.try_step() == memory::CncConnector::Step::connected; },
-                   "ready for clients");
+                   "it to accept clients");
 }
 
 }  // namespace tern::tools::bench

@@ -47,13 +47,13 @@ class BenchClient {
         std::optional<std::int64_t> deadline_ns;  // while there is nothing to do
         while (!is_done()) {
             const int work = cycle();
-            if (aeron_->is_closed()) throw Error("the driver is gone: " + error_);
+            if (aeron_->is_closed()) throw Error("the media driver has disconnected: " + error_);
             if (work > 0) {
                 deadline_ns.reset();
             } else if (!deadline_ns) {
                 deadline_ns = now_ns() + kPatienceNs;
             } else if (now_ns() > *deadline_ns) {
-                throw Error(fmt::format("no {} within 10 s", what));
+                throw Error(fmt::format("timed out after 10 s waiting for {}", what));
             }
             idle(work);
         }

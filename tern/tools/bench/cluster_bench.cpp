@@ -197,7 +197,7 @@ using ClusterReport = std::array<ClusterFigures, 2>;  // of upstream, of ours
 
 void print_cluster_table(const ClusterReport& report) {
     fmt::print("\n{:<34}{:>12}{:>12}{:>8}  {}\n", "median of rounds", "upstream", "tern", "ratio",
-               "wanted");
+               "target");
     for (const ClusterRow& row : kClusterRows) {
         const auto& upstream = report[0].*row.values;
         const auto& own = report[1].*row.values;
@@ -244,29 +244,33 @@ void measure_clusters(const ClusterBenchOptions& options) {
 void add_cluster_bench(Command& bench) {
     auto options = std::make_shared<ClusterBenchOptions>();
     Command command = bench.add_command(
-        "cluster", "Three members: echoes, throughput, failover, memory, start with a log");
-    command.add_option("--rounds", options->rounds, "Rounds; each starts every member afresh")
+        "cluster",
+        "Measure a three-member cluster's latency, throughput, failover, memory and recovery");
+    command.add_option("--rounds", options->rounds, "Number of rounds; each restarts every member")
         .positive()
         .show_default();
-    command.add_option("--only", options->only, "One part instead of all: echo has the memory, too")
+    command.add_option("--only", options->only, "Run only this part; echo also measures memory")
         .one_of({"recovery", "echo", "throughput", "close", "kill"});
-    command.add_option("--messages", options->echo.messages, "Round trips in a round")
+    command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
         .show_default();
     command
         .add_option("--warm-up", options->echo.warm_up_messages,
-                    "Round trips before those that count")
+                    "Warm-up round trips, which are not measured")
         .not_negative()
         .show_default();
-    command.add_option("--seconds", options->seconds, "Of each throughput")
+    command.add_option("--seconds", options->seconds, "Duration of each throughput measurement")
         .in_range(0.1, 600.0)
         .show_default();
-    command.add_option("--commands", options->commands, "In the log that a start replays, as 10m")
+    command
+        .add_option("--commands", options->commands,
+                    "Number of commands in the log that recovery replays, such as 10m")
         .as_count()
         .positive()
         .show_default();
-    command.add_flag("--alone", options->is_alone, "Ours only; upstream's jar is not needed");
-    command.add_flag("--json", options->json, "All rounds, as one JSON object");
+    command.add_flag("--alone", options->is_alone,
+                     "Measure only Tern, which does not need Aeron's jar");
+    command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer("Example: ./dev bench cluster --rounds 1 --only echo");
     command.run([options] { measure_clusters(*options); });
 }

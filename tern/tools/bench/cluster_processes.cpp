@@ -86,7 +86,7 @@ void ClusterProcesses::await_in_office(std::int32_t id, const std::function<void
         if (beside) beside();
         return is_in_office(id);
     };
-    member(id).await(is_there, "in office");
+    member(id).await(is_there, "it to finish its election");
 }
 
 /// Mapped anew each time: what a former process has left may still be there.

@@ -22,7 +22,7 @@ DriverProcess::DriverProcess(DriverKind kind, const std::vector<std::string>& se
     memory::CncConnector connector(platform.storage, platform.clock, aeron_directory(),
                                    kConnectTimeoutMs);
     process_.await([&] { return connector.try_step() == memory::CncConnector::Step::connected; },
-                   "ready for clients");
+                   "it to accept clients");
 }
 
 }  // namespace tern::tools::bench

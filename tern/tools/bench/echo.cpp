@@ -30,7 +30,10 @@ EchoClient::EchoClient(const Place& place, platform::Platform platform)
     context.new_leader_timeout_ns = kEchoPatienceNs;
     context.listener.on_message = [this](const auto& message) { on_answer(message); };
     context.listener.on_new_leader = [this](const auto&) {
-        if (!is_loss_fine_) throw Error("the cluster has lost its leader: the machine is too busy");
+        if (!is_loss_fine_)
+            throw Error(
+                "the cluster lost its leader during the measurement; the machine is probably too "
+                "busy");
     };
     client::Context aeron;
     aeron.aeron_directory = place.aeron_directory;
@@ -54,7 +57,7 @@ void EchoClient::on_answer(const cluster::EgressMessage& answer) {
     const auto number = load<std::int64_t>(payload.data());
     const bool is_next = is_loss_fine_ ? number > answered_ : number == answered_ + 1;
     if (!is_next || number > sent_ || payload.size() != length_) {
-        throw Error("the echo is not what was sent");
+        throw Error("the echo differs from the message that was sent");
     }
     answered_ = number;
     answering_term_id_ = answer.leadership_term_id;
@@ -115,7 +118,7 @@ void EchoClient::await_new_leader() {
         if (now_ns >= attempt_ns && offer(message)) attempt_ns = now_ns + kAttemptIntervalNs;
         return answering_term_id_ > term_id;
     };
-    cluster_->poll_until(is_answered, "an echo of the new leader");
+    cluster_->poll_until(is_answered, "an echo from the new leader");
 }
 
 std::int64_t percentile(const std::vector<std::int64_t>& ascending, double fraction) {

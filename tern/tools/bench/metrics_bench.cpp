@@ -88,7 +88,7 @@ class ScrapedDriver {
   private:
     void scrape() const {
         const auto answer = metrics::http_get(address_, "/metrics", BenchClient::kPatienceNs);
-        if (!answer) throw Error("the exporter does not answer: " + answer.error());
+        if (!answer) throw Error("the exporter does not respond: " + answer.error());
     }
     void rest_until(std::int64_t end_ns) const {
         const std::int64_t left_ns = std::max<std::int64_t>(end_ns - client_.now_ns(), 0);
@@ -135,9 +135,11 @@ void run(const MetricsBenchOptions& options) {
 void add_metrics_bench(Command& bench) {
     auto options = std::make_shared<MetricsBenchOptions>();
     Command command = bench.add_command(
-        "metrics", "What a scrape costs the exporter, and a driver under full load");
-    command.add_option("--scrapes", options->scrapes, "For each figure").positive().show_default();
-    command.add_flag("--json", options->json, "The figures as one JSON object");
+        "metrics", "Measure what a scrape costs the exporter and a fully loaded driver");
+    command.add_option("--scrapes", options->scrapes, "Number of scrapes per measurement")
+        .positive()
+        .show_default();
+    command.add_flag("--json", options->json, "Print the results as one JSON object");
     command.footer("Example: ./dev bench metrics --scrapes 300");
     command.run([options] { run(*options); });
 }

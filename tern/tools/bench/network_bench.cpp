@@ -78,8 +78,9 @@ class Cable {
         platform::posix::Process process(options);
         const std::string said = process.read_all(kSetUpPatienceNs);
         if (process.wait(kSetUpPatienceNs) != 0) {
-            throw Error(fmt::format("it takes the rights of root to connect two hosts: ip {}: {}",
-                                    fmt::join(words, " "), said));
+            throw Error(fmt::format(
+                "could not connect two network namespaces, which requires root: ip {}: {}",
+                fmt::join(words, " "), said));
         }
     }
 
@@ -233,21 +234,21 @@ void run(const NetworkBenchOptions& options) {
 
 void add_network_bench(Command& bench) {
     auto options = std::make_shared<NetworkBenchOptions>();
-    Command command =
-        bench.add_command("network", "Between two hosts, by sockets and past the kernel (root)");
-    command.add_option("--rounds", options->rounds, "Rounds; each starts every driver afresh")
+    Command command = bench.add_command(
+        "network", "Measure sockets and AF_XDP kernel bypass between two hosts (requires root)");
+    command.add_option("--rounds", options->rounds, "Number of rounds; each restarts every driver")
         .positive()
         .show_default();
-    command.add_option("--messages", options->messages, "Round trips in a round")
+    command.add_option("--messages", options->messages, "Round trips per round")
         .positive()
         .show_default();
-    command.add_option("--warm-up", options->warm_up, "Round trips before those that count")
+    command.add_option("--warm-up", options->warm_up, "Warm-up round trips, which are not measured")
         .not_negative()
         .show_default();
-    command.add_option("--length", options->length, "Bytes in a round trip's message")
+    command.add_option("--length", options->length, "Message length in bytes for the round trips")
         .in_range(8, 1024)
         .show_default();
-    command.add_flag("--json", options->json, "All rounds, as one JSON object");
+    command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer("Example: ./dev bench network --rounds 3");
     command.run([options] { run(*options); });
 }

@@ -99,23 +99,23 @@ void run(const NodeBenchOptions& options) {
 
 void add_node_bench(Command& bench) {
     auto options = std::make_shared<NodeBenchOptions>();
-    Command command =
-        bench.add_command("node", "Echoes through a cluster of one member, its start and memory");
-    command.add_option("--rounds", options->rounds, "Rounds; each starts every node afresh")
+    Command command = bench.add_command(
+        "node", "Measure a single-member cluster's latency, startup time and memory");
+    command.add_option("--rounds", options->rounds, "Number of rounds; each restarts every node")
         .positive()
         .show_default();
-    command.add_option("--messages", options->echo.messages, "Round trips in a round")
+    command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
         .show_default();
     command
         .add_option("--warm-up", options->echo.warm_up_messages,
-                    "Round trips before those that count")
+                    "Warm-up round trips, which are not measured")
         .not_negative()
         .show_default();
-    command.add_option("--length", options->echo.message_length, "Bytes in a message")
+    command.add_option("--length", options->echo.message_length, "Message length in bytes")
         .in_range(8, 1024)
         .show_default();
-    command.add_flag("--json", options->json, "All rounds, as one JSON object");
+    command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer("Example: ./dev bench node --rounds 3 --messages 10000");
     command.run([options] { run(*options); });
 }

@@ -93,7 +93,7 @@ void NodeProcess::await_leader(platform::Platform platform) {
             }
             return false;
         },
-        "the leader");
+        "it to become the leader");
 }
 
 }  // namespace tern::tools::bench

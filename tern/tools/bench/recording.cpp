@@ -41,7 +41,8 @@ std::optional<std::int32_t> find_position_counter(const memory::CountersReader& 
 }
 
 void find_messages(ConstBytes block) {
-    if (logbuffer::scan_block(block, 0, INT32_MAX) == 0) throw Error("a block without messages");
+    if (logbuffer::scan_block(block, 0, INT32_MAX) == 0)
+        throw Error("a block contains no messages");
 }
 
 /// `use` gets each block of the log, with its position.
@@ -98,7 +99,7 @@ ArchiveBenchClient::Live ArchiveBenchClient::start_recording() {
 void ArchiveBenchClient::stop_recording(Live& live) {
     archive_->stop_recording(live.subscription_id);
     client_.repeat([&] { return archive_->get_stop_position(live.recording_id) >= 0; },
-                   [] { return 0; }, "stop position");
+                   [] { return 0; }, "the stop position");
 }
 
 ArchiveBenchClient::Recorded ArchiveBenchClient::record(std::size_t length, std::int64_t volume) {
@@ -115,7 +116,7 @@ ArchiveBenchClient::Recorded ArchiveBenchClient::record(std::size_t length, std:
                        recorded.messages += sent;
                        return sent;
                    },
-                   "progress of the recording");
+                   "the recording to advance");
     recorded.stream_bytes = publication.position();
     std::int64_t seen = -1;
     client_.repeat([&] { return seen >= recorded.stream_bytes; },
@@ -124,7 +125,7 @@ ArchiveBenchClient::Recorded ArchiveBenchClient::record(std::size_t length, std:
                            std::exchange(seen, counters.value(live.position_counter));
                        return seen > before ? 1 : 0;
                    },
-                   "progress of the recording");
+                   "the recording to advance");
     recorded.duration_ns = client_.now_ns() - begin_ns;
     stop_recording(live);
     return recorded;
@@ -141,7 +142,7 @@ std::int64_t ArchiveBenchClient::replay(const Recorded& recorded) {
                        return subscription->poll(
                            [&](ConstBytes, const client::Header&) { ++received; }, kBurst);
                    },
-                   "progress of the replay");
+                   "the replay to advance");
     return client_.now_ns() - begin_ns;
 }
 
@@ -158,14 +159,14 @@ LatencyHistogram ArchiveBenchClient::measure_latency(std::size_t length, std::in
     for (std::int64_t i = 0; i < warm_up + messages; ++i) {
         const std::int64_t begin_ns = client_.now_ns();
         client_.repeat([&] { return live.publication->offer(message) > 0; }, [] { return 0; },
-                       "room for a message");
+                       "the publication to accept a message");
         bool is_back = false;
         client_.repeat([&] { return is_back; },
                        [&] {
                            return subscription->poll(
                                [&](ConstBytes, const client::Header&) { is_back = true; }, 1);
                        },
-                       "message of the replay");
+                       "a replayed message");
         if (i >= warm_up) histogram.record(client_.now_ns() - begin_ns);
     }
     archive_->stop_replay(id);

@@ -33,8 +33,8 @@ UpstreamFiles UpstreamFiles::from_environment(const platform::Platform& platform
     const auto classes = platform.system.environment("TERN_JAVA_CLASSES");
     if (!jar || !classes) {
         throw ConfigurationError(
-            "upstream's jar is needed to measure beside it: run ./dev bench, or set "
-            "TERN_AERON_JAR and TERN_JAVA_CLASSES");
+            "the comparison needs Aeron's jar: run ./dev bench, or set TERN_AERON_JAR and "
+            "TERN_JAVA_CLASSES");
     }
     return {.jar = *jar, .classes = *classes};
 }
@@ -90,8 +90,10 @@ void ScratchProcess::await(const std::function<bool()>& is_so, const char* what)
     const auto idle = platform::make_idle_strategy("backoff");
     while (!is_so()) {
         check_interruption();
-        if (!process_->is_running()) fail(fmt::format("has ended before {}", what));
-        if (platform_.clock.nano_time() > deadline_ns) fail(fmt::format("not {} in 60 s", what));
+        if (!process_->is_running())
+            fail(fmt::format("exited while the benchmark was waiting for {}", what));
+        if (platform_.clock.nano_time() > deadline_ns)
+            fail(fmt::format("timed out after 60 s waiting for {}", what));
         idle->idle(0);
     }
 }
@@ -99,15 +101,15 @@ void ScratchProcess::await(const std::function<bool()>& is_so, const char* what)
 void ScratchProcess::await_end() {
     const auto exit_code = process_->wait(kPatienceNs);
     check_interruption();
-    if (!exit_code) fail("did not end within 60 s");
-    if (*exit_code != 0) fail(fmt::format("ended with status {}", *exit_code));
+    if (!exit_code) fail("did not exit within 60 s");
+    if (*exit_code != 0) fail(fmt::format("exited with status {}", *exit_code));
 }
 
 void ScratchProcess::stop(const std::function<void()>& beside) {
     process_->terminate();
     const auto deadline_ns = platform_.clock.nano_time() + kPatienceNs;
     while (!process_->wait(beside ? kNanosPerMilli : kPatienceNs)) {
-        if (platform_.clock.nano_time() >= deadline_ns) fail("did not end within 60 s of SIGTERM");
+        if (platform_.clock.nano_time() >= deadline_ns) fail("did not exit within 60 s of SIGTERM");
         if (beside) beside();
     }
 }

@@ -156,7 +156,7 @@ Throughput measure_throughput(const std::string& aeron_directory, const std::str
     const Throughput after = traffic.received();
     const std::int64_t duration_ns = client.now_ns() - start_ns;
     client.repeat([&] { return traffic.is_all_received(); }, [&] { return traffic.receive(); },
-                  "end of the stream");
+                  "the end of the stream");
     return {.messages = after.messages - before.messages,
             .bytes = after.bytes - before.bytes,
             .duration_ns = duration_ns};

@@ -67,7 +67,7 @@ double round_trip_us(const Setting& setting, double fraction) {
 
 /// What upstream's client counts when it does the same.
 double java_ipc_million_messages(const Setting& setting) {
-    ScratchProcess client("upstream's client", setting.platform);
+    ScratchProcess client("Aeron's Java client", setting.platform);
     auto arguments = setting.upstream.java();
     for (const std::string& argument :
          {std::string("TransportBench"), setting.aeron_directory, std::string("aeron:ipc"),
@@ -81,7 +81,7 @@ double java_ipc_million_messages(const Setting& setting) {
     const std::string log = client.log_tail();
     if (std::sscanf(log.c_str(), "RESULT %ld %ld", &throughput.messages, &throughput.duration_ns) !=
         2) {
-        throw Error("upstream's client printed no result:\n" + log);
+        throw Error("Aeron's Java client printed no result:\n" + log);
     }
     return throughput.million_messages_per_second();
 }
@@ -155,7 +155,7 @@ std::vector<const TransportRow*> chosen_rows(const std::string& only) {
         if (row.name.find(only) != std::string::npos) chosen.push_back(&row);
     }
     if (chosen.empty()) {
-        throw ConfigurationError(fmt::format("--only {}: no row has that in its name", only));
+        throw ConfigurationError(fmt::format("--only {}: no row name contains this text", only));
     }
     return chosen;
 }
@@ -192,23 +192,26 @@ void run(const TransportBenchOptions& options) {
 void add_transport_bench(Command& bench) {
     auto options = std::make_shared<TransportBenchOptions>();
     Command command = bench.add_command(
-        "transport", "Round trips and throughput through a media driver, over UDP and IPC");
-    command.add_option("--threading", options->threading, "Threads of the drivers")
+        "transport", "Measure a media driver's latency and throughput over UDP and IPC");
+    command.add_option("--threading", options->threading, "Threading mode of the drivers")
         .one_of({"shared", "dedicated"})
         .show_default();
-    command.add_option("--only", options->only, "Only the rows with this in their name");
-    command.add_option("-D", options->settings, "A setting of both drivers, as NAME=VALUE")
+    command.add_option("--only", options->only,
+                       "Measure only the rows whose name contains this text");
+    command.add_option("-D", options->settings, "A setting for both drivers, as NAME=VALUE")
         .value_name("NAME=VALUE");
-    command.add_option("--rounds", options->rounds, "Rounds; each starts both drivers afresh")
+    command.add_option("--rounds", options->rounds, "Number of rounds; each restarts both drivers")
         .positive()
         .show_default();
-    command.add_option("--warm-up", options->warm_up_s, "Seconds before those that count")
+    command
+        .add_option("--warm-up", options->warm_up_s,
+                    "Warm-up time in seconds, which is not measured")
         .in_range(0.0, 600.0)
         .show_default();
-    command.add_option("--seconds", options->seconds, "Seconds that each row is measured for")
+    command.add_option("--seconds", options->seconds, "Measurement time for each row, in seconds")
         .in_range(0.1, 600.0)
         .show_default();
-    command.add_flag("--json", options->json, "All rounds, as one JSON object");
+    command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer(
         "Examples:\n  ./dev bench transport\n"
         "  ./dev bench transport --only 'UDP 32 B' --threading dedicated --json");

@@ -33,21 +33,21 @@ constexpr auto kSystemRows = std::to_array<SystemRow>({
     {SystemCounter::bytes_received, "aeron_driver_received_bytes", MetricType::counter,
      "Bytes received"},
     {SystemCounter::receiver_proxy_fails, "aeron_driver_failed_proxy_offers", MetricType::counter,
-     "Commands that an agent of the driver had to offer again, since the queue of the other was "
+     "Retries of a command between the driver's agents because the receiving agent's queue was "
      "full",
      "receiver"},
     {SystemCounter::sender_proxy_fails, "aeron_driver_failed_proxy_offers", MetricType::counter,
-     "Commands that an agent of the driver had to offer again, since the queue of the other was "
+     "Retries of a command between the driver's agents because the receiving agent's queue was "
      "full",
      "sender"},
     {SystemCounter::conductor_proxy_fails, "aeron_driver_failed_proxy_offers", MetricType::counter,
-     "Commands that an agent of the driver had to offer again, since the queue of the other was "
+     "Retries of a command between the driver's agents because the receiving agent's queue was "
      "full",
      "conductor"},
     {SystemCounter::nak_messages_sent, "aeron_driver_naks_sent", MetricType::counter,
-     "NAKs sent by receivers of this driver: something was lost on the way here"},
+     "NAKs sent by this driver's receivers, which indicate loss of incoming data"},
     {SystemCounter::nak_messages_received, "aeron_driver_naks_received", MetricType::counter,
-     "NAKs received by senders of this driver: something was lost on the way there"},
+     "NAKs received by this driver's senders, which indicate loss of outgoing data"},
     {SystemCounter::status_messages_sent, "aeron_driver_status_messages_sent", MetricType::counter,
      "Status messages sent"},
     {SystemCounter::status_messages_received, "aeron_driver_status_messages_received",
@@ -131,7 +131,7 @@ constexpr auto kSystemRows = std::to_array<SystemRow>({
      MetricType::counter, "Status messages that were not accepted"},
     {SystemCounter::native_resource_agent_proxy_fails, "aeron_driver_failed_proxy_offers",
      MetricType::counter,
-     "Commands that an agent of the driver had to offer again, since the queue of the other was "
+     "Retries of a command between the driver's agents because the receiving agent's queue was "
      "full",
      "native_resource_agent"},
 });
@@ -156,7 +156,7 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      LabelSource::subscriber},
     {kReceiverPosition,
      {"aeron_receiver_position_bytes", MetricType::gauge,
-      "Position up to which the receiver has everything", true},
+      "Position up to which the receiver has contiguous data", true},
      LabelSource::stream},
     {kSendChannelStatus,
      {"aeron_channel_send_status", MetricType::gauge,
@@ -285,11 +285,11 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      LabelSource::live_stream},
     {kPersistentSubscriptionLiveLeft,
      {"aeron_persistent_subscription_live_left", MetricType::counter,
-      "Times that it has fallen back to a replay"},
+      "Times that the subscription has fallen back to a replay"},
      LabelSource::live_stream},
     {kPersistentSubscriptionLiveJoined,
      {"aeron_persistent_subscription_live_joined", MetricType::counter,
-      "Times that it has joined the live stream"},
+      "Times that the subscription has joined the live stream"},
      LabelSource::live_stream},
 
     {kConsensusModuleState,
@@ -395,7 +395,7 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      LabelSource::cluster},
     {223,
      {"aeron_cluster_standby_control_toggle", MetricType::gauge,
-      "What a standby node is asked to do"},
+      "The control toggle of a standby node"},
      LabelSource::cluster},
     {224,
      {"aeron_cluster_transition_state", MetricType::gauge,

@@ -76,8 +76,10 @@ void CustomNames::read_line(const std::vector<std::string>& fields) {
     }
     std::string name = fields[1];
     if (!is_name(name) || name.starts_with("aeron_")) {
-        throw ConfigurationError(fmt::format(
-            "'{}' is no name for a metric: letters, digits and _; not aeron_...", name));
+        throw ConfigurationError(
+            fmt::format("'{}' is not a valid metric name: use letters, digits and _, and do not "
+                        "begin with aeron_",
+                        name));
     }
     const bool is_counter = fields[2] == "counter";
     if (!is_counter && fields[2] != "gauge") {
@@ -92,13 +94,13 @@ void CustomNames::read_line(const std::vector<std::string>& fields) {
     const auto known = types_.try_emplace(entry.metric.name, entry.metric.type);
     if (known.first->second != entry.metric.type) {
         throw ConfigurationError(
-            fmt::format("{} is a counter here and a gauge there", entry.metric.name));
+            fmt::format("{} is defined both as a counter and as a gauge", entry.metric.name));
     }
     for (std::size_t i = kFixed; i < fields.size(); ++i) {
         if (!fields[i].empty()) entry.labels.push_back(read_label(fields[i]));
     }
     if (!entries_.try_emplace(*type_id, std::move(entry)).second) {
-        throw ConfigurationError(fmt::format("type {} has a name already", *type_id));
+        throw ConfigurationError(fmt::format("type {} already has a name", *type_id));
     }
 }
 

@@ -15,13 +15,13 @@ namespace tern::tools::metrics {
 namespace {
 
 constexpr Metric kExporterInfo{"aeron_exporter", MetricType::info,
-                               "Version of what tells these metrics"};
+                               "Version of the metrics exporter"};
 constexpr Metric kScrapeTime{"aeron_exporter_scrape_seconds", MetricType::gauge,
                              "Time that it took to read all files"};
 constexpr Metric kDuplicates{"aeron_exporter_duplicates", MetricType::gauge,
-                             "Counters left out, since a newer one has the same name and labels"};
+                             "Counters omitted because a newer one has the same name and labels"};
 constexpr Metric kDropped{"aeron_exporter_dropped_series", MetricType::gauge,
-                          "Series of streams left out, since there are more than --max-series"};
+                          "Per-stream series omitted because the total exceeds --max-series"};
 constexpr Metric kFailures{
     "aeron_exporter_read_failures", MetricType::gauge,
     "Files or directories that could not be read at this scrape; the exporter's log says why"};
@@ -177,8 +177,8 @@ MetricSet Exporter::read() {
     if (options_.with_insights_names) add_aliases(metrics);
     if (!options_.with_streams) metrics.drop_streams();
     if (metrics.size() > options_.max_series) {
-        drop_streams(metrics, fmt::format("there are more than {} series: those of streams are "
-                                          "left out; more are told with --max-series",
+        drop_streams(metrics, fmt::format("there are more than {} series, so per-stream series are "
+                                          "omitted; raise --max-series to export them",
                                           options_.max_series));
     } else {
         metrics.add(kDropped, {}, 0);
@@ -198,7 +198,7 @@ std::string Exporter::scrape(Format format) {
     std::string text = exposition(metrics, format);
     if (text.size() <= kMaxLength) return text;
     metrics.drop_streams();
-    warn_once("the answer would be longer than 16 MiB: the series of streams are left out");
+    warn_once("the response would exceed 16 MiB, so per-stream series are omitted");
     return exposition(metrics, format);
 }
 

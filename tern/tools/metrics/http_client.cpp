@@ -69,7 +69,7 @@ std::expected<std::string, std::string> http_get(const platform::SocketAddress& 
                                   server.to_string()));
     const auto error = exchange.run({boost::asio::ip::make_address(server.host()), server.port()},
                                     std::chrono::nanoseconds(timeout_ns));
-    if (!error) return std::unexpected("no answer in time");
+    if (!error) return std::unexpected("the request timed out");
     if (*error) return std::unexpected(error->message());
 
     boost::beast::http::response_parser<boost::beast::http::string_body> parser;
@@ -77,7 +77,7 @@ std::expected<std::string, std::string> http_get(const platform::SocketAddress& 
     parser.eager(true);
     ErrorCode failure;
     parser.put(boost::asio::buffer(exchange.answer()), failure);
-    if (failure || !parser.is_done()) return std::unexpected("the answer is not of an HTTP server");
+    if (failure || !parser.is_done()) return std::unexpected("the response is not valid HTTP");
     const auto& answer = parser.get();
     if (answer.result_int() != 200) {
         return std::unexpected(fmt::format("status {}: {}", answer.result_int(), answer.body()));

@@ -137,19 +137,18 @@ TEST(Metrics, TellWhatACounterCounts) {
          counter(241, 0, "cluster-session: a", memory::cluster_session_key(3, 17))});
     EXPECT_THAT(
         text,
-        AllOf(
-            HasSubstr("# TYPE aeron_driver_naks_sent_total counter\n"
-                      "# HELP aeron_driver_naks_sent_total NAKs sent by receivers of this driver: "
-                      "something was lost on the way here (system counter 5)\n"
-                      "aeron_driver_naks_sent_total 5\n"),
-            HasSubstr("aeron_driver_max_cycle_seconds{agent=\"sender\"} 0.25\n"),
-            HasSubstr("aeron_driver_info{version=\"1.52.2\",commit=\"abc\","
-                      "control_protocol=\"1.0.0\"} 1\n"),
-            HasSubstr("aeron_client_heartbeat_age_seconds{client_id=\"9\"} 0.5\n"),
-            HasSubstr("aeron_client_info{client_id=\"9\",name=\"my app\",version=\"1.52.2\","
-                      "commit=\"abc\"} 1\n"),
-            HasSubstr("aeron_cluster_consensus_module_state{cluster_id=\"3\"} 1\n"),
-            HasSubstr("aeron_cluster_sessions{cluster_id=\"3\"} 1\n")));
+        AllOf(HasSubstr("# TYPE aeron_driver_naks_sent_total counter\n"
+                        "# HELP aeron_driver_naks_sent_total NAKs sent by this driver's receivers, "
+                        "which indicate loss of incoming data (system counter 5)\n"
+                        "aeron_driver_naks_sent_total 5\n"),
+              HasSubstr("aeron_driver_max_cycle_seconds{agent=\"sender\"} 0.25\n"),
+              HasSubstr("aeron_driver_info{version=\"1.52.2\",commit=\"abc\","
+                        "control_protocol=\"1.0.0\"} 1\n"),
+              HasSubstr("aeron_client_heartbeat_age_seconds{client_id=\"9\"} 0.5\n"),
+              HasSubstr("aeron_client_info{client_id=\"9\",name=\"my app\",version=\"1.52.2\","
+                        "commit=\"abc\"} 1\n"),
+              HasSubstr("aeron_cluster_consensus_module_state{cluster_id=\"3\"} 1\n"),
+              HasSubstr("aeron_cluster_sessions{cluster_id=\"3\"} 1\n")));
 }
 
 TEST(Metrics, TellHowFarApartTheEndsOfAStreamAre) {

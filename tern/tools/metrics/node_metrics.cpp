@@ -55,8 +55,9 @@ constexpr Metric kLossCount{"aeron_loss_observations", MetricType::counter, "Gap
 constexpr Metric kSocketDrops{"aeron_socket_dropped_datagrams", MetricType::counter,
                               "Datagrams that the system dropped here, since the socket's receive "
                               "buffer was full"};
-constexpr Metric kRecordings{"aeron_archive_recordings", kGauge,
-                             "Recordings in the catalog; of more than 10,000 up to 10 s old"};
+constexpr Metric kRecordings{
+    "aeron_archive_recordings", kGauge,
+    "Recordings in the catalog; with more than 10,000, the value may be up to 10 s old"};
 constexpr Metric kRecordedBytes{"aeron_archive_recorded_bytes", kGauge,
                                 "Length of all recordings together"};
 constexpr Metric kDriverSpace{"aeron_driver_directory_free_bytes", kGauge,
@@ -64,11 +65,12 @@ constexpr Metric kDriverSpace{"aeron_driver_directory_free_bytes", kGauge,
 constexpr Metric kArchiveSpace{"aeron_archive_directory_free_bytes", kGauge,
                                "Free space for recordings"};
 constexpr Metric kSnapshotPosition{"aeron_cluster_snapshot_position_bytes", kGauge,
-                                   "Position of the log at the newest snapshot that is complete"};
+                                   "Log position of the newest complete snapshot"};
 constexpr Metric kSnapshotTime{"aeron_cluster_snapshot_timestamp_seconds", kGauge,
-                               "When the newest snapshot that is complete was taken"};
-constexpr Metric kSinceSnapshot{"aeron_cluster_log_since_snapshot_bytes", kGauge,
-                                "What a restart replays: the log since the newest snapshot"};
+                               "When the newest complete snapshot was taken"};
+constexpr Metric kSinceSnapshot{
+    "aeron_cluster_log_since_snapshot_bytes", kGauge,
+    "Length of the log since the newest snapshot, which a restart has to replay"};
 
 constexpr std::size_t kLargeCatalog = 10'000;  // recordings
 constexpr std::int64_t kCatalogGoodNs = 10 * kNanosPerSecond;

@@ -25,7 +25,7 @@ std::vector<std::byte> read_credentials(const std::string& path, platform::Stora
     line.erase(std::ranges::find(line, std::byte{'\n'}), line.end());
     if (std::ranges::find(line, std::byte{':'}) == line.end()) {
         throw ConfigurationError(
-            fmt::format("--credentials {}: its first line has to be name:secret", path));
+            fmt::format("--credentials {}: the first line must be name:secret", path));
     }
     return line;
 }
@@ -34,9 +34,9 @@ std::vector<std::byte> read_credentials(const std::string& path, platform::Stora
                                     const ArchiveOptions& options) {
     if (error.code() != archive::error_code::kAuthenticationRejected) throw error;
     throw Error(options.credentials_file.empty()
-                    ? "the archive wants credentials: name a file with a line name:secret by "
-                      "--credentials"
-                    : "the archive does not take the credentials of " + options.credentials_file,
+                    ? "the archive requires credentials: use --credentials with a file that "
+                      "contains the line name:secret"
+                    : "the archive rejected the credentials in " + options.credentials_file,
                 error.code());
 }
 
@@ -46,13 +46,15 @@ void add_archive_options(Command& command, ArchiveOptions& options) {
     add_channel_option(command, "--control", options.control_channel,
                        "Control channel of the archive")
         .show_default();
-    command.add_option("--control-stream", options.control_stream, "Its stream id").show_default();
+    command
+        .add_option("--control-stream", options.control_stream, "Stream id of the control channel")
+        .show_default();
     add_channel_option(command, "--response", options.response_channel,
-                       "Where the archive answers; default: aeron:ipc if --control is, else "
-                       "aeron:udp?endpoint=localhost:0");
+                       "Channel for the archive's responses; default: aeron:ipc if --control is "
+                       "IPC, otherwise aeron:udp?endpoint=localhost:0");
     command
         .add_option("--credentials", options.credentials_file,
-                    "File with a line name:secret, for an archive that wants to know who asks")
+                    "File with the line name:secret, for an archive that requires authentication")
         .value_name("FILE");
     add_client_options(command, options.sample);
 }
@@ -83,15 +85,15 @@ ArchiveSession::ArchiveSession(const ArchiveOptions& options, SignalConsumer on_
     } catch (const archive::ArchiveError& error) {
         explain_rejection(error, options);
     } catch (const TimeoutError& error) {
-        throw Error(fmt::format(
-            "no archive answers on {} stream {} of the driver in {}. Start one with `tern "
-            "archive`, or name its control channel with --control{} ({})",
-            options.control_channel, options.control_stream,
-            sample_.aeron().context().aeron_directory,
-            is_ipc() ? ""
-                     : "; one on another host also needs --response "
-                       "aeron:udp?endpoint=THIS-HOST:0, to answer to",
-            error.what()));
+        throw Error(
+            fmt::format("no archive responds on {} stream {} of the driver in {}. Start one with "
+                        "`tern archive`, or specify its control channel with --control{} ({})",
+                        options.control_channel, options.control_stream,
+                        sample_.aeron().context().aeron_directory,
+                        is_ipc() ? ""
+                                 : "; an archive on another host also needs --response "
+                                   "aeron:udp?endpoint=THIS-HOST:0",
+                        error.what()));
     }
 }
 
@@ -101,7 +103,7 @@ int ArchiveSession::poll() {
     const int work = archive_->async().do_work();
     sample_.check_driver();
     if (archive_->async().is_failed()) {
-        throw Error("the archive has gone: " + archive_->async().error());
+        throw Error("the archive has disconnected: " + archive_->async().error());
     }
     if (!failure_.empty()) throw Error("the archive reports: " + printable(failure_));
     return work;

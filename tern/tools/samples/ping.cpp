@@ -29,8 +29,8 @@ double to_us(std::int64_t ns) noexcept { return to_us(static_cast<double>(ns)); 
 Ping::Ping(const PingOptions& options, SampleSession& session)
     : options_(options), session_(session), message_(options.length) {
     if (options.length < kTimeLength) {
-        throw ConfigurationError(
-            fmt::format("--length {}: a ping has at least {} bytes", options.length, kTimeLength));
+        throw ConfigurationError(fmt::format("--length {}: a ping needs at least {} bytes",
+                                             options.length, kTimeLength));
     }
     client::Aeron& aeron = session_.aeron();
     session_.note("Publishing Ping at {} on stream id {}", options_.ping_channel,
@@ -55,8 +55,8 @@ void Ping::await_peer() {
 
 void Ping::check_peer() const {
     if (!subscription_->is_connected()) {
-        throw Error(
-            fmt::format("pong has gone after {} round trips", group_thousands(histogram_.count())));
+        throw Error(fmt::format("pong disconnected after {} round trips",
+                                group_thousands(histogram_.count())));
     }
 }
 
@@ -100,7 +100,7 @@ void Ping::run() {
     exchange(warm_up);
     histogram_.reset();
     const std::string rate =
-        options_.rate > 0 ? fmt::format("{:g} a second", options_.rate) : "one at a time";
+        options_.rate > 0 ? fmt::format("{:g} per second", options_.rate) : "one at a time";
     session_.note("Pinging {} messages of {} bytes, {}", group_thousands(options_.messages),
                   options_.length, rate);
     exchange(options_.messages);
@@ -108,8 +108,9 @@ void Ping::run() {
 }
 
 std::string round_trips_text(const PingOptions& options, const LatencyHistogram& round_trips) {
-    std::string text = fmt::format("Round trips in microseconds, of {} messages of {} bytes:\n",
-                                   group_thousands(round_trips.count()), options.length);
+    std::string text =
+        fmt::format("Round-trip latency in microseconds, for {} messages of {} bytes:\n",
+                    group_thousands(round_trips.count()), options.length);
     std::string names = fmt::format("{:>12}", "min");
     std::string values = fmt::format("{:>12.3f}", to_us(round_trips.min()));
     for (const Quantile& quantile : kQuantiles) {

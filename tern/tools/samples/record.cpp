@@ -81,13 +81,13 @@ void StreamRecorder::on_signal(const archive::RecordingSignal& signal) {
         if (at == recordings_.end()) return;
         at->second.position = signal.position;
         at->second.is_live = false;
-        session_.sample().note("Recording {} has ended at position {}", signal.recording_id,
+        session_.sample().note("Recording {} ended at position {}", signal.recording_id,
                                group_thousands(signal.position));
     }
 }
 
 void StreamRecorder::tell_begin(std::int64_t id, const Recording& recording) {
-    session_.sample().note("Recording {} has begun at position {}", id,
+    session_.sample().note("Recording {} started at position {}", id,
                            group_thousands(recording.start));
     if (options_.archive.sample.json) {
         session_.sample().tell(
@@ -149,7 +149,8 @@ void StreamRecorder::stop() {
         std::int64_t position = -1;
         while ((position = archive.get_stop_position(id)) < 0) {
             if (sample.now_ns() > deadline_ns) {
-                throw TimeoutError(fmt::format("the archive still has recording {} open", id));
+                throw TimeoutError(
+                    fmt::format("timed out waiting for the archive to stop recording {}", id));
             }
             sample.idle(session_.poll());
         }
@@ -158,7 +159,7 @@ void StreamRecorder::stop() {
 }
 
 std::string StreamRecorder::summary_text() const {
-    if (recordings_.empty()) return "Nothing was recorded: no publisher came";
+    if (recordings_.empty()) return "Nothing was recorded: no publisher connected";
     std::string text;
     for (const auto& [id, recording] : recordings_) {
         text += fmt::format(

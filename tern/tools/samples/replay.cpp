@@ -23,7 +23,7 @@ archive::RecordingDescriptor describe(const ReplayOptions& options, ArchiveSessi
     auto descriptor = session.archive().list_recording(options.recording);
     if (!descriptor) {
         throw Error(fmt::format(
-            "the archive has no recording {}; `tern replay --list` shows those that it has",
+            "the archive has no recording {}; `tern replay --list` lists its recordings",
             options.recording));
     }
     return *descriptor;
@@ -45,7 +45,7 @@ std::string bound_channel(const Subscriber& subscriber, SampleSession& sample) {
             return *channel;
         }
         if (sample.now_ns() > deadline_ns || !sample.is_running()) {
-            throw TimeoutError("the replay's channel did not get a port");
+            throw TimeoutError("timed out waiting for the replay channel to be assigned a port");
         }
         sample.idle(0);
     }
@@ -181,8 +181,8 @@ void replay_to(const ReplayOptions& options, ArchiveSession& session) {
     const auto counter = find_position_counter(counters, options, session_id);
     if (!counter) {
         sample.note(
-            "The archive has another driver: when the replay ends cannot be seen from here; SIGINT "
-            "stops it");
+            "The archive uses another driver, so the end of the replay cannot be detected; stop "
+            "this command with SIGINT");
     }
     std::int64_t position = counter ? counters.value(*counter) : 0;
     while (sample.is_running()) {

@@ -22,10 +22,10 @@ constexpr std::int64_t kDriverTimeoutMs = 10'000;
 void check_length(std::size_t length, const client::PublicationBase& publication) {
     const auto longest = static_cast<std::size_t>(publication.max_message_length());
     if (length <= longest) return;
-    throw ConfigurationError(fmt::format(
-        "--length {}: messages on {} have at most {} bytes; a longer term-length in the "
-        "channel makes longer ones possible",
-        length, publication.channel(), longest));
+    throw ConfigurationError(
+        fmt::format("--length {}: the maximum message length on {} is {} bytes; to send longer "
+                    "messages, increase the channel's term-length",
+                    length, publication.channel(), longest));
 }
 
 SampleSession::SampleSession(const SampleOptions& options)
@@ -80,7 +80,7 @@ void SampleSession::await_driver(const std::string& directory) {
 }
 
 void SampleSession::check_driver() const {
-    if (aeron_->is_closed()) throw Error("the media driver has gone");
+    if (aeron_->is_closed()) throw Error("the media driver has disconnected");
 }
 
 client::ImageHandlers SampleSession::image_notes(std::string channel) const {

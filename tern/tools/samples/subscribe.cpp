@@ -105,7 +105,7 @@ void tell_received(const SubscribeOptions& options, const Subscriber& subscriber
         if (options.verify) say("{}", verification_text(result));
     }
     if (!result.is_good()) {
-        throw Error("the messages received are not those that were sent");
+        throw Error("verification failed: the received messages differ from those that were sent");
     }
 }
 

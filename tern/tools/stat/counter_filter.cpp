@@ -33,7 +33,7 @@ std::regex parse_pattern(std::string_view word, std::string_view pattern) {
         return std::regex(pattern.begin(), pattern.end());
     } catch (const std::regex_error& error) {
         throw ConfigurationError(
-            fmt::format("'{}': no regular expression: {}", word, error.what()));
+            fmt::format("'{}': invalid regular expression: {}", word, error.what()));
     }
 }
 

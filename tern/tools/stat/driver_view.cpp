@@ -45,10 +45,10 @@ std::string title_text(std::string_view title, const memory::CncFile& cnc, std::
                                    memory::version_text(cnc.version()), cnc.pid());
     const Life life = life_at(cnc, now_ms);
     if (life == Life::ended) {
-        text += "closed: this is what the driver left";
+        text += "closed: these are the driver's final values";
     } else {
         text += fmt::format("heartbeat age {}ms", difference(now_ms, cnc.driver_heartbeat_ms()));
-        if (life == Life::lost) text += ": no driver is alive here";
+        if (life == Life::lost) text += ": the driver is not running";
     }
     return text + fmt::format("\n{:=>70}\n", "");
 }

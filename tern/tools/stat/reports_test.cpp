@@ -196,9 +196,9 @@ TEST_P(UpstreamsFiles, WatchedStreamsTellWhoIsAlone) {
     all.back().is_connected = false;
     const auto lines =
         watched(watched_streams(all, std::vector<SilentChannel>{{7, "aeron:udp?x"}}));
-    EXPECT_THAT(lines, Contains(AllOf(StartsWith("nobody listens "), HasSubstr("  pub "),
+    EXPECT_THAT(lines, Contains(AllOf(StartsWith("no subscribers "), HasSubstr("  pub "),
                                       HasSubstr(" 2001 "), HasSubstr(" 12345  aeron:udp"))));
-    EXPECT_THAT(lines, Contains(AllOf(HasSubstr("hears nobody "), HasSubstr(" sub "),
+    EXPECT_THAT(lines, Contains(AllOf(HasSubstr("no publisher "), HasSubstr(" sub "),
                                       EndsWith("  aeron:udp?x"))));
     EXPECT_THAT(lines, Contains(AllOf(HasSubstr(" 76,032 "), HasSubstr(" 2,112 "),
                                       HasSubstr("  sub "), EndsWith("|alias=golden-sub"))));
@@ -236,13 +236,13 @@ TEST_P(UpstreamsFiles, TitleTellsWhetherTheDriverLives) {
     const auto title = [&](std::int64_t now_ms) { return title_text("Stat", cnc_, now_ms); };
     EXPECT_THAT(title(beat_ms + 7), AllOf(HasSubstr(" - Stat (CnC v0.2.0), pid "),
                                           HasSubstr("heartbeat age 7ms\n====")));
-    EXPECT_THAT(title(beat_ms + 10'001), HasSubstr("age 10001ms: no driver is alive here\n"));
+    EXPECT_THAT(title(beat_ms + 10'001), HasSubstr("age 10001ms: the driver is not running\n"));
     EXPECT_EQ(title_json(cnc_, beat_ms + 10'000)["driver"], "active");
     EXPECT_EQ(title_json(cnc_, beat_ms + 10'001)["driver"], "stale");
     const Bytes ring = cnc_.to_driver();
     store<std::int64_t>(ring.data() + ring.size() - 768 + 5 * 128, -1);  // as at a close
     EXPECT_EQ(title_json(cnc_, beat_ms)["driver"], "closed");
-    EXPECT_THAT(title(beat_ms), HasSubstr("closed: this is what the driver left\n"));
+    EXPECT_THAT(title(beat_ms), HasSubstr("closed: these are the driver's final values\n"));
 }
 
 /// Ids of what passes the filters.
@@ -288,7 +288,7 @@ TEST(CounterFilter, AMistakeIsNamed) {
     EXPECT_THAT(mistake("type"), StartsWith("Arguments must be in name=pattern format: Invalid "
                                             "'type'"));
     EXPECT_THAT(mistake("kind=1"), StartsWith("Unrecognised argument: 'kind=1'; names are type,"));
-    EXPECT_THAT(mistake("type=["), StartsWith("'type=[': no regular expression: "));
+    EXPECT_THAT(mistake("type=["), StartsWith("'type=[': invalid regular expression: "));
     EXPECT_THAT(mistake("type=" + std::string(257, 'a')), EndsWith("longer than 256 bytes"));
 }
 

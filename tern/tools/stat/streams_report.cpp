@@ -14,7 +14,7 @@ std::string streams_text(std::span<const Stream> streams) {
     for (const Stream& stream : streams) {
         append_format(text, "{}stream {}  session {}  {}{}\n", text.empty() ? "" : "\n",
                       stream.name.stream_id, stream.name.session_id, printable(stream.channel()),
-                      stream.is_connected.value_or(true) ? "" : "  (nobody listens)");
+                      stream.is_connected.value_or(true) ? "" : "  (no subscribers)");
         for (const StreamCounter& counter : stream.counters) {
             append_format(text, "    {:<22}{:>6}{:>26}\n", printable(counter.name),
                           counter.registration_id, group_thousands(counter.value));

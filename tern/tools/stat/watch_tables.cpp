@@ -25,8 +25,8 @@ namespace {
 namespace type = memory::counter_type;
 
 // In the column of the rate, which has nothing else to say then.
-constexpr std::string_view kNobodyListens = "nobody listens";
-constexpr std::string_view kHearsNobody = "hears nobody";
+constexpr std::string_view kNobodyListens = "no subscribers";
+constexpr std::string_view kHearsNobody = "no publisher";
 
 bool is_lonely(const Stream& stream) { return !stream.is_connected.value_or(true); }
 
@@ -265,7 +265,7 @@ WatchTable watched_losses(ConstBytes report) {
                                  {"SOURCE", text, 4},
                                  {"CHANNEL", text}},
                      .rate_column = 1,
-                     .nothing = "nothing has been lost"};
+                     .nothing = "no packet loss"};
     memory::for_each_loss(report, [&](const memory::LossEntry& entry) {
         table.rows.push_back(
             {.key = fmt::format("{}", table.rows.size()),

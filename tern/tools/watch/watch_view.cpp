@@ -104,7 +104,7 @@ void WatchView::choose_sort_column() {
         std::vector<std::string> heads;
         heads.reserve(table_.columns.size());
         for (const WatchColumn& each : table_.columns) heads.push_back(each.head);
-        throw ConfigurationError(fmt::format("--sort {}: there is no such column; there are: {}",
+        throw ConfigurationError(fmt::format("--sort {}: unknown column; the columns are: {}",
                                              options_.sort, fmt::join(heads, ", ")));
     }
     sort_column_ = column - table_.columns.begin();
@@ -244,7 +244,7 @@ std::vector<ScreenLine> WatchView::lines(ScreenSize size) {
     }
     if (shown_.empty()) {
         const std::string nothing =
-            all_.empty() ? table_.nothing : fmt::format("nothing has \"{}\"", options_.filter);
+            all_.empty() ? table_.nothing : fmt::format("no rows contain \"{}\"", options_.filter);
         for (std::string& line : wrapped(on_screen(nothing), size.columns)) {
             lines.push_back({std::move(line)});
         }

@@ -248,7 +248,7 @@ TEST(WatchView, AFilterIsTypedKeptAndCleared) {
                 ElementsAre("2", "20", "21", "22", "23", "24", "25", "26", "27", "28", "29"));
     EXPECT_THAT(view.lines(kSmall).back().text, HasSubstr("/ filter: CHANNEL 2"));
     EXPECT_TRUE(view.press("/é\x7f é"));
-    EXPECT_THAT(view.lines(kSmall)[2].text, StartsWith("nothing has \"CHANNEL 2 é\""));
+    EXPECT_THAT(view.lines(kSmall)[2].text, StartsWith("no rows contain \"CHANNEL 2 é\""));
     EXPECT_TRUE(view.press("\x1b"));
     EXPECT_EQ(channels(view).size(), 21U);
     EXPECT_FALSE(view.press("q"));
@@ -264,7 +264,7 @@ TEST(WatchView, OptionsSayHowItBegins) {
         FAIL() << "a column that there is not was taken";
     } catch (const ConfigurationError& error) {
         EXPECT_STREQ(error.what(),
-                     "--sort colour: there is no such column; there are: BYTES/S, POSITION, "
+                     "--sort colour: unknown column; the columns are: BYTES/S, POSITION, "
                      "SESSION, CHANNEL");
     }
 }
