@@ -416,11 +416,11 @@ TEST_F(ClientApiTest, files_of_a_driver_are_read_also_when_it_is_dead) {
 }
 
 TEST_F(ClientApiTest, connecting_without_a_driver_says_how_to_start_one) {
-    Context context;
-    context.aeron_directory = "/nowhere";
-    context.driver_timeout_ns = kNanosPerMilli;
+    auto ours = context();
+    ours.aeron_directory = "/nowhere";
+    ours.await_idle = [this] { clock_.advance(kNanosPerSecond); };
     try {
-        static_cast<void>(Aeron::connect(context, platform_));
+        static_cast<void>(Aeron::connect(ours, platform_));
         FAIL();
     } catch (const DriverTimeoutException& timeout) {
         EXPECT_THAT(timeout.what(), HasSubstr("no media driver is running in /nowhere"));
