@@ -74,7 +74,7 @@ TEST_F(Gossip, goes_on_without_a_bootstrap_neighbour_that_is_none) {
     EXPECT_TRUE(knows(alpha, "bravo"));
     EXPECT_THAT(bravo.error_log(),
                 ::testing::AllOf(HasSubstr("ignoring \"nonsense\": port invalid"),
-                                 HasSubstr("\"x:70000\" is left out: port out of range")));
+                                 HasSubstr("ignoring \"x:70000\": port out of range")));
 }
 
 TEST_F(Gossip, names_that_drivers_tell_count_as_looked_up) {
