@@ -72,7 +72,7 @@ MembersSpec MembersScenario::draw_spec(int members) {
                     on.has(FaultKind::clock_jump);
     run_.note_option(fmt::format("{} members, heartbeat timeout {} ms, sync level {}{}",
                                  spec.members, heartbeat_ms, spec.sync_level,
-                                 election_nemesis_ ? ", elections are struck" : ""));
+                                 election_nemesis_ ? ", faults during elections" : ""));
     return spec;
 }
 
@@ -118,7 +118,7 @@ void MembersScenario::operate() {
     auto* member = stage_.leader();
     if (member == nullptr) return;
     const bool is_taken = stage_.request(*member, cluster::ControlToggle::snapshot);
-    run_.tell(fmt::format("operator: snapshot{}", is_taken ? "" : " is not taken"));
+    run_.tell(fmt::format("operator: snapshot{}", is_taken ? "" : " is refused"));
 }
 
 /// With an empty one, now and then, where nothing depends on it.
@@ -185,7 +185,7 @@ void MembersScenario::add_backup() {
 /// service is held to as a further member.
 void MembersScenario::start_on_copy() {
     const auto end_position = stage_.checks().history().end_position();
-    run_.await("the copy of all", kCopiedWithinNs, [&] {
+    run_.await("the backup to copy the whole log", kCopiedWithinNs, [&] {
         if (!backup_->is_running()) backup_->start();
         return backup_->position() >= end_position;
     });
@@ -193,7 +193,7 @@ void MembersScenario::start_on_copy() {
         for (auto& member : stage_.members()) member.node->kill();
     }
     backup_->ask_to_end();
-    run_.await("the backup's end", kBackupClosedWithinNs, [&] { return !backup_->is_running(); });
+    run_.await("the backup to exit", kBackupClosedWithinNs, [&] { return !backup_->is_running(); });
     for (auto& member : stage_.members()) member.node->kill();
 
     const auto id = static_cast<std::int32_t>(stage_.members().size());
@@ -211,7 +211,7 @@ void MembersScenario::start_on_copy() {
     };
     NodeActor restored(run_, backup_->host(), std::move(options));
     restored.start();
-    run_.await("the node on the copy to have all of the log", kCopiedWithinNs, [&] {
+    run_.await("the node restored from the backup to apply the whole log", kCopiedWithinNs, [&] {
         return restored.is_serving() &&
                restored.node()->container()->status().log_position >= end_position;
     });

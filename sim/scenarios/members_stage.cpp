@@ -210,7 +210,7 @@ void MembersStage::watch_followers(const cluster::ConsensusModuleStatus& leader)
         if (!is_follower || status.commit_position <= leader.commit_position) continue;
         if (!member->node->is_in_office()) continue;
         run_.violation(fmt::format(
-            "member {} has applied the log up to {}, of which its leader has committed {}",
+            "member {} has applied the log up to {}, but its leader has committed only {}",
             member->id, status.commit_position, leader.commit_position));
     }
 }
@@ -267,7 +267,7 @@ bool MembersStage::lose_disk(Member& member) {
 /// Those that are quiet keep their sessions, and so cannot end them themselves.
 void MembersStage::fail_over(const std::function<Member&()>& whom, bool by_death) {
     for (auto& client : clients_) client->set_quiet(true);
-    run_.await("all clients to be served, and quiet", kAllServedWithinNs, [&] {
+    run_.await("all clients to be served and idle", kAllServedWithinNs, [&] {
         start_all();
         // A majority has to be left: one that was killed as it started stays away for 10 s.
         const auto running = std::ranges::count_if(
@@ -291,7 +291,8 @@ void MembersStage::fail_over(const std::function<Member&()>& whom, bool by_death
     serve_again("without " + member.host->name());
     std::size_t i = 0;
     for (const auto& client : clients_) {
-        if (client->lost_sessions() > lost[i++]) run_.violation("a failover took a session");
+        if (client->lost_sessions() > lost[i++])
+            run_.violation("a client lost its session in a failover");
     }
     bring_back();
 }
@@ -306,7 +307,7 @@ void MembersStage::finish() {
 
 void MembersStage::end_clients() {
     for (auto& client : clients_) client->ask_to_end();
-    run_.await("the clients' ends", kAllEndWithinNs, [&] {
+    run_.await("the clients to exit", kAllEndWithinNs, [&] {
         return std::ranges::none_of(clients_,
                                     [](const auto& client) { return client->is_running(); });
     });
@@ -324,15 +325,16 @@ void MembersStage::agree() {
     }
     run_.await("all timers and messages of the service", kAllEndWithinNs + latest_ns - earliest_ns,
                [&] { return checks_.history().pending() == 0; });
-    run_.await("all services to have all of the log, and no sessions", kAllEndWithinNs, [&] {
-        return std::ranges::all_of(members_, [&](const Member& member) {
-            const auto* module = module_of(member);
-            if (module == nullptr || member.node->node()->container() == nullptr) return false;
-            const auto service = member.node->node()->container()->status();
-            return service.log_position >= checks_.history().end_position() &&
-                   service.session_count == 0 && module->status().open_session_count == 0;
+    run_.await(
+        "all services to apply the whole log and close their sessions", kAllEndWithinNs, [&] {
+            return std::ranges::all_of(members_, [&](const Member& member) {
+                const auto* module = module_of(member);
+                if (module == nullptr || member.node->node()->container() == nullptr) return false;
+                const auto service = member.node->node()->container()->status();
+                return service.log_position >= checks_.history().end_position() &&
+                       service.session_count == 0 && module->status().open_session_count == 0;
+            });
         });
-    });
 }
 
 /// Of all that they have ever taken.

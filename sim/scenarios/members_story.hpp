@@ -43,7 +43,7 @@ struct ServingCluster : MembersStage {
     }
     void end_all(Run& run) {
         for (auto& member : members()) member.node->ask_to_end();
-        run.await("the members' ends", kStoryPatienceNs, [&] {
+        run.await("the members to exit", kStoryPatienceNs, [&] {
             return std::ranges::none_of(
                 members(), [](const Member& member) { return member.node->is_running(); });
         });

@@ -88,7 +88,9 @@ void save_previous_errors(const memory::ArchiveMarkFile& mark_file, const Archiv
     }
     std::string errors = mark_file.previous_errors();
     std::ranges::replace(errors, '\n', ' ');  // an event is a line
-    events.record(now_ms, fmt::format("WARNING: the disk has no room for {}: {}", path, errors));
+    events.record(now_ms,
+                  fmt::format("WARNING: not enough disk space to save previous errors to {}: {}",
+                              path, errors));
 }
 
 void write_mark_link(const ArchiveContext& context, platform::Platform platform, EventLog& events) {
@@ -97,11 +99,10 @@ void write_mark_link(const ArchiveContext& context, platform::Platform platform,
     if (context.mark_file_directory == context.archive_directory) {
         storage.remove(link);
     } else if (!memory::write_link_file(storage, link, context.mark_file_directory)) {
-        events.record(
-            platform.clock.epoch_ms(),
-            fmt::format("WARNING: the disk has no room for {}: until the next start tools "
-                        "find the mark file in {} only",
-                        link, context.mark_file_directory));
+        events.record(platform.clock.epoch_ms(),
+                      fmt::format("WARNING: not enough disk space to write {}: until the next "
+                                  "start, tools can find the mark file only in {}",
+                                  link, context.mark_file_directory));
     }
 }
 

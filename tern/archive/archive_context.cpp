@@ -71,15 +71,15 @@ void read_supplier_names(const Properties& p, ArchiveContext& context) {
     if (!authenticator.empty() &&
         authenticator != "io.aeron.security.DefaultAuthenticatorSupplier") {
         fail("aeron.archive.authenticator.supplier=" + authenticator +
-             ": a Java class cannot run here; list the users in a file and name it with "
-             "tern.archive.auth.file, which answers and challenges clients as upstream's archive "
-             "does (docs/archive.md)");
+             ": Tern cannot load Java classes. List the users in a file and set "
+             "tern.archive.auth.file to its path; clients then authenticate as they do with "
+             "Aeron's archive (docs/archive.md)");
     }
     const auto service = p.get("aeron.archive.authorisation.service.supplier", "");
     if (!context.auth_file.empty() && !(authenticator.empty() && service.empty())) {
         fail(
-            "tern.archive.auth.file takes the place of aeron.archive.authenticator.supplier and "
-            "aeron.archive.authorisation.service.supplier: set the file or the suppliers");
+            "tern.archive.auth.file replaces aeron.archive.authenticator.supplier and "
+            "aeron.archive.authorisation.service.supplier: set either the file or the suppliers");
     }
     if (service.empty()) return;
     if (service == "ALLOW_ALL") {
@@ -88,7 +88,7 @@ void read_supplier_names(const Properties& p, ArchiveContext& context) {
         context.authorisation_service_supplier = make_deny_all;
     } else {
         fail("aeron.archive.authorisation.service.supplier=" + service +
-             ": expected ALLOW_ALL or DENY_ALL; for rights of each user name a file with "
+             ": expected ALLOW_ALL or DENY_ALL; for per-user permissions, set "
              "tern.archive.auth.file (docs/archive.md)");
     }
 }
@@ -195,7 +195,8 @@ void read_fixed(const Properties& p) {
     const auto random = p.get("aeron.secure.random.algorithm", "");
     if (!random.empty() && !random.starts_with("NativePRNG") && random != "Windows-PRNG") {
         p.warn("aeron.secure.random.algorithm=" + random +
-               " has no effect: replay tokens are random numbers of the operating system");
+               " has no effect: replay tokens come from the operating system's random number "
+               "generator");
     }
 }
 
@@ -243,7 +244,9 @@ void ArchiveContext::validate() const {
     }
     validate_channels(*this);
     if (!auth_file.empty() && (authenticator_supplier || authorisation_service_supplier)) {
-        fail("an archive takes its users from a file, or is given suppliers, not both");
+        fail(
+            "an archive cannot use both an auth file and authenticator or authorisation suppliers: "
+            "set only one");
     }
     if (error_buffer_length < memory::kMarkMinErrorLogLength ||
         error_buffer_length > memory::kMarkMaxErrorLogLength) {

@@ -74,7 +74,8 @@ void Catalog::open_file() {
             reserve(options_.capacity);
         } catch (const platform::StorageError& error) {
             if (error.error_number() != ENOSPC) throw;
-            notes_.push_back(fmt::format("{}; recordings can be purged, not begun", error.what()));
+            notes_.push_back(fmt::format(
+                "{}; recordings can be purged, but new ones cannot be started", error.what()));
         }
         map();
         read_header();
@@ -124,7 +125,8 @@ void Catalog::read_header() {
         std::ranges::any_of(bytes.subspan(static_cast<std::size_t>(layout::kHeaderLength)),
                             [](std::byte b) { return b != std::byte{0}; });
     if (!has_records && (version == 0 || alignment == 0)) {
-        notes_.push_back(fmt::format("catalog {} was never finished: created anew", path_));
+        notes_.push_back(
+            fmt::format("catalog {} was not completely initialised and has been recreated", path_));
         mapping_.reset();
         create_file(std::max(options_.capacity, std::ssize(bytes)));
         return;
@@ -135,7 +137,7 @@ void Catalog::read_header() {
                         version >> 16, (version >> 8) & 0xFF, version & 0xFF, path_));
     }
     if (!is_power_of_two(alignment) || alignment < 8 || alignment > layout::kMaxRecordAlignment) {
-        throw CatalogError(fmt::format("catalog {}: alignment {} at offset {} is not one", path_,
+        throw CatalogError(fmt::format("catalog {}: invalid alignment {} at offset {}", path_,
                                        alignment, layout::kAlignment));
     }
     alignment_ = alignment;
@@ -153,7 +155,7 @@ void Catalog::find_orphans() {
         if (!parsed || contains(parsed->recording_id)) continue;
         if (std::ranges::binary_search(purged_, parsed->recording_id)) {
             platform_.storage.remove(platform::join_path(options_.archive_directory, name));
-            notes_.push_back(fmt::format("{}: removed, as its recording was purged", name));
+            notes_.push_back(fmt::format("{}: deleted because its recording was purged", name));
         } else if (!parsed->deleted) {
             ++count;
             last_id = std::max(last_id, parsed->recording_id);
@@ -161,7 +163,7 @@ void Catalog::find_orphans() {
     }
     if (count == 0) return;
     notes_.push_back(fmt::format(
-        "{} segment files in {} are of recordings that the catalog does not have (up to id {})",
+        "{} segment files in {} belong to recordings that are not in the catalog (up to id {})",
         count, options_.archive_directory, last_id));
     if (last_id < INT64_MAX) next_recording_id_ = std::max(next_recording_id_, last_id + 1);
 }
@@ -188,7 +190,7 @@ void Catalog::build_index() {
         if (summary.recording_id <= last_id_in_file_) refuse("recordingId (not ascending)");
         if (const auto bad = check_strings(at, length); !bad.empty()) refuse(bad);
         if (find_hidden_record(bytes, offset, offset + length, summary.recording_id, alignment_)) {
-            refuse("length (a record lies within)");
+            refuse("length (it overlaps another record)");
         }
         if (static_cast<RecordingState>(state) == RecordingState::valid) {
             if (const auto bad = check_geometry(summary); !bad.empty()) refuse(bad);
@@ -207,8 +209,9 @@ void Catalog::build_index() {
     const auto odd = std::ranges::find_if(trailing, [](std::byte b) { return b != std::byte{0}; });
     if (odd != trailing.end()) {
         trailing_bytes_ = true;
-        notes_.push_back(fmt::format("catalog {}: bytes at offset {} behind the last record", path_,
-                                     offset + (odd - trailing.begin())));
+        notes_.push_back(
+            fmt::format("catalog {}: unexpected bytes at offset {}, after the last record", path_,
+                        offset + (odd - trailing.begin())));
     }
     if (next_recording_id_ <= last_id_in_file_) {
         if (next_recording_id_ != 0) {

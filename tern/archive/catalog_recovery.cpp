@@ -15,7 +15,7 @@
 namespace tern::archive {
 namespace {
 
-constexpr std::string_view kBeyondItsFile = "end beyond its file";
+constexpr std::string_view kBeyondItsFile = "it extends beyond the end of the file";
 /// The least that is examined: the I/O length may have been made less since the crash.
 constexpr std::int64_t kDefaultIoLength = 1024 * 1024;
 
@@ -39,14 +39,15 @@ std::string_view why_foreign(ConstBytes header, const SegmentGeometry& geometry,
                              std::int64_t position, std::int32_t stream_id,
                              std::int64_t bytes_in_file) {
     const wire::DataHeader frame = read_frame_header(header);
-    if (frame.frame_length < wire::kDataHeaderLength) return "frame length below that of a header";
+    if (frame.frame_length < wire::kDataHeaderLength) return "its length is less than a header's";
     if (frame.type != wire::kDataFrameType && frame.type != wire::kPadFrameType)
-        return "frame type";
-    if (frame.term_offset != geometry.term_offset(position)) return "term offset";
-    if (frame.term_id != geometry.term_id(position)) return "term id";
-    if (frame.stream_id != stream_id) return "stream id";
+        return "wrong frame type";
+    if (frame.term_offset != geometry.term_offset(position)) return "wrong term offset";
+    if (frame.term_id != geometry.term_id(position)) return "wrong term id";
+    if (frame.stream_id != stream_id) return "wrong stream id";
     const std::int64_t aligned = aligned_frame_length(frame.frame_length);
-    if (frame.term_offset + aligned > geometry.term_length) return "end beyond its term";
+    if (frame.term_offset + aligned > geometry.term_length)
+        return "it extends beyond the end of the term";
     if (frame.type == wire::kDataFrameType && aligned > bytes_in_file) return kBeyondItsFile;
     return {};
 }
@@ -186,7 +187,7 @@ void make_next_segment(platform::Storage& storage, const std::string& archive_di
         create_empty_segment(storage, archive_directory, recording.recording_id, tail.end,
                              recording.segment_file_length);
     } catch (const platform::StorageError& error) {
-        tail.note = fmt::format("the next segment cannot be made now: {}", error.what());
+        tail.note = fmt::format("the next segment file cannot be created yet: {}", error.what());
     }
 }
 
@@ -242,16 +243,16 @@ RecoveredStop recover_stop_position(platform::Storage& storage,
     const bool is_unknown = tail.suspect && tail.suspect->torn_by == TornBy::unknown;
     if (tail.suspect && !is_unknown && !planted(Fault::torn_tail_trusted)) {
         tail.end = tail.suspect->position;
-        tail.note =
-            fmt::format("frame at position {} (length {}) was written in part: cut before it",
-                        tail.suspect->position, tail.suspect->aligned_length);
+        tail.note = fmt::format(
+            "frame at position {} (length {}) was only partly written; the recording was truncated "
+            "before it",
+            tail.suspect->position, tail.suspect->aligned_length);
         cut_tail(recording, tail);
     } else {
         if (is_unknown) {
             tail.note = fmt::format(
-                "the last frame, at position {} (length {}), has a page of zeros, and nothing "
-                "tells "
-                "whether they were sent: it is kept",
+                "the last frame, at position {} (length {}), contains a page of zeros that may be "
+                "real data or a lost write; the frame was kept",
                 tail.suspect->position, tail.suspect->aligned_length);
         }
         make_whole(recording, tail);

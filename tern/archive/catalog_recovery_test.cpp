@@ -121,7 +121,7 @@ TEST_F(RecoveryTest, TornLastFrameIsCutAndTold) {
     write_segment(4096);
     const auto recovered = recover({0});
     EXPECT_EQ(recovered.position, 4000);
-    EXPECT_THAT(recovered.note, testing::HasSubstr("cut before it"));
+    EXPECT_THAT(recovered.note, testing::HasSubstr("truncated before it"));
     const auto file = test::read_file(directory_.file("5-0.rec"));
     EXPECT_EQ(std::ssize(file), kSegment);
     EXPECT_EQ(load<std::int32_t>(file.data() + 4000), 0) << "nothing left behind the stop position";
@@ -194,7 +194,9 @@ TEST_F(RecoveryTest, AFrameThatLacksAPageEndsTheRecordingBeforeIt) {
     write_segment(segment_.size());
     const auto recovered = recover({0});
     EXPECT_EQ(recovered.position, end);
-    EXPECT_THAT(recovered.note, testing::HasSubstr("was written in part: cut before it"));
+    EXPECT_THAT(
+        recovered.note,
+        testing::HasSubstr("was only partly written; the recording was truncated before it"));
 }
 
 /// Nothing tells whether they were acknowledged.
@@ -205,7 +207,7 @@ TEST_F(RecoveryTest, TheLastZerosThatAnotherArchiveHasLeftAreKeptAndTold) {
     recording_.session_id = 10;  // of a recording that went on without the file
     const auto recovered = recover({0});
     EXPECT_EQ(recovered.position, std::ssize(segment_));
-    EXPECT_THAT(recovered.note, testing::HasSubstr("has a page of zeros"));
+    EXPECT_THAT(recovered.note, testing::HasSubstr("contains a page of zeros"));
     std::filesystem::remove(directory_.file(std::string(kKnownZerosFileName)));
     EXPECT_EQ(recover({0}).note, recovered.note);
 }

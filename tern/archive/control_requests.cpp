@@ -68,10 +68,11 @@ void ControlRequests::on_message(ConstBytes message, const client::Image& image,
 void ControlRequests::warn_unknown_session(std::int64_t session_id, std::uint16_t template_id) {
     const bool is_named = named_unknown_sessions_ < kMaxNamedSessions;
     if (is_named) ++named_unknown_sessions_;
-    services_.warn(is_named ? fmt::format("control request for unknown session: "
-                                          "controlSessionId={} templateId={}",
-                                          session_id, template_id)
-                            : "control requests for more unknown sessions");
+    services_.warn(
+        is_named ? fmt::format("control request for unknown session: "
+                               "controlSessionId={} templateId={}",
+                               session_id, template_id)
+                 : "control requests for further unknown sessions are not logged individually");
 }
 
 /// Ids are consecutive: who names one may have guessed it.
@@ -83,7 +84,8 @@ bool ControlRequests::is_own(const ControlSession& session, std::uint16_t templa
     services_.warn(
         is_named ? fmt::format("unauthorised archive action={} controlSessionId={} source={}",
                                template_id, session.session_id(), incoming.image.source_identity())
-                 : "unauthorised archive actions for more sessions of other clients");
+                 : "unauthorised archive actions for further sessions of other clients are not "
+                   "logged individually");
     return false;
 }
 

@@ -73,8 +73,9 @@ void ControlSessions::send_error(std::int64_t session_id, std::int64_t correlati
     if (auto* session = find(session_id)) {
         session->send_error(correlation_id, code, text);
     } else {
-        services_.note(fmt::format("control session {} is gone and was not told: {} (code {})",
-                                   session_id, text, code));
+        services_.note(fmt::format(
+            "control session {} closed before this error could be sent to it: {} (code {})",
+            session_id, text, code));
     }
 }
 

@@ -18,11 +18,11 @@ Sent send_descriptor(const Catalog& catalog, ControlSession& session, std::int64
     const ConstBytes descriptor = catalog.descriptor_bytes(recording_id);
     const auto length = std::ssize(descriptor) + std::int64_t{wire::MessageHeader::kLength};
     if (length > session.max_message_length()) {
-        session.send_error(correlation_id, error_code::kGeneric,
-                           fmt::format("descriptor of recording {} has {} bytes, more than a "
-                                       "response can hold: raise the term length of the response "
-                                       "channel",
-                                       recording_id, length));
+        session.send_error(
+            correlation_id, error_code::kGeneric,
+            fmt::format("descriptor of recording {} has {} bytes and does not fit in a response; "
+                        "increase the term length of the response channel",
+                        recording_id, length));
         return Sent::impossible;
     }
     return session.try_send_descriptor(correlation_id, descriptor) ? Sent::yes : Sent::later;

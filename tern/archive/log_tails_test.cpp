@@ -328,7 +328,7 @@ TEST(LogTail, pain_1812_CutsBeforeTheTornFrameAndSaysSo) {
     EXPECT_THAT(outcome.notes,
                 testing::AllOf(testing::HasSubstr("recording 0"), testing::HasSubstr("0-0.rec"),
                                testing::HasSubstr("frame at position 4000 (length 1024)"),
-                               testing::HasSubstr("cut before it")));
+                               testing::HasSubstr("truncated before it")));
 }
 
 TEST(LogTail, pain_1619_StartsThatLieWithinATerm) {

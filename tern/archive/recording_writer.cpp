@@ -92,7 +92,9 @@ ConstBytes RecordingWriter::with_checksums(ConstBytes frames) {
 }
 
 void RecordingWriter::throw_taken_back() const {
-    throw WriterError(fmt::format("log was taken back at position={}", position_));
+    throw WriterError(fmt::format(
+        "the log buffer was overwritten or cleared while it was being recorded, at position={}",
+        position_));
 }
 
 /// Whoever writes over a log that was taken back begins at the front: the first header tells of

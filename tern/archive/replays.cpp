@@ -236,7 +236,9 @@ std::optional<std::string> Replays::replay_below(std::int64_t recording_id,
 
 std::int64_t Replays::issue_token(std::int64_t session_id, std::int64_t recording_id) {
     if (tokens_.size() >= kMaxTokens) {
-        throw Error(fmt::format("replay token request dropped: {} tokens are valid", kMaxTokens));
+        throw Error(fmt::format(
+            "replay token request dropped: the limit of {} outstanding tokens is reached",
+            kMaxTokens));
     }
     std::int64_t token = kNullValue;
     while (token == kNullValue || tokens_.contains(token)) {

@@ -316,8 +316,10 @@ void ReplicationSession::create_destination() {
     recording_id_ = request_.destination_recording_id;
     const auto begun = services_.catalog.find(recording_id_);
     if (!begun || begun->is_live() || recordings_.is_active(recording_id_)) {
-        throw Error(fmt::format("destination recording {} was purged or became active meanwhile",
-                                recording_id_));
+        throw Error(
+            fmt::format("destination recording {} was purged or became active while the "
+                        "replication was starting",
+                        recording_id_));
     }
     if (begun->start_position == begun->stop_position || planted(Fault::replica_begun_anew)) {
         descriptor.recording_id = recording_id_;

@@ -23,7 +23,7 @@ void SegmentMigrator::sync() {
 
 std::int64_t SegmentMigrator::migrate(const SegmentMigration& migration) {
     if (storage_.exists(journal_path())) {
-        throw Error(fmt::format("another migration has not been finished: {}", journal_path()));
+        throw Error(fmt::format("another segment migration is unfinished: {}", journal_path()));
     }
     const auto geometry = catalog_.find(migration.from_id)->geometry();
     std::int64_t moved = 0;
@@ -119,7 +119,7 @@ std::optional<std::string> SegmentMigrator::finish() {
     if (migration && (!from || !catalog_.contains(migration->to_id))) {
         return fmt::format(
             "segments of recording {} were being moved to recording {}, and one of the two is not "
-            "valid: mark both valid with archive-tool and start again, or delete {} to leave the "
+            "valid. Mark both valid with archive-tool and restart, or delete {} to leave the "
             "segments where they are",
             migration->from_id, migration->to_id, journal_path());
     }
@@ -135,8 +135,10 @@ std::optional<std::string> SegmentMigrator::finish() {
     sync();
     tell(*migration);
     forget();
-    return fmt::format("segments of recording {} were being moved to recording {}: {} more moved",
-                       migration->from_id, migration->to_id, moved);
+    return fmt::format(
+        "finished an interrupted segment migration from recording {} to recording {}: moved {} "
+        "more segments",
+        migration->from_id, migration->to_id, moved);
 }
 
 }  // namespace tern::archive

@@ -57,7 +57,7 @@ class HalfMoved : public testing::Test {
 };
 
 TEST_F(HalfMoved, IsFinishedByTheNextStart) {
-    EXPECT_THAT(start_archive().value_or(""), HasSubstr("1 more moved"));
+    EXPECT_THAT(start_archive().value_or(""), HasSubstr("moved 1 more"));
     EXPECT_EQ(first_start_, 0);
     EXPECT_TRUE(exists(directory_.file("1-131072.rec")));
     EXPECT_FALSE(exists(journal_));
@@ -67,12 +67,12 @@ TEST_F(HalfMoved, IsFinishedByTheNextStart) {
 TEST_F(HalfMoved, WaitsForARecordingThatIsInvalid) {
     for (const std::size_t id : {0U, 1U}) {
         mark(id, RecordingState::invalid);
-        EXPECT_THAT(start_archive().value_or(""), HasSubstr("mark both valid"));
+        EXPECT_THAT(start_archive().value_or(""), HasSubstr("Mark both valid"));
         EXPECT_TRUE(exists(journal_));
         EXPECT_TRUE(exists(directory_.file("0-131072.rec")));
         mark(id, RecordingState::valid);
     }
-    EXPECT_THAT(start_archive().value_or(""), HasSubstr("1 more moved"));
+    EXPECT_THAT(start_archive().value_or(""), HasSubstr("moved 1 more"));
 }
 
 /// It would forget which files the first one has moved.

@@ -180,9 +180,10 @@ Users Users::parse(std::string_view text, const std::string& source) {
         const std::string_view secret = take_field(line);
         const std::string_view rights = take_field(line);
         if (rights.empty() || !take_field(line).empty()) {
-            fail(source, number, "expected a name, a secret and rights, with blanks between them");
+            fail(source, number, "expected a name, a secret and permissions, separated by spaces");
         }
-        if (name.find(':') != std::string_view::npos) fail(source, number, "':' in the name");
+        if (name.find(':') != std::string_view::npos)
+            fail(source, number, "a name must not contain ':'");
         if (name.size() > kMaxFieldLength || secret.size() > kMaxFieldLength) {
             fail(source, number,
                  fmt::format("a name or secret has more than {} bytes", kMaxFieldLength));
@@ -190,11 +191,11 @@ Users Users::parse(std::string_view text, const std::string& source) {
         User user{std::string(name), fmt::format("{}:{}", name, secret), parse_rights(rights)};
         if (user.rights == 0) {
             fail(source, number,
-                 "the third field has to be rights, with commas between them: all, read, record, "
-                 "replicate, manage");
+                 "the third field must be a comma-separated list of permissions: all, read, "
+                 "record, replicate, manage");
         }
         if (std::ranges::find(result.users_, user.name, &User::name) != result.users_.end()) {
-            fail(source, number, "a second line for the same name");
+            fail(source, number, "duplicate user name");
         }
         if (result.users_.size() == kMaxUsers) {
             fail(source, number, fmt::format("more than {} users", kMaxUsers));
@@ -202,7 +203,7 @@ Users Users::parse(std::string_view text, const std::string& source) {
         result.users_.push_back(std::move(user));
     }
     if (result.users_.empty()) {
-        throw ConfigurationError(source + ": no users in it: nobody could connect");
+        throw ConfigurationError(source + ": the file lists no users, so no client could connect");
     }
     return result;
 }
@@ -216,11 +217,11 @@ Users Users::load(const std::string& path, platform::Storage& storage) {
         const auto file = storage.open(path, platform::Access::read_only);
         const platform::FileProtection protection = file->protection();
         if (!protection.is_regular) refuse("it is not a regular file");
-        if (!protection.is_own) refuse("it does not belong to the user that this process runs as");
+        if (!protection.is_own) refuse("it is not owned by the user that this process runs as");
         if ((protection.mode & kOthersMode) != 0) {
             refuse(
-                fmt::format("others can use it, its mode is {:04o}; chmod 600 it and, when they "
-                            "could read it, change the secrets",
+                fmt::format("other users have access to it (mode {:04o}); run chmod 600 on it, and "
+                            "change the secrets if others could read them",
                             protection.mode));
         }
         if (file->size() > kMaxFileLength) {

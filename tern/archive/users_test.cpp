@@ -83,12 +83,12 @@ TEST(Users, MayDoWhatTheirRightsSay) {
 TEST(Users, AMalformedFileIsRefusedByLineAndWithoutASecret) {
     EXPECT_THAT(refusal("a s3cret\n"), HasSubstr("users.txt, line 1: expected a name, a secret"));
     EXPECT_THAT(refusal("# x\n\nalice\n"), HasSubstr("users.txt, line 3: expected a name"));
-    EXPECT_THAT(refusal("a b all\na c read\n"), HasSubstr("line 2: a second line for the same"));
-    EXPECT_THAT(refusal("a:b c read\n"), HasSubstr("line 1: ':' in the name"));
+    EXPECT_THAT(refusal("a b all\na c read\n"), HasSubstr("line 2: duplicate user name"));
+    EXPECT_THAT(refusal("a:b c read\n"), HasSubstr("line 1: a name must not contain ':'"));
     EXPECT_THAT(refusal("a b read, record\n"), HasSubstr("line 1: expected a name"));
     for (const char* rights : {"s3cret", "read,", ",read", "read,,record", "READ", "write"}) {
         const std::string text = refusal(fmt::format("ok t0pten read\nbob r1ght {}\n", rights));
-        EXPECT_THAT(text, HasSubstr("line 2: the third field has to be rights"));
+        EXPECT_THAT(text, HasSubstr("line 2: the third field must be a comma-separated list"));
         EXPECT_THAT(text, Not(testing::AnyOf(HasSubstr("s3cret"), HasSubstr("r1ght"),
                                              HasSubstr("t0pten"))));
     }
@@ -125,7 +125,7 @@ TEST_F(UsersFile, IsItsOwnersAlone) {
     EXPECT_EQ(refusal(path_), "taken");
     for (const unsigned mode : {0644U, 0640U, 0604U, 0610U, 0601U, 0620U, 0602U, 0666U}) {
         ASSERT_EQ(::chmod(path_.c_str(), mode), 0);
-        EXPECT_THAT(refusal(path_), HasSubstr(fmt::format("its mode is {:04o}", mode)));
+        EXPECT_THAT(refusal(path_), HasSubstr(fmt::format("(mode {:04o})", mode)));
     }
     for (const unsigned mode : {0600U, 0400U, 0700U}) {
         ASSERT_EQ(::chmod(path_.c_str(), mode), 0);
@@ -133,7 +133,7 @@ TEST_F(UsersFile, IsItsOwnersAlone) {
     }
     if (::geteuid() != 0) GTEST_SKIP() << "only root can give a file away";
     ASSERT_EQ(::chown(path_.c_str(), 12'345, 0), 0);
-    EXPECT_THAT(refusal(path_), HasSubstr("does not belong to the user"));
+    EXPECT_THAT(refusal(path_), HasSubstr("is not owned by the user"));
 }
 
 TEST_F(UsersFile, IsAFile) {

@@ -100,7 +100,7 @@ void NodeStateFile::locate_candidate_term() {
     const auto bytes = mapping_->bytes();
     const auto size = static_cast<std::int64_t>(bytes.size());
     if (size < kFirstEntryOffset + kEntryHeaderLength) {
-        refuse(mapping_->path(), fmt::format("{} bytes are too few", size));
+        refuse(mapping_->path(), fmt::format("the file is too short ({} bytes)", size));
     }
     const auto version = load_acquire<std::int32_t>(bytes.data());
     if (version_major(version) != version_major(kFileVersion)) {

@@ -46,7 +46,7 @@ int ClusterTool::backup_query(std::span<const std::string> arguments) {
     const memory::CncFile cnc(mapping->bytes());
     const auto id = find_query_deadline(cnc.counters(), node.cluster_id);
     if (id == memory::kNullCounterId) {
-        return fail("the backup is not running: its driver has no counter of it");
+        return fail("the backup is not running: its counters were not found in the media driver");
     }
     const memory::Counter deadline(cnc.counters_values(), id);
     const auto now_ms = platform_.clock.epoch_ms();

@@ -119,9 +119,8 @@ std::unique_ptr<client::Aeron> ClusterTool::connect(const std::string& aeron_dir
     }
     if (!is_running) {
         throw Error(
-            fmt::format("the node is not running: there is no media driver at {}; start "
-                        "the node, or use describe, errors and recording-log, which need "
-                        "none",
+            fmt::format("the node is not running: there is no media driver at {}. Start the node, "
+                        "or use describe, errors or recording-log, which work on a stopped node",
                         path));
     }
     client::Context context;
@@ -389,15 +388,16 @@ int ClusterTool::wait_for_end(const cluster::ShutdownWatch& watch,
                     kExitFailure);
     }
     if (dead) {
-        return fail(fmt::format("{}{} has died before it acknowledged the shutdown; what was "
-                                "committed is in the log: start the node again, it will recover",
-                                prefix, *dead),
-                    kExitFailure);
+        return fail(
+            fmt::format("{}{} died before it acknowledged the shutdown. All committed commands are "
+                        "in the log, and the node will recover when you restart it",
+                        prefix, *dead),
+            kExitFailure);
     }
     if (!is_done) {
         return fail(
-            fmt::format("{}not shut down after {} ms: no acknowledgement from {}; the "
-                        "shutdown goes on, see its errors with: tern cluster-tool {} errors",
+            fmt::format("{}not shut down after {} ms: no acknowledgement from {}. The shutdown "
+                        "continues; to see its errors, run: tern cluster-tool {} errors",
                         prefix, *options_.wait_ns / kNanosPerMilli, awaited(), directory_.path()),
             kExitFailure);
     }
@@ -405,9 +405,11 @@ int ClusterTool::wait_for_end(const cluster::ShutdownWatch& watch,
     json_["missing_members"] = missing_members;
     const int exit_code = report_snapshots(watch, member_id);
     if (missing_members.empty()) return exit_code;
-    return fail(fmt::format("{}{}; see why there: tern cluster-tool DIR errors", prefix,
-                            fmt::join(missing_members, "; ")),
-                kExitFailure);
+    return fail(
+        fmt::format(
+            "{}{}. For the cause, run this on each of those members: tern cluster-tool DIR errors",
+            prefix, fmt::join(missing_members, "; ")),
+        kExitFailure);
 }
 
 int ClusterTool::report_snapshots(const cluster::ShutdownWatch& watch, std::int32_t member_id) {
@@ -419,8 +421,8 @@ int ClusterTool::report_snapshots(const cluster::ShutdownWatch& watch, std::int3
                           row.log_position));
     }
     if (snapshots.empty()) {
-        return fail(fmt::format("Member [{}]: shut down, but without a snapshot: the next start "
-                                "replays the log; see why with: tern cluster-tool {} errors",
+        return fail(fmt::format("Member [{}]: shut down, but without a snapshot, so the next start "
+                                "replays the log. For the cause, run: tern cluster-tool {} errors",
                                 member_id, directory_.path()),
                     kExitFailure);
     }

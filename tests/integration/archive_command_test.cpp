@@ -195,7 +195,7 @@ TEST_F(ArchiveCommand, AMistakeIsOneLineAndExitCode2) {
     EXPECT_THAT(refusal(settings({{"aeron.fallback.logger", "syslog"}})),
                 HasSubstr("expected stderr, stdout or no_op"));
     EXPECT_THAT(refusal(settings({{"aeron.archive.authenticator.supplier", "com.acme.Auth"}})),
-                HasSubstr("name it with tern.archive.auth.file"));
+                HasSubstr("set tern.archive.auth.file to its path"));
     process_ = support::start_tern({"archive"}, {{"TERN_ARCHIVE_AUTHFILE", "users"}});
     EXPECT_THAT(expect_exit(*process_, 2),
                 HasSubstr("TERN_ARCHIVE_AUTHFILE is not a setting of this command"));
@@ -204,7 +204,7 @@ TEST_F(ArchiveCommand, AMistakeIsOneLineAndExitCode2) {
     const auto users = write_file("users", "alice s3cret all\n");
     ASSERT_EQ(::chmod(users.c_str(), 0640), 0);
     const auto output = refusal(settings({{"tern.archive.auth.file", users}}));
-    EXPECT_THAT(output, HasSubstr("users: others can use it, its mode is 0640"));
+    EXPECT_THAT(output, HasSubstr("users: other users have access to it (mode 0640)"));
     EXPECT_THAT(output, testing::Not(HasSubstr("s3cret")));
 }
 

@@ -249,8 +249,7 @@ TEST_F(ArchiveDisk, pain_1812_ATornLastFrameIsCutOffAndTold) {
     expect_prefix(live.id, stop, 29);
     bool is_told = false;
     for (const auto& event : archive_->event_log().events()) {
-        is_told =
-            is_told || event.text.find("was written in part: cut before it") != std::string::npos;
+        is_told = is_told || event.text.find("was only partly written") != std::string::npos;
     }
     EXPECT_TRUE(is_told);
 }

@@ -337,7 +337,7 @@ TEST_F(ArchiveTool, LeavesHalfMovedSegmentsToTheArchive) {
             (void)run(words, false, {}, true);
             ADD_FAILURE() << words.front();
         } catch (const Error& error) {
-            EXPECT_THAT(error.what(), HasSubstr("start the archive once")) << words.front();
+            EXPECT_THAT(error.what(), HasSubstr("Start the archive once")) << words.front();
         }
     }
     EXPECT_EQ(read_text_file(file("archive.catalog")), before);
@@ -408,7 +408,7 @@ TEST_F(ArchiveToolOnNode, ReadsARunningArchiveAndRefusesToWrite) {
             ADD_FAILURE() << words.front();
         } catch (const memory::OwnerActiveError& error) {
             EXPECT_THAT(error.what(), AllOf(HasSubstr("is running: process " + pid),
-                                            HasSubstr("stop it first (kill " + pid)));
+                                            HasSubstr("Stop it (kill " + pid)));
         }
     }
     EXPECT_EQ(read_text_file(file("archive.catalog")), before);

@@ -132,8 +132,7 @@ TEST_P(ClusterClientTest, a_session_serves_only_the_client_that_opened_it) {
     send_numbers(*client, 4, 4);
     EXPECT_EQ(to_int(last_), 1 + 2 + 3 + 4);
     EXPECT_FALSE(client->is_closed());
-    EXPECT_THAT(node_.errors(),
-                ::testing::Each(HasSubstr("a session that another client has opened")));
+    EXPECT_THAT(node_.errors(), ::testing::Each(HasSubstr("a session that another client opened")));
     client.reset();
     node_.close();
 }

@@ -48,7 +48,7 @@ class ServiceCommands : public ::testing::Test {
 TEST_F(ServiceCommands, KvReportsAValueThatIsTooLongForTheLog) {
     start("kv");
     EXPECT_THAT(expect({"kv", "put", "key", std::string(20'000, 'x')}, 1),
-                HasSubstr("bytes that the cluster's log takes"));
+                HasSubstr("bytes for the cluster's log"));
 }
 
 TEST_F(ServiceCommands, KvReadsChangesAndWatches) {

@@ -76,7 +76,8 @@ TEST_F(LogMessageLength, AClientIsRefusedAndKeepsItsSession) {
     const auto client = connect();
     client->send(std::string(kTooLongForLog, 'x'));
     client->poll_until([&] { return !refusal_.empty(); }, "the refusal");
-    EXPECT_THAT(refusal_, HasSubstr("8161 bytes was refused: it is longer than the 8160 bytes"));
+    EXPECT_THAT(refusal_,
+                HasSubstr("8161 bytes was refused: it exceeds the maximum of 8160 bytes"));
     EXPECT_THAT(node_.errors(), Contains(HasSubstr("aeron.cluster.log.channel")));
     client->send(std::string(kTooLongForLog - 1, 'x'));
     client->poll_until([&] { return answer_ == "done"; }, "the answer");

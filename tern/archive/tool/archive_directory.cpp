@@ -52,7 +52,7 @@ memory::ArchiveMarkFile ArchiveDirectory::open_mark(std::int64_t timeout_ns) con
         if (platform_.clock.nano_time() - deadline_ns >= 0) {
             throw Error(
                 fmt::format("mark file is created but not initialised: {}; an archive is starting, "
-                            "or died while it was",
+                            "or died during startup",
                             path));
         }
         idle->idle(0);
@@ -88,9 +88,9 @@ void ArchiveDirectory::refuse_while_running() const {
             last_sign_of_the_dead_ = first_sign;
         } else if (!may_be_dead || is_over) {
             throw memory::OwnerActiveError(
-                fmt::format("the archive of {} is running: process {} shows life in {}; stop it "
-                            "first (kill {}), then run this again; if that process is another one "
-                            "by now, wait {} s",
+                fmt::format("the archive in {} is running: process {} has a fresh heartbeat in {}. "
+                            "Stop it (kill {}) and try again. If that process id now belongs to "
+                            "another program, wait {} s",
                             path_, mark.pid(), path, mark.pid(),
                             memory::kMarkLivenessTimeoutMs / 1000),
                 mark.pid());
@@ -101,10 +101,10 @@ void ArchiveDirectory::refuse_while_running() const {
 
 std::map<std::int64_t, RecordingFiles> ArchiveDirectory::segment_files() const {
     if (platform_.storage.exists(platform::join_path(path_, kMigrationFileName))) {
-        throw Error(
-            fmt::format("segments in {} were being moved from one recording to another when its "
-                        "archive died: start the archive once, it finishes that or says why not",
-                        path_));
+        throw Error(fmt::format(
+            "the archive in {} died while it was moving segments between recordings. Start the "
+            "archive once: it finishes the migration or reports why it cannot",
+            path_));
     }
     std::map<std::int64_t, RecordingFiles> files;
     for (const auto& name : platform_.storage.list(path_)) {

@@ -21,7 +21,7 @@ constexpr std::int32_t kLegacyAlignment = 1024;
 CatalogFile::CatalogFile(platform::Storage& storage, const std::string& archive_directory,
                          platform::Access access, Versions versions) {
     const auto path = platform::join_path(archive_directory, kCatalogFileName);
-    if (!storage.exists(path)) throw CatalogError(fmt::format("there is no catalog: {}", path));
+    if (!storage.exists(path)) throw CatalogError(fmt::format("catalog not found: {}", path));
     if (storage.file_size(path) < layout::kHeaderLength) {
         throw CatalogError(fmt::format("catalog {} is shorter than its header", path));
     }
@@ -45,7 +45,7 @@ void CatalogFile::check_header(Versions versions) {
         first_offset_ = kLegacyAlignment;
     } else if (!is_power_of_two(alignment_) || alignment_ < 8 ||
                alignment_ > layout::kMaxRecordAlignment) {
-        throw CatalogError(fmt::format("catalog {}: alignment {} at offset {} is not one", path(),
+        throw CatalogError(fmt::format("catalog {}: invalid alignment {} at offset {}", path(),
                                        alignment_, layout::kAlignment));
     }
 }
@@ -90,7 +90,7 @@ std::string CatalogFile::read_entry(std::int64_t offset) {
     if (const auto bad = check_strings(record, length); !bad.empty()) return std::string(bad);
     if (find_hidden_record(mapping_->bytes(), offset, offset + length, summary.recording_id,
                            alignment_)) {
-        return "length (a record lies within)";
+        return "length (it overlaps another record)";
     }
     entries_.push_back(
         {.offset = offset,

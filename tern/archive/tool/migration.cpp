@@ -34,10 +34,10 @@ void leave_guard(const Site& site, std::int32_t from, std::int32_t to) {
         platform::join_path(site.directory.path(), fmt::format("migration-{}-to-{}.dat", from, to));
     auto& storage = site.platform.storage;
     if (storage.exists(path)) {
-        throw Error(fmt::format(
-            "{} is there: this step was run before, and if it was cut short it cannot be run "
-            "again: restore the directory from its backup",
-            path));
+        throw Error(
+            fmt::format("{} exists, so this migration step has run before. An interrupted step "
+                        "cannot be repeated: restore the directory from its backup",
+                        path));
     }
     storage.create(path, {})->sync(true);
     storage.sync_directory(site.directory.path());

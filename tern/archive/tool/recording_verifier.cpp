@@ -52,7 +52,7 @@ std::string lost_note(const RecordingSummary& recording, std::int64_t end) {
 
 std::string cut_note(const RecordingTail& tail, const std::string& path) {
     const auto why = [&]() -> std::string_view {
-        if (!tail.suspect) return "the file ends within it";
+        if (!tail.suspect) return "the file ends inside it";
         switch (tail.suspect->torn_by) {
             case TornBy::checksum:
                 return "its checksum does not match, and a part of it is all zeros";
@@ -63,8 +63,10 @@ std::string cut_note(const RecordingTail& tail, const std::string& path) {
         }
         return "";
     };
-    return fmt::format("{}: the frame at position {} was written in part ({}): cut before it", path,
-                       tail.suspect ? tail.suspect->position : tail.end, why());
+    return fmt::format(
+        "{}: the frame at position {} was only partly written ({}); the recording was truncated "
+        "before it",
+        path, tail.suspect ? tail.suspect->position : tail.end, why());
 }
 
 }  // namespace
@@ -130,7 +132,7 @@ RecordingVerifier::Fault RecordingVerifier::check(CatalogEntry& entry, VerifyRep
     const auto error = [](const std::string& text) { return ") ERR: " + text; };
     if (const auto fault = check_positions(entry.summary)) return error(*fault);
     if (const auto field = check_geometry(entry.summary); !field.empty()) {
-        return error(fmt::format("{} is not a length that a recording can have", field));
+        return error(fmt::format("the recording has an invalid {}", field));
     }
     leave_out_truncated(entry, report);
     if (auto fault = check_files(entry)) return fault;
@@ -169,9 +171,8 @@ void RecordingVerifier::leave_out_truncated(const CatalogEntry& entry, VerifyRep
     (void)file->read_at(stop - last, frame_length);
     if (load<std::int32_t>(frame_length.data()) != 0) return;
     report.notes.push_back(
-        fmt::format("{} segment files behind the end at {} are not the recording's, for nothing "
-                    "leads to them: a truncation has left them, and delete-orphaned-segments "
-                    "deletes them",
+        fmt::format("{} segment files beyond the stop position {} are left over from a truncation "
+                    "and are not part of the recording; delete them with delete-orphaned-segments",
                     bases.end() - behind, stop));
     bases.erase(behind, bases.end());
 }
@@ -277,7 +278,7 @@ void RecordingVerifier::restore_segment(const CatalogEntry& entry, std::int64_t 
     create_empty_segment(platform_.storage, directory_.path(), entry.summary.recording_id, base,
                          entry.summary.segment_file_length);
     report.notes.push_back(
-        fmt::format("{}: was missing: made anew, with nothing in it", path_of(entry, base)));
+        fmt::format("{}: the file was missing and has been recreated empty", path_of(entry, base)));
 }
 
 void RecordingVerifier::change_stop(CatalogEntry& entry, std::int64_t stop, VerifyReport& report) {
@@ -287,7 +288,7 @@ void RecordingVerifier::change_stop(CatalogEntry& entry, std::int64_t stop, Veri
         report.notes.push_back(lost_note(entry.summary, stop));
     } else if (before != kNoStop) {
         report.notes.push_back(
-            fmt::format("frames go on behind the stop position {}: the recording now stops at {}",
+            fmt::format("found frames beyond the stop position {}: the recording now stops at {}",
                         before, stop));
     }
     hooks_.before_change();

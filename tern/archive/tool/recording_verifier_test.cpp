@@ -98,7 +98,7 @@ TEST_F(Verifier, pain_1900_ALostLastSegmentIsToldAndRepaired) {
     const auto report = verify(kStopped);
     EXPECT_EQ(report.line, "(recordingId=1) OK");
     EXPECT_THAT(report.notes,
-                ElementsAre(HasSubstr("1-393216.rec: was missing: made anew"),
+                ElementsAre(HasSubstr("1-393216.rec: the file was missing and has been recreated"),
                             "positions 393216 to 445056 are lost: the recording now stops at "
                             "393216"));
     EXPECT_EQ(std::filesystem::file_size(file(kStopped, kLastBase)), kGoldenSegment);
@@ -115,7 +115,7 @@ TEST_F(Verifier, pain_1900_AFileCutShortWithinAFrameEndsBeforeIt) {
     const auto report = verify(kStopped, {.all_segments = true});
     EXPECT_EQ(report.line, "(recordingId=1) OK");
     ASSERT_EQ(report.notes.size(), 2U);
-    EXPECT_THAT(report.notes[0], HasSubstr("the file ends within it"));
+    EXPECT_THAT(report.notes[0], HasSubstr("the file ends inside it"));
     EXPECT_THAT(report.notes[1], HasSubstr("are lost"));
     EXPECT_GT(stop_, kLastBase + 18'000);
     EXPECT_LT(stop_, kLastBase + 20'000);
@@ -152,8 +152,9 @@ TEST_F(Verifier, pain_1812_AStraddlingTailOfAKilledRecordingIsDecided) {
     const auto report = verify(kKilled);
     EXPECT_EQ(report.line, "(recordingId=2) OK");
     ASSERT_EQ(report.notes.size(), 1U);
-    EXPECT_THAT(report.notes[0], HasSubstr("frame at position 182912 was written in part (a page "
-                                           "of it was never written): cut before it"));
+    EXPECT_THAT(report.notes[0],
+                HasSubstr("frame at position 182912 was only partly written (a page "
+                          "of it was never written); the recording was truncated before it"));
     EXPECT_EQ(asked_, 0);
     EXPECT_EQ(stop_, kKilledEnd);
     const auto bytes = test::read_file(file(kKilled, kKilledBase));
@@ -220,7 +221,7 @@ TEST_F(Verifier, FramesBehindTheStopAreToldAndTakenAsUpstreamDoes) {
     set_stop(kStopped, kLastBase);
     const auto report = verify(kStopped);
     ASSERT_EQ(report.notes.size(), 1U);
-    EXPECT_THAT(report.notes[0], HasSubstr("frames go on behind the stop position 393216"));
+    EXPECT_THAT(report.notes[0], HasSubstr("found frames beyond the stop position 393216"));
     EXPECT_FALSE(report.is_data_lost);
     EXPECT_EQ(stop_, kStoppedEnd);
 }
@@ -234,9 +235,8 @@ TEST_F(Verifier, WhatATruncationHasLeftIsNotTakenBack) {
     for (const bool all_segments : {false, true}) {
         const auto report = verify(kStopped, {.all_segments = all_segments});
         EXPECT_EQ(report.line, "(recordingId=1) OK");
-        EXPECT_THAT(report.notes,
-                    ElementsAre(HasSubstr("2 segment files behind the end at 133888 are not the "
-                                          "recording's")));
+        EXPECT_THAT(report.notes, ElementsAre(HasSubstr("2 segment files beyond the stop position "
+                                                        "133888 are left over from a truncation")));
         EXPECT_FALSE(report.is_data_lost);
         EXPECT_EQ(state_, RecordingState::valid);
         EXPECT_EQ(stop_, kCut);

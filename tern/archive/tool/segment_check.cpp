@@ -37,7 +37,7 @@ class Progress {
 };
 
 std::string bad_length(const wire::DataHeader& frame, std::int64_t offset) {
-    return fmt::format("frame length {} at offset {} is not one", frame.frame_length, offset);
+    return fmt::format("invalid frame length {} at offset {}", frame.frame_length, offset);
 }
 
 bool is_data(const wire::DataHeader& frame) { return frame.type == wire::kDataFrameType; }

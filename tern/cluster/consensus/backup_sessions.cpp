@@ -130,8 +130,8 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     }
     if (requests_.size() >= kMaxSessions) {
         core_.errors.event(
-            fmt::format("{} dropped: {} requests of backups and standbys are pending", name.refusal,
-                        kMaxSessions));
+            fmt::format("{} dropped: {} backup and standby requests are already pending",
+                        name.refusal, kMaxSessions));
         return true;
     }
     auto request = std::make_unique<Request>();
@@ -143,7 +143,8 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     if constexpr (requires { decoded->snapshots; }) {
         for (const auto& entry : decoded->snapshots) {
             if (!is_plausible(entry, core_.ctx.service_count)) {
-                core_.errors.event("a standby's snapshot has an impossible row: ignored");
+                core_.errors.event(
+                    "ignored a standby snapshot with an invalid recording.log entry");
                 return true;
             }
             request->rows.push_back({.recording_id = entry.recording_id,

@@ -179,8 +179,8 @@ bool ConsensusModule::Impl::is_alone() {
             core_.ctx.service_stream_id));
     }
     throw Error(
-        fmt::format("existing consensus module detected for clusterId={}: it has not gone "
-                    "for {} s; two modules of one cluster cannot share a media driver",
+        fmt::format("existing consensus module detected for clusterId={}: it is still running "
+                    "after {} s; two modules of one cluster cannot share a media driver",
                     core_.ctx.cluster_id, kPredecessorTimeoutNs / kNanosPerSecond));
 }
 
@@ -490,8 +490,8 @@ void ConsensusModule::Impl::await(const char* what, const std::function<bool()>&
     while (!is_done()) {
         if (core_.aeron->is_closed()) return;
         if (core_.now_ns() >= close_deadline_ns_) {
-            throw TimeoutError(
-                fmt::format("no {} within {} ms", what, core_.ctx.close_timeout_ns / 1'000'000));
+            throw TimeoutError(fmt::format("timed out waiting for {} after {} ms", what,
+                                           core_.ctx.close_timeout_ns / 1'000'000));
         }
         core_.aeron->do_work();
         core_.archive->do_work();
@@ -505,7 +505,7 @@ void ConsensusModule::Impl::stop_log_recording() {
     core_.recording->forget();
     if (subscription_id == -1) return;
     const auto request = core_.archive->stop_recording(subscription_id);
-    await("acknowledgement that the log recording was stopped", [&] {
+    await("the archive to stop the log recording", [&] {
         const auto outcome = core_.archive->take_outcome(request);
         if (outcome && !is_stopped(*outcome)) {
             core_.errors.event("failed to stop log recording: " + outcome->message);
@@ -518,7 +518,7 @@ void ConsensusModule::Impl::close_archive() {
     if (core_.archive == nullptr || planted(Fault::skip_archive_client_close)) return;
     if (planted(Fault::close_aeron_before_archive_client)) core_.aeron->close();
     core_.archive->begin_close();
-    await("end of the archive's control session", [&] { return core_.archive->is_closed(); });
+    await("the archive's control session to close", [&] { return core_.archive->is_closed(); });
 }
 
 /// Nothing is done for the cluster any more, and nothing is asked of the archive but to stop.
@@ -567,7 +567,7 @@ void ConsensusModule::Impl::await_services() {
         return image->is_closed() || image->is_end_of_stream();
     };
     const auto deadline_ns = core_.now_ns() + kServicesExitTimeoutNs;
-    await("end of the services' control stream", [&] {
+    await("the services' control stream to close", [&] {
         (void)control.poll([](ConstBytes, const client::Header&) {},
                            ServiceMessages::kFragmentLimit);
         return std::ranges::all_of(control.images(), has_ended) || core_.now_ns() >= deadline_ns;
@@ -578,7 +578,7 @@ void ConsensusModule::Impl::await_services() {
 int ConsensusModule::Impl::keep_alive() {
     if (core_.aeron == nullptr || core_.aeron->is_closed()) return 0;
     int work = 0;
-    close_step("keeping alive", [&] {
+    close_step("keepalive", [&] {
         work += core_.aeron->do_work();
         if (core_.archive != nullptr) work += core_.archive->do_work();
     });

@@ -87,13 +87,13 @@ void read_security(ConsensusModuleContext& ctx, const Properties& p) {
     const auto authenticator = p.get("aeron.cluster.authenticator.supplier", "");
     require(authenticator.empty() || authenticator == ctx.authenticator_name,
             fmt::format("aeron.cluster.authenticator.supplier={}: only the default is built in; "
-                        "give others through ConsensusModuleContext",
+                        "set a custom authenticator in ConsensusModuleContext",
                         authenticator));
     const auto service = p.get("aeron.cluster.authorisation.service.supplier", "");
     if (service.empty()) return;
     require(service == "ALLOW_ALL" || service == "DENY_ALL",
             fmt::format("aeron.cluster.authorisation.service.supplier={}: expected ALLOW_ALL or "
-                        "DENY_ALL; give others through ConsensusModuleContext",
+                        "DENY_ALL; set a custom authorisation service in ConsensusModuleContext",
                         service));
     ctx.authorisation_service = [is_allowed = service == "ALLOW_ALL"](
                                     std::int32_t, std::optional<std::int32_t>, ConstBytes) {
@@ -107,7 +107,7 @@ void refuse_unsupported(const Properties& p) {
         const auto value = p.get(name, "");
         require(value.empty(), fmt::format("{}={} is not supported: {}", name, value, reason));
     };
-    refuse("aeron.cluster.consensus.module.extension", "this node loads no classes");
+    refuse("aeron.cluster.consensus.module.extension", "Tern cannot load Java classes");
 }
 
 void read_channels(ConsensusModuleContext& ctx, const Properties& p) {

@@ -289,7 +289,7 @@ int Election::await_counter_gone() {
     if (core_.log_recording_id != -1 &&
         RecordingCounter::is_recording(core_.aeron->counters_reader(), core_.log_recording_id,
                                        core_.archive->archive_id())) {
-        check_deadline("the end of the log recording's counter");
+        check_deadline("the log recording to stop");
         return 0;
     }
     init_step_ = InitStep::stand;

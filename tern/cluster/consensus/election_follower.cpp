@@ -134,15 +134,15 @@ void Election::check_truncation(std::int64_t position) const {
     if (!snapshots.empty() && position < snapshots.front().log_position) {
         throw fatal_error(fmt::format(
             "the leader's log has other entries from position {} on, but this member has a "
-            "snapshot at {}: the other members have lost what was committed. Put their "
-            "directories back, or go on without it, with cluster-tool invalidate-latest-snapshot",
+            "snapshot at {}: the other members have lost committed entries. Restore their "
+            "directories, or discard the snapshot with cluster-tool invalidate-latest-snapshot",
             position, snapshots.front().log_position));
     }
     if (position < core_.commit_position) {
-        throw fatal_error(fmt::format(
-            "the leader's log has other entries from position {} on, which this member has applied "
-            "up to {}: start it again",
-            position, core_.commit_position));
+        throw fatal_error(
+            fmt::format("the leader's log has other entries from position {} on, which this member "
+                        "has applied up to {}: restart the member",
+                        position, core_.commit_position));
     }
 }
 
@@ -241,7 +241,8 @@ void Election::end_replication() {
         core_.cluster_time());
     log_leadership_term_id_ = std::max(log_leadership_term_id_, replication_term_id_);
     // This member's first recording is not in the plan, which it needs should it come to lead.
-    if (!plan_.log && core_.log_recording_id != -1) return begin_anew("the log has a recording");
+    if (!plan_.log && core_.log_recording_id != -1)
+        return begin_anew("the first recording of the log was created");
     begin_canvass();
 }
 
@@ -350,7 +351,7 @@ bool Election::join_follower_log() {
     if (!core_.recording) {
         if (image->join_position() >
             log_position_) {  // the leader goes on with the others: catch up
-            begin_anew("the live log has gone on");
+            begin_anew("the live log has advanced");
             return false;
         }
         if (image->join_position() < log_position_) {

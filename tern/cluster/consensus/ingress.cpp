@@ -82,9 +82,9 @@ void Ingress::poll_connect(Entrance& entrance) {
         }
         const std::int64_t delay_ns = entrance.delay.next(core_.now_ns());
         entrance.retry_ns = core_.now_ns() + delay_ns;
-        core_.errors.event(fmt::format(
-            "no client can reach this leader by {}: {}; it is tried again after a while",
-            entrance.channel, refused.what()));
+        core_.errors.event(
+            fmt::format("clients cannot reach this leader on {}: {}; retrying after a delay",
+                        entrance.channel, refused.what()));
     }
 }
 
@@ -127,8 +127,8 @@ ControlledAction Ingress::on_message(ConstBytes message, const client::Header& h
     const auto sbe = wire::MessageHeader::read(message);
     if (!sbe || sbe->schema_id != msg::kSchema.id) {
         // Without the number, which the sender chooses: one entry in the error log, not 65535.
-        core_.errors.event(
-            fmt::format("ingress of another schema: expected schemaId={}", msg::kSchema.id));
+        core_.errors.event(fmt::format(
+            "ingress message has an unexpected schema: expected schemaId={}", msg::kSchema.id));
         return;
     }
     arrival_.reset();  // these may append to the log, with a later time
@@ -164,7 +164,7 @@ ClusterSession* Ingress::open_session(std::int64_t term_id, std::int64_t session
         session->ingress_image_correlation_id = image;
     }
     if (session->ingress_image_correlation_id == image) return session;
-    core_.errors.event("ingress for a session that another client has opened was ignored");
+    core_.errors.event("ignored an ingress message for a session that another client opened");
     return nullptr;
 }
 

@@ -13,7 +13,7 @@ namespace {
 template <typename... Args>
 void expect(bool holds, fmt::format_string<Args...> text, Args&&... args) {
     if (holds) return;
-    throw Error("invariant broken: " + fmt::format(text, std::forward<Args>(args)...));
+    throw Error("invariant violated: " + fmt::format(text, std::forward<Args>(args)...));
 }
 
 bool is_leader_election_state(ElectionState state) {
@@ -23,31 +23,32 @@ bool is_leader_election_state(ElectionState state) {
 }
 
 void check_positions(const InvariantsView& now) {
-    expect(now.commit_position >= 0, "commit position {} is not negative", now.commit_position);
+    expect(now.commit_position >= 0, "commit position {} is negative", now.commit_position);
     expect(now.commit_position <= now.notified_commit_position,
-           "a follower applies up to {}, and its leader has committed {}", now.commit_position,
-           now.notified_commit_position);
+           "a follower has applied up to {}, but its leader has committed only {}",
+           now.commit_position, now.notified_commit_position);
     const bool leads = now.role == Role::leader && now.election_state == ElectionState::closed;
     expect(now.election_state != ElectionState::closed ||
                now.candidate_term_id >= now.leadership_term_id,
-           "term {} is durable before it is led or followed, candidate term is {}",
+           "term {} is led or followed before it was persisted; the candidate term is {}",
            now.leadership_term_id, now.candidate_term_id);
     if (!leads || now.state == ModuleState::closed) return;
-    expect(now.log_publication_position != kNullPosition, "a leader has a log publication");
+    expect(now.log_publication_position != kNullPosition, "the leader has no log publication");
     expect(now.append_position <= now.log_publication_position,
-           "recorded position {} is not beyond the log {}", now.append_position,
+           "recorded position {} is beyond the log position {}", now.append_position,
            now.log_publication_position);
     expect(now.commit_position <= now.append_position,
-           "commit position {} is not beyond the recorded position {}", now.commit_position,
+           "commit position {} is beyond the recorded position {}", now.commit_position,
            now.append_position);
 }
 
 void check_sessions(const InvariantsView& now) {
     expect(now.next_committed_session_id <= now.next_session_id,
-           "committed next session id {} is not beyond the next {}", now.next_committed_session_id,
+           "committed next session id {} is beyond the next session id {}",
+           now.next_committed_session_id, now.next_session_id);
+    expect(now.highest_session_id < now.next_session_id,
+           "session id {} is not below the next session id {}", now.highest_session_id,
            now.next_session_id);
-    expect(now.highest_session_id < now.next_session_id, "session id {} is below the next {}",
-           now.highest_session_id, now.next_session_id);
 }
 
 /// Terms ascend without overlap, and only the last may be open.
@@ -57,25 +58,25 @@ void check_recording_log(const InvariantsView& now) {
         if (!entry.is_valid_term()) continue;
         if (previous != nullptr) {
             expect(previous->leadership_term_id < entry.leadership_term_id,
-                   "term {} follows term {}", entry.leadership_term_id,
+                   "term {} is listed after term {}", entry.leadership_term_id,
                    previous->leadership_term_id);
-            expect(previous->log_position != kNullPosition, "term {} is closed before term {}",
-                   previous->leadership_term_id, entry.leadership_term_id);
+            expect(previous->log_position != kNullPosition,
+                   "term {} is still open, but term {} follows it", previous->leadership_term_id,
+                   entry.leadership_term_id);
             expect(previous->log_position <= entry.term_base_log_position,
-                   "term {} ends at {}, not after the base {} of term {}",
-                   previous->leadership_term_id, previous->log_position,
-                   entry.term_base_log_position, entry.leadership_term_id);
+                   "term {} ends at {}, after the base {} of term {}", previous->leadership_term_id,
+                   previous->log_position, entry.term_base_log_position, entry.leadership_term_id);
         }
         expect(entry.log_position == kNullPosition ||
                    entry.log_position >= entry.term_base_log_position,
-               "term {} ends at {}, not before its base {}", entry.leadership_term_id,
+               "term {} ends at {}, before its base {}", entry.leadership_term_id,
                entry.log_position, entry.term_base_log_position);
         previous = &entry;
     }
     const bool leads = now.role == Role::leader && now.election_state == ElectionState::closed;
     if (leads && now.state != ModuleState::closed) {
         expect(previous != nullptr && previous->leadership_term_id == now.leadership_term_id,
-               "the recording log ends with the term {} that this node leads",
+               "the recording log does not end with term {}, which this node leads",
                now.leadership_term_id);
     }
 }
@@ -85,28 +86,31 @@ void check_role(const InvariantsView& now) {
     expect(now.election_state == ElectionState::closed ||
                is_leader_election_state(now.election_state) ||
                now.election_state == ElectionState::init,
-           "a leader is not in election state {}", to_string(now.election_state));
+           "the leader is in election state {}", to_string(now.election_state));
 }
 
 void check_change(const InvariantsView& before, const InvariantsView& now) {
     // What is replayed in an election may be of terms before.
     expect(now.leadership_term_id >= before.leadership_term_id ||
                now.election_state != ElectionState::closed,
-           "term {} does not follow term {}", now.leadership_term_id, before.leadership_term_id);
+           "the term went back to {} from {}", now.leadership_term_id, before.leadership_term_id);
     expect(now.candidate_term_id >= before.candidate_term_id,
-           "candidate term {} does not follow {}", now.candidate_term_id, before.candidate_term_id);
-    expect(now.commit_position >= before.commit_position, "commit position {} does not follow {}",
-           now.commit_position, before.commit_position);
-    expect(now.expected_ack_id >= before.expected_ack_id, "ack id {} does not follow {}",
+           "the candidate term went back to {} from {}", now.candidate_term_id,
+           before.candidate_term_id);
+    expect(now.commit_position >= before.commit_position,
+           "the commit position went back to {} from {}", now.commit_position,
+           before.commit_position);
+    expect(now.expected_ack_id >= before.expected_ack_id, "the ack id went back to {} from {}",
            now.expected_ack_id, before.expected_ack_id);
     expect(now.next_session_id >= before.next_session_id ||
                now.election_state != ElectionState::closed,
-           "next session id {} does not follow {}", now.next_session_id, before.next_session_id);
+           "the next session id went back to {} from {}", now.next_session_id,
+           before.next_session_id);
     expect(before.state != ModuleState::closed || now.state == ModuleState::closed,
-           "a closed module stays closed, not {}", to_string(now.state));
+           "a closed module changed to state {}", to_string(now.state));
     expect(before.state != ModuleState::terminating || now.state == ModuleState::terminating ||
                now.state == ModuleState::closed,
-           "a terminating module ends, not {}", to_string(now.state));
+           "a terminating module changed to state {}", to_string(now.state));
 }
 
 }  // namespace

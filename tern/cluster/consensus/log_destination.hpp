@@ -37,7 +37,7 @@ class LogDestination {
             retry_ns_ = now_ns + delay_.next(now_ns);
             if (wire::error_code_of(refused.code()) !=
                 wire::ErrorCode::resource_temporarily_unavailable) {
-                errors.event(fmt::format("failed to add {} to the log: {}; it is tried again",
+                errors.event(fmt::format("failed to add destination {} to the log: {}; retrying",
                                          channel_, refused.what()));
             }
         }

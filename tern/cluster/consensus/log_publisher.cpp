@@ -38,7 +38,7 @@ std::int64_t LogPublisher::position() const {
 
 std::string LogPublisher::describe_limit() const {
     return fmt::format(
-        "it is longer than the {} bytes that the cluster's log takes. The limit follows from the "
+        "it exceeds the maximum of {} bytes for the cluster's log. The limit follows from the "
         "log's term-length of {}, which aeron.cluster.log.channel set when the log was created",
         max_payload_length(), publication_->term_buffer_length());
 }

@@ -121,7 +121,7 @@ void LogReplication::watch() {
         progress_ns_ = now_ns;
     }
     if (has_ended_) {
-        if (recording_id_ == -1) throw Error("log replication has ended before it began");
+        if (recording_id_ == -1) throw Error("log replication ended before it created a recording");
         state_ = State::await_end;
     } else if (now_ns - progress_ns_ >= patience_ns()) {
         throw Error(fmt::format("log replication has not progressed: position={}", position_),
@@ -135,12 +135,13 @@ void LogReplication::await_end() {
     const auto outcome = replica_.archive->take_outcome(request_id_);
     if (!outcome) return;
     request_id_ = -1;
-    if (!outcome->ok()) throw archive_refusal("failed to look for the end of the log", *outcome);
+    if (!outcome->ok())
+        throw archive_refusal("failed to get the stop position of the replicated log", *outcome);
     if (outcome->relevant_id != kNullPosition && outcome->relevant_id <= first_position_) {
         // Whoever asked again at once would ask without end.
-        throw Error(fmt::format("nothing of the log after position {} could be replicated",
-                                first_position_),
-                    kGenericError, Severity::warn);
+        throw Error(
+            fmt::format("log replication copied nothing after position {}", first_position_),
+            kGenericError, Severity::warn);
     }
     if (outcome->relevant_id != kNullPosition) {
         position_ = outcome->relevant_id;

@@ -50,8 +50,7 @@ bool MemberLinks::poll_connect(std::int64_t now_ns) {
         if (!is_closing && !links_.empty()) throw;
         if (!is_closing) {
             errors_.event(
-                fmt::format("no backup can reach this member by {}: {}; it is tried "
-                            "again after a while",
+                fmt::format("backups cannot reach this member on {}: {}; retrying after a delay",
                             own_channel_, refused.what()));
         }
         retry_ns_ = now_ns + delay_.next(now_ns);

@@ -22,7 +22,7 @@ void MemberMessages::decode_and_handle(ConstBytes bytes) {
         core_.events.on_message(*message);
         handle(*message);
     } else {
-        core_.errors.event(fmt::format("message templateId={} of a member is malformed: {}",
+        core_.errors.event(fmt::format("message templateId={} from a member is malformed: {}",
                                        Message::kId.id, wire::to_string(message.error())));
     }
 }
@@ -30,8 +30,9 @@ void MemberMessages::decode_and_handle(ConstBytes bytes) {
 void MemberMessages::on_message(ConstBytes message) {
     const auto header = wire::MessageHeader::read(message);
     if (!header || header->schema_id != msg::kSchema.id) {
-        core_.errors.event(fmt::format(
-            "a member's message is of another schema: expected schemaId={}", msg::kSchema.id));
+        core_.errors.event(
+            fmt::format("a message from a member has an unexpected schema: expected schemaId={}",
+                        msg::kSchema.id));
         return;
     }
     switch (header->template_id) {
@@ -85,8 +86,8 @@ void MemberMessages::join_search(const ClusterMember& searching) {
     const bool is_silent = silence_ns > kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns;
     const bool is_at_work = core_.may_apply() && !core_.termination;
     if (!is_at_work || !is_silent || searching.id == core_.leader_member_id) return;
-    core_.enter_election(
-        fmt::format("the leader is silent, and member {} looks for one, too", searching.id));
+    core_.enter_election(fmt::format(
+        "the leader is silent, and member {} has also started an election", searching.id));
 }
 
 msg::NewLeadershipTerm MemberMessages::announcement(std::int64_t log_term_id) const {

@@ -103,7 +103,7 @@ bool ModuleCounters::poll() {
 
 client::Counter& ModuleCounters::at(ModuleCounter counter) const {
     auto* found = counters_[static_cast<std::size_t>(counter)].get();
-    TERN_ASSERT(found != nullptr, "the counters are used once they are there");
+    TERN_ASSERT(found != nullptr, "the counters are allocated before they are used");
     return *found;
 }
 

@@ -54,8 +54,8 @@ void RecordingLogCheck::finish() {
     if (missing_.empty()) return;
     core_.files.recording_log().invalidate_snapshots(missing_);
     core_.errors.event(
-        fmt::format("the archive has no recordings {} of snapshots in recording.log, "
-                    "which are invalid now",
+        fmt::format("snapshot recordings {} are missing from the archive; their entries in "
+                    "recording.log were invalidated",
                     fmt::join(missing_, ", ")));
     missing_.clear();
 }

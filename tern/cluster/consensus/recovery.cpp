@@ -133,12 +133,13 @@ void Recovery::check_log_reaches_snapshot() const {
     const auto snapshot_position = plan_.snapshots.front().log_position;
     if (plan_.log->stop_position >= snapshot_position) return;
     throw Error(
-        fmt::format("the log, recording {} of the archive, ends at position {}, before the latest "
-                    "snapshot at {}. Put the archive back from a copy that has both; or go on from "
-                    "an older snapshot, with cluster-tool invalidate-latest-snapshot, once for "
-                    "each that is beyond the log's end: what is missing then comes from the other "
-                    "members, and is lost if there are none",
-                    plan_.log->recording_id, plan_.log->stop_position, snapshot_position),
+        fmt::format(
+            "the log, which is recording {} in the archive, ends at position {}, before the latest "
+            "snapshot at {}. Restore the archive from a copy that has both. Alternatively, fall "
+            "back to an older snapshot by running cluster-tool invalidate-latest-snapshot once for "
+            "each snapshot beyond the end of the log; the missing entries then come from the other "
+            "members, and are lost if there are none",
+            plan_.log->recording_id, plan_.log->stop_position, snapshot_position),
         kGenericError, Severity::fatal);
 }
 

@@ -61,7 +61,7 @@ bool ServiceAcks::is_reached(std::int64_t log_position) const {
 std::span<const ServiceAck> ServiceAcks::take() {
     taken_.clear();
     for (auto& queue : queues_) {
-        TERN_ASSERT(!queue.empty(), "acks are taken only when all are there");
+        TERN_ASSERT(!queue.empty(), "acks are taken only when every service has sent one");
         taken_.push_back(queue.front());
         queue.pop_front();
     }

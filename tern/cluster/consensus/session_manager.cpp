@@ -206,7 +206,7 @@ void SessionManager::on_challenge_response(std::int64_t session_id,
     for (const auto& session : pending_) {
         if (session->id != session_id || session->state != State::challenged) continue;
         if (session->ingress_image_correlation_id != image_correlation_id) {
-            errors_.event("an answer to a challenge that was put to another client was ignored");
+            errors_.event("ignored a response to a challenge that was sent to another client");
             return;
         }
         session->correlation_id = correlation_id;

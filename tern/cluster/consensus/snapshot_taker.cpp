@@ -71,7 +71,7 @@ void SnapshotTaker::await_counter() {
     if (counter_) {
         state_ = State::write;
     } else if (clock_.nano_time() - counter_deadline_ns_ >= 0) {
-        throw TimeoutError("the archive did not go on with the recording of the snapshot");
+        throw TimeoutError("timed out waiting for the archive to start recording the snapshot");
     }
 }
 

@@ -72,7 +72,7 @@ void StandbyReplication::fetch() {
         replication_.reset();
     }
     if (rows.empty()) return file_snapshot();
-    if (++attempts_ > kAttempts) throw Error("the recording ends before it is complete");
+    if (++attempts_ > kAttempts) throw Error("the replicated recording is incomplete");
     const auto& ctx = replica_.ctx;
     const ReplicationSource source{
         .recording_id = rows.back().recording_id,

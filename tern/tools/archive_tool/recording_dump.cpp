@@ -45,7 +45,7 @@ bool RecordingDump::open_segment() {
 }
 
 void RecordingDump::refuse(const wire::DataHeader& frame, std::int64_t offset) const {
-    throw Error(fmt::format("(recordingId={}, file={}) frame length {} at offset {} is not one",
+    throw Error(fmt::format("(recordingId={}, file={}) invalid frame length {} at offset {}",
                             recording_.recording_id, file_->path(), frame.frame_length, offset));
 }
 
