@@ -94,7 +94,7 @@ TEST(Users, AMalformedFileIsRefusedByLineAndWithoutASecret) {
     }
     EXPECT_THAT(refusal(std::string(257, 'n') + " s all"), HasSubstr("more than 256 bytes"));
     EXPECT_EQ(refusal(std::string(256, 'n') + " s all"), "taken");
-    EXPECT_THAT(refusal("# nobody\n"), HasSubstr("users.txt: no users"));
+    EXPECT_THAT(refusal("# nobody\n"), HasSubstr("users.txt: the file lists no users"));
     std::string many;
     for (std::size_t i = 0; i <= Users::kMaxUsers; ++i) many += fmt::format("u{} s all\n", i);
     EXPECT_THAT(refusal(many), HasSubstr("line 1025: more than 1024 users"));

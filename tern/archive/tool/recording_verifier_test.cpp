@@ -259,7 +259,8 @@ TEST_F(Verifier, FrameLengthsThatCannotBeAreFaults) {
         std::vector<std::byte> bytes(4);
         store(bytes.data(), length);
         overwrite(kStopped, 262144, 0, bytes);
-        EXPECT_THAT(verify(kStopped, {.all_segments = true}).line, HasSubstr("ERR: frame length"))
+        EXPECT_THAT(verify(kStopped, {.all_segments = true}).line,
+                    HasSubstr("ERR: invalid frame length"))
             << length;
     }
 }
