@@ -25,6 +25,7 @@ x-settings: &settings
     2,gamma:9002,gamma:9003,gamma:9004,gamma:0,gamma:8010"
   AERON_CLUSTER_INGRESS_CHANNEL: aeron:udp
   AERON_CLUSTER_LEADER_HEARTBEAT_TIMEOUT: 2s
+  TERN_CLUSTER_FOUNDING_NEEDS_ALL: "true"
 
 services:
   alpha:

@@ -83,10 +83,10 @@ std::string choose_profile_and_threads(Properties& properties) {
 
 void close_node(node::ClusteredNode& node, ServiceProcess& process) {
     process.closing();
-    say("{}", node.ended() ? "node has ended, closing" : "asked to stop, closing");
+    say("{}", node.ended() ? "node has stopped, closing" : "asked to stop, closing");
     node.close();
     if (const std::string failure = node.failure(); !failure.empty()) {
-        throw Error(fmt::format("the node ended by a failure: {}", one_line(failure)));
+        throw Error(fmt::format("the node failed: {}", one_line(failure)));
     }
     say("node closed");
 }
@@ -139,8 +139,9 @@ void run(const NodeOptions& options) {
         say("restarting the node");
         node->close();
         if (stop.is_raised()) break;
-        if (context.container)
-            context.container->service = node::make_builtin_service(options.service);
+        if (context.container) {
+context.container->service = node::make_builtin_service(options.service);
+}
     }
     say("node closed");
 }

@@ -195,7 +195,7 @@ TEST_F(ArchiveCommand, AMistakeIsOneLineAndExitCode2) {
     EXPECT_THAT(refusal(settings({{"aeron.fallback.logger", "syslog"}})),
                 HasSubstr("expected stderr, stdout or no_op"));
     EXPECT_THAT(refusal(settings({{"aeron.archive.authenticator.supplier", "com.acme.Auth"}})),
-                HasSubstr("name it with tern.archive.auth.file"));
+                HasSubstr("set tern.archive.auth.file to its path"));
     process_ = support::start_tern({"archive"}, {{"TERN_ARCHIVE_AUTHFILE", "users"}});
     EXPECT_THAT(expect_exit(*process_, 2),
                 HasSubstr("TERN_ARCHIVE_AUTHFILE is not a setting of this command"));
@@ -204,7 +204,7 @@ TEST_F(ArchiveCommand, AMistakeIsOneLineAndExitCode2) {
     const auto users = write_file("users", "alice s3cret all\n");
     ASSERT_EQ(::chmod(users.c_str(), 0640), 0);
     const auto output = refusal(settings({{"tern.archive.auth.file", users}}));
-    EXPECT_THAT(output, HasSubstr("users: others can use it, its mode is 0640"));
+    EXPECT_THAT(output, HasSubstr("users: other users have access to it (mode 0640)"));
     EXPECT_THAT(output, testing::Not(HasSubstr("s3cret")));
 }
 
@@ -266,7 +266,7 @@ TEST_F(ArchiveCommand, RunsOnADriverThatSomebodyElseHasStarted) {
     await_line(*process_, "is running");
     driver->terminate();
     expect_exit(*driver, 0);
-    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive ended by a failure: "));
+    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive failed: "));
 }
 
 /// As upstream's agent, with a driver beside it and without.
@@ -318,7 +318,7 @@ TEST_F(ArchiveCommand, TellsWhatItIsAskedAndDoesInAnEventLog) {
 TEST_F(ArchiveCommand, EndsWithItsArchive) {
     start(settings({{"aeron.archive.control.channel", "aeron:udp?endpoint=no.such.host.invalid:1"},
                     {"tern.host.resolve.timeout", "0"}}));
-    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive ended by a failure: "));
+    EXPECT_THAT(expect_exit(*process_, 1), HasSubstr("the archive failed: "));
     EXPECT_THAT(support::driver_error_log(platform_, aeron_directory()),
                 HasSubstr("archive could not start"));
 }

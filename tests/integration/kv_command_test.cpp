@@ -48,7 +48,7 @@ class ServiceCommands : public ::testing::Test {
 TEST_F(ServiceCommands, KvReportsAValueThatIsTooLongForTheLog) {
     start("kv");
     EXPECT_THAT(expect({"kv", "put", "key", std::string(20'000, 'x')}, 1),
-                HasSubstr("bytes that the cluster's log takes"));
+                HasSubstr("bytes for the cluster's log"));
 }
 
 TEST_F(ServiceCommands, KvReadsChangesAndWatches) {
@@ -83,7 +83,7 @@ TEST_F(ServiceCommands, KvReadsChangesAndWatches) {
         (*process)->signal(SIGINT);
         EXPECT_EQ(expect_exit(**process, 0), "");
     }
-    EXPECT_THAT(expect({"counter", "add", "5"}, 1), HasSubstr("another service"));
+    EXPECT_THAT(expect({"counter", "add", "5"}, 1), HasSubstr("a different service"));
     end();
     EXPECT_THAT(expect({"kv", "get", "colour", "--timeout", "1"}, 1), HasSubstr("within 1s"));
 }
