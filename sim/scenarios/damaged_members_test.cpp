@@ -1,5 +1,5 @@
-// A bit flips in a recorded frame of one member. That member stops and names the file, and neither
-// the clients nor the other members ever see the damage.
+// A bit flips in a recorded frame of one member. That member names the file and replaces its data,
+// and neither the clients nor the other members ever see the damage.
 
 #include <fmt/format.h>
 #include <gtest/gtest.h>
@@ -83,12 +83,14 @@ std::int64_t draw_frame(Run& run, const std::vector<std::int64_t>& frames, std::
     return frames.at(static_cast<std::size_t>(run.prng().between({from, to - 1})));
 }
 
-/// The cluster replaces the member, and then all members must agree.
-void replace_and_finish(ServingCluster& cluster, Member& damaged) {
-    cluster.lose(damaged, true);
-    cluster.serve_again("without the damaged member");
-    damaged.host->disk().bring_back(damaged.node->layout().directory, {});
-    cluster.bring_back();
+/// Nobody does more than restart the member.
+void await_repair_and_finish(Run& run, ServingCluster& cluster, Member& damaged) {
+    const auto damaged_log = damaged.node->log_recording_id();
+    run.await("the repair", kStoryPatienceNs, [&] {
+        cluster.start_all();
+        return cluster.are_all_active() && damaged.node->is_voter &&
+               damaged.node->log_recording_id() != damaged_log;
+    });
     cluster.finish();
 }
 
@@ -103,7 +105,7 @@ void damage_the_log_of_a_killed_follower(Run& run) {
     log.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames) / 2));
     follower.node->start();
     log.await_refusal(run);
-    replace_and_finish(cluster, follower);
+    await_repair_and_finish(run, cluster, follower);
 }
 
 void damage_a_snapshot(Run& run) {
@@ -118,7 +120,7 @@ void damage_a_snapshot(Run& run) {
     snapshot.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames)));
     follower.node->start();
     snapshot.await_refusal(run);
-    replace_and_finish(cluster, follower);
+    await_repair_and_finish(run, cluster, follower);
 }
 
 void damage_what_a_follower_needs_from_the_leader(Run& run) {
@@ -134,12 +136,26 @@ void damage_what_a_follower_needs_from_the_leader(Run& run) {
     log.flip_bit_of(run, draw_frame(run, frames, known_to_follower + 10, std::ssize(frames)));
     follower.node->start();
     log.await_refusal(run);
-    replace_and_finish(cluster, leader);
+    await_repair_and_finish(run, cluster, leader);
 }
 
-TEST(MembersDamage, InTheLogStopsTheMember) { expect_to_work(damage_the_log_of_a_killed_follower); }
+void damage_what_nobody_needs(Run& run) {
+    ServingCluster cluster(run, {.settings = {{"tern.cluster.scrub.interval", "2s"}}});
+    cluster.await_all_active();
+    cluster.snapshot(run);
+    Member& leader = cluster.await_leader();
+    FirstSegment log(leader, leader.node->log_recording_id());
+    const auto frames = log.frames();
+    log.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames) / 2));
+    log.await_refusal(run);
+    await_repair_and_finish(run, cluster, leader);
+}
 
-TEST(MembersDamage, InASnapshotStopsTheMember) { expect_to_work(damage_a_snapshot); }
+TEST(MembersDamage, IsFoundByTheScrub) { expect_to_work(damage_what_nobody_needs); }
+
+TEST(MembersDamage, InTheLogIsRepaired) { expect_to_work(damage_the_log_of_a_killed_follower); }
+
+TEST(MembersDamage, InASnapshotIsRepaired) { expect_to_work(damage_a_snapshot); }
 
 TEST(MembersDamage, InTheLeadersLogDoesNotReachAFollower) {
     expect_to_work(damage_what_a_follower_needs_from_the_leader);
@@ -152,6 +168,11 @@ TEST(MembersDamage, ShowsWhenReplaysIgnoreChecksums) {
                              damage_what_a_follower_needs_from_the_leader}) {
         EXPECT_FALSE(play({"", "", "", story}, {.seed = 1}).is_good());
     }
+}
+
+TEST(MembersDamage, ShowsWhenNothingIsRepaired) {
+    const PlantedFault planted(Fault::damage_not_repaired);
+    EXPECT_FALSE(play({"", "", "", damage_a_snapshot}, {.seed = 1}).is_good());
 }
 #endif
 

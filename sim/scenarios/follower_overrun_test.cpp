@@ -11,6 +11,7 @@
 #include <string>
 
 #include "sim/scenarios/scripted_cluster.hpp"
+#include "tern/base/planted_fault.hpp"
 
 namespace tern::sim {
 namespace {
@@ -81,6 +82,14 @@ void send_burst_past_slow_followers(Run& run, const OverrunSpec& spec) {
 TEST(FollowerOverrun, EndsWithAPromptCatchup) {
     expect_to_work([](sim::Run& run) { send_burst_past_slow_followers(run, {}); });
 }
+
+#ifdef TERN_PLANTED_FAULTS
+TEST(FollowerOverrun, ShowsWhenTheFollowerWaitsForItsImage) {
+    const PlantedFault planted(Fault::overrun_follower_waits);
+    const auto story = [](sim::Run& run) { send_burst_past_slow_followers(run, {}); };
+    EXPECT_FALSE(play({"", "", "", story}, {.seed = 1}).is_good());
+}
+#endif
 
 TEST(FollowerOverrun, IsNoticedWithLongerTermsToo) {
     expect_to_work([](sim::Run& run) {

@@ -8,6 +8,7 @@
 #include "sim/actors/backup_actor.hpp"
 #include "sim/harness/election_nemesis.hpp"
 #include "sim/harness/nemesis.hpp"
+#include "sim/scenarios/member_accidents.hpp"
 #include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
 
@@ -38,6 +39,8 @@ class MembersScenario {
     explicit MembersScenario(Run& run, int members = 0)
         : run_(run), world_(run.make_world(kPossibleForMembers)), stage_(run, draw_spec(members)) {}
     void play(bool with_backup = false);
+    /// Instead of any member losing its disk now and then, one of them has all kinds of accidents.
+    void add_accidents();
 
   private:
     [[nodiscard]] MembersSpec draw_spec(int members);
@@ -53,6 +56,7 @@ class MembersScenario {
     std::optional<ElectionNemesis> election_nemesis_;  // nullopt: elections are left alone
     MembersStage stage_;
     std::unique_ptr<BackupActor> backup_;
+    std::optional<MemberAccidents> accidents_;
     std::int64_t next_request_ns_ = 0;
     std::int64_t next_loss_ns_ = 0;
     std::int64_t next_operation_ns_ = 0;
@@ -98,13 +102,18 @@ void MembersScenario::play(bool with_backup) {
             next_operation_ns_ = run_.now_ns() + run_.prng().between({0, 4 * kNanosPerSecond});
             request_any_operation(run_, stage_);
         }
-        replace_machine();
+        if (accidents_) {
+            accidents_->step();
+        } else {
+            replace_machine();
+        }
         if (election_nemesis_) election_nemesis_->step();
         stage_.pass(kBetweenFaultsNs);
     }
     if (election_nemesis_) election_nemesis_->stop();
     nemesis_.stop();
     world_.network().options().link = {};
+    if (accidents_) accidents_->await_repair();
     if (has_operations) resume_and_restart(run_, stage_);
     stage_.serve_again("after the faults");
     fail_over();
@@ -112,6 +121,11 @@ void MembersScenario::play(bool with_backup) {
     if (run_.prng().chance(kFinalShutdownPpm)) shut_down_with_lagging_members(run_, stage_);
     stage_.finish();
     if (backup_) start_on_copy();
+}
+
+void MembersScenario::add_accidents() {
+    for (auto& member : stage_.members()) member.node->set("tern.cluster.scrub.interval", "3s");
+    accidents_.emplace(run_, stage_);
 }
 
 /// Asks for a snapshot now and then.
@@ -134,7 +148,8 @@ void MembersScenario::replace_machine() {
         prng.between({0, prng.chance(kQuickLossPpm) ? kQuickLossNs : 20 * kNanosPerSecond});
     if (is_first) return;
     const auto last = static_cast<std::int64_t>(stage_.members().size()) - 1;
-    stage_.lose_disk(stage_.members()[static_cast<std::size_t>(prng.between({0, last}))]);
+    auto& member = stage_.members()[static_cast<std::size_t>(prng.between({0, last}))];
+    if (stage_.can_spare(member)) stage_.wipe(member);
 }
 
 /// In good weather, most often of the leader.
@@ -228,6 +243,12 @@ void MembersScenario::start_on_copy() {
 void play_members(Run& run) { MembersScenario(run).play(); }
 
 void play_seven_members(Run& run) { MembersScenario(run, 7).play(); }
+
+void play_accidents(Run& run) {
+    MembersScenario scenario(run);
+    scenario.add_accidents();
+    scenario.play();
+}
 
 void play_backup(Run& run) { MembersScenario(run).play(true); }
 

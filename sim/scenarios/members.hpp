@@ -9,6 +9,8 @@ namespace tern::sim {
 
 void play_members(Run& run);
 void play_seven_members(Run& run);
+/// In addition, the files of one member are damaged, lost or replaced by another cluster's.
+void play_accidents(Run& run);
 
 /// The same with a backup on another host, which has its faults, too. In the end a node that is
 /// started on the copy has the whole history.

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 
+#include "sim/actors/hooked_service.hpp"
 #include "sim/scenarios/members_story.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/recording_log.hpp"
@@ -397,6 +398,49 @@ TEST(ADamagedStateFile, MakesTheMemberReplaceItsData) {
             EXPECT_NE(trio.first->node->log_recording_id(), old_log);
         }
         trio.end();
+    });
+}
+
+TEST(ADamagedSmallFile, IsSetAsideAndTheMemberReplacesItsData) {
+    expect_to_depend_on(Fault::damage_not_repaired, [](sim::Run& run) {
+        Trio trio(run);
+        // The candidate term, and the base position of the first term.
+        for (const auto& flip : {std::pair("node-state.dat", 28U), std::pair("recording.log", 17U)}) {
+            trio.stop(*trio.first);
+            const auto path = platform::join_path(trio.first->node->layout().cluster_directory(), flip.first);
+            on_host(*trio.first, [&](platform::Platform platform, const std::string& directory) {
+                auto bytes = cluster::read_whole_file(platform.storage, path);
+                bytes[flip.second] ^= std::byte{1};
+                cluster::replace_whole_file(platform.storage, directory, path, bytes);
+            });
+            trio.await_voters();
+            if (!trio.first->host->start("tool").platform().storage.exists(path + ".damaged")) {
+                run.violation(path + " was not set aside");
+            }
+        }
+        trio.end();
+    });
+}
+
+TEST(AMemberWhoseSnapshotDiffers, IsNamedByEveryMember) {
+    expect_to_depend_on(Fault::snapshot_difference_ignored, [](sim::Run& run) {
+        MembersSpec spec;
+        spec.wrap_service = [](std::int32_t id, auto kv) {
+            HookedService::Hooks hooks;
+            if (id == 1) {  // It runs a new version, which keeps something more.
+                hooks.after_snapshot = [](client::ExclusivePublication& snapshot) {
+                    EXPECT_GT(snapshot.offer(ConstBytes(std::array<std::byte, 8>{})), 0);
+                };
+            }
+            return std::make_shared<HookedService>(std::move(kv), hooks);
+        };
+        Trio trio(run, spec);
+        trio.snapshot(run);
+        for (auto& member : trio.members()) {
+            if (!has_line(member.node->findings(), "the snapshot of member 1 at position")) {
+                run.violation(fmt::format("member {} does not name member 1", member.id));
+            }
+        }
     });
 }
 

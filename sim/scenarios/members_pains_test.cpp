@@ -202,18 +202,16 @@ TEST(Pains, pain_1776_members_that_end_properly_close_their_archive_sessions) {
     });
 }
 
-TEST(Pains, pain_1657_a_log_that_cannot_be_fetched_is_tried_for_with_pauses) {
+TEST(Pains, pain_1657_a_log_that_cannot_be_fetched_comes_from_another_member) {
     expect_to_work([](sim::Run& run) {
-        constexpr std::int64_t kWatchedNs = 10 * kPainSecond;
-        constexpr std::int64_t kMostErrors = 120;  // three an attempt, and a pause of 250 ms
         ServingCluster cluster(run);
         cluster.await_leader().node->kill();  // a term that is over is fetched from the archive
         cluster.serve_again("after a failover");
         run.await("a follower", kStoryPatienceNs, [&] { return cluster.follower() != nullptr; });
+        cluster.await_all_active();
         auto& leader = cluster.await_leader();
         auto& wiped = *cluster.follower();
-        wiped.node->kill();
-        wiped.host->disk().bring_back("/tern", {});
+        cluster.wipe(wiped);
         auto& vandal = leader.host->start("vandal");
         const std::vector<std::byte> nothing(64);
         vandal.platform()
@@ -222,22 +220,13 @@ TEST(Pains, pain_1657_a_log_that_cannot_be_fetched_is_tried_for_with_pauses) {
                   platform::Access::read_write)
             ->write_at(0, nothing);
         vandal.kill();
-        cluster.serve_again("without the third log");
-        run.await("the wiped one to try", kStoryPatienceNs, [&] {
-            return wiped.node->node() != nullptr && wiped.node->node()->module() != nullptr &&
-                   wiped.node->node()->module()->status().error_count > 0;
-        });
-        const auto errors = [&] { return wiped.node->node()->module()->status().error_count; };
-        const auto before = errors();
-        const auto lives = wiped.node->lives();
-        cluster.pass(kWatchedNs);
-        run.tell(fmt::format("{} errors in {} lives", errors() - before,
-                             wiped.node->lives() - lives + 1));
-        if (errors() - before > kMostErrors) run.violation("it tries without a pause");
-        if (cluster.leader() != &leader) run.violation("the leader is disturbed");
-        leader.node->kill();
-        leader.host->disk().bring_back("/tern", {});
-        cluster.serve_again("by the one whose log is whole");
+        const auto damaged_log = leader.node->log_recording_id();
+        run.await("the wiped member to follow, and the damaged one to be repaired",
+                  kStoryPatienceNs, [&] {
+                      cluster.start_all();
+                      return cluster.are_all_active() &&
+                             leader.node->log_recording_id() != damaged_log;
+                  });
         cluster.finish();
     });
 }

@@ -245,12 +245,10 @@ void MembersStage::bring_back() {
     start_all();
 }
 
-bool MembersStage::lose_disk(Member& member) {
+bool MembersStage::can_spare(const Member& member) const {
     const auto voters = std::ranges::count_if(
         members_, [&](const Member& other) { return &other != &member && other.node->is_voter; });
-    if (std::cmp_less(voters, cluster::quorum_threshold(members_.size()))) return false;
-    wipe(member);
-    return true;
+    return std::cmp_greater_equal(voters, cluster::quorum_threshold(members_.size()));
 }
 
 void MembersStage::wipe(Member& member) {
@@ -298,7 +296,12 @@ void MembersStage::finish() {
     end_clients();
     agree();
     compare_snapshots();
-    for (const auto& member : members_) checks_.ends(member.id);
+    for (const auto& member : members_) {
+        for (const auto& finding : member.node->findings()) {
+            if (finding.contains("writes its snapshots in a fixed order")) run_.violation(finding);
+        }
+        checks_.ends(member.id);
+    }
     checks_.finish();
 }
 

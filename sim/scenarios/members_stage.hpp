@@ -83,10 +83,9 @@ class MembersStage {
     /// It dies, or it is cut off from the other members, though not from clients. It stays away.
     void lose(Member& member, bool by_death);
     void bring_back();
-    /// Its machine is replaced by an empty one, whatever it is doing. Returns false, and does
-    /// nothing, if that would leave fewer than a quorum of members with all their data.
-    bool lose_disk(Member& member);
-    /// The same, whatever it costs.
+    /// Whether a quorum of the other members are voters, running or not.
+    [[nodiscard]] bool can_spare(const Member& member) const;
+    /// Its machine is replaced by an empty one, whatever it is doing.
     void wipe(Member& member);
     /// A member is lost, and the others go on: no client loses its session.
     void fail_over(const std::function<Member&()>& whom, bool by_death = true);

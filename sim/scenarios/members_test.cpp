@@ -37,6 +37,12 @@ TEST(MembersOfFreshSeeds, AreGood) {
     for (int i = 0; i < 3; ++i) kMembersRuns.expect_good(machine.random.next_u64() >> 1);
 }
 
+TEST(AccidentsOfOneMember, AreRepaired) {
+    for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+        TestRuns("accidents", kMembersRuns.duration_ns).expect_good(seed);
+    }
+}
+
 TEST(SevenMembers, LiveThroughAllFaults) {
     const Scenario seven{"seven members", "", "", play_seven_members};
     for (std::uint64_t seed = 1; seed <= 3; ++seed) {

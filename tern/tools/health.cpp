@@ -29,6 +29,7 @@ struct Verdict {
     bool is_healthy;
     std::string meaning;
     bool is_undecided = false;
+    std::string warning{};
 };
 
 Verdict verdict_of(Life life) {
@@ -105,6 +106,7 @@ std::string_view election_activity(ElectionState state) {
 std::string_view recovery_activity(cluster::RecoveryStage stage) {
     switch (stage) {
         case cluster::RecoveryStage::voter:
+        case cluster::RecoveryStage::damaged:
             return {};
         case cluster::RecoveryStage::awaiting_admission:
             return "not a voter: it is new or has lost data, and is waiting for the other members; "
@@ -116,12 +118,24 @@ std::string_view recovery_activity(cluster::RecoveryStage stage) {
         case cluster::RecoveryStage::unrecognised:
             return "refused by the other members, because its data has no cluster identity; if it "
                    "is a backup of this cluster, stop it and run `cluster-tool mark-recovering`";
-        case cluster::RecoveryStage::damaged:
-            return "its stored data is damaged; it will replace it when a quorum of the other "
-                   "members "
-                   "is serving";
     }
     return "recovering";
+}
+
+/// The member goes on serving in both cases, and equal states can be written differently.
+std::string warning_of_module(const MemberCounters& counters) {
+    if (counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId) ==
+        cluster::RecoveryStage::damaged) {
+        return "its stored data is damaged, and will be replaced when a quorum of the other "
+               "members is serving";
+    }
+    if (counters.get<cluster::ComparisonResult>(cluster::kSnapshotComparisonTypeId) !=
+        cluster::ComparisonResult::different) {
+        return {};
+    }
+    return cluster::describe_difference(
+        counters.get<std::int64_t>(cluster::kDifferingMemberTypeId).value_or(-1),
+        counters.get<std::int64_t>(cluster::kComparedPositionTypeId).value_or(0));
 }
 
 Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id) {
@@ -152,15 +166,9 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
                                       cluster::to_string(*role), cluster::to_string(*state));
     if (*state == ModuleState::suspended)
         meaning += ": it accepts no commands until `cluster-tool resume`";
-    // Equal states can be written differently, so this alone does not make a member unhealthy.
-    if (counters.get<cluster::ComparisonResult>(cluster::kSnapshotComparisonTypeId) ==
-        cluster::ComparisonResult::different) {
-        meaning += "; warning: " +
-                   cluster::describe_difference(
-                       counters.get<std::int64_t>(cluster::kDifferingMemberTypeId).value_or(-1),
-                       counters.get<std::int64_t>(cluster::kComparedPositionTypeId).value_or(0));
-    }
-    return {true, std::move(meaning)};
+    auto warning = warning_of_module(counters);
+    if (!warning.empty()) meaning += "; warning: " + warning;
+    return {true, std::move(meaning), false, std::move(warning)};
 }
 
 /// The positions of a member that should be committing. A follower does not apply the log while it
@@ -212,7 +220,7 @@ class Examination {
                                                 ConstBytes error_log) {
         return {std::move(component),    std::move(directory),       life == Life::alive,
                 verdict.is_healthy,      std::move(verdict.meaning), pid,
-                count_errors(error_log), verdict.is_undecided};
+                count_errors(error_log), verdict.is_undecided,       std::move(verdict.warning)};
     }
 
     [[nodiscard]] ComponentHealth look_at(const std::string& directory, std::monostate /*driver*/) {

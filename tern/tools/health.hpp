@@ -31,6 +31,8 @@ struct ComponentHealth {
     std::int64_t errors = 0;  ///< different ones in its log
     /// Entries are waiting, and only a later call can show whether they are being committed.
     bool is_undecided = false;
+    std::string
+        warning{};  ///< a problem that does not stop it from working; also part of `meaning`
 };
 
 /// Of all components that have files in these directories, and of the drivers that they use. Throws

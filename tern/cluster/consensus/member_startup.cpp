@@ -45,6 +45,7 @@ void MemberStartup::read_plan() {
     if (!recovery_->poll_plan()) return;
     log_end_ = {rules::Term(plan().last_leadership_term_id),
                 rules::Position(plan().appended_log_position)};
+    core_.standing.check_log_length(plan().appended_log_position);
     core_.log_extent.set(recovery_->extent());
     step_ = has_installed_ ? Step::verify : Step::await_admission;
 }

@@ -141,6 +141,11 @@ void Recovery::check_log_reaches_snapshot() const {
     if (!plan_.log || plan_.snapshots.empty()) return;
     const auto snapshot_position = plan_.snapshots.front().log_position;
     if (plan_.log->stop_position >= snapshot_position) return;
+    if (!core_.is_single_member()) {
+        throw DamagedData(
+            fmt::format("the log ends at position {}, before the latest snapshot at {}",
+                        plan_.log->stop_position, snapshot_position));
+    }
     throw Error(
         fmt::format(
             "the log, which is recording {} in the archive, ends at position {}, before the latest "

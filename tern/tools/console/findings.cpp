@@ -136,6 +136,12 @@ std::vector<Finding> findings_of(const std::vector<ComponentHealth>& components,
     std::vector<Finding> findings;
     add_unhealthy(findings, components, ownership);
     for (const ComponentHealth& part : components) {
+        // Every member reports the same difference between snapshots.
+        if (!part.warning.empty() &&
+            std::ranges::count(findings, part.warning, &Finding::text) == 0) {
+            findings.push_back({true, part.warning, command_for("errors", part.directory),
+                                FindingKind::other, ownership.member_of(part.directory)});
+        }
         if (part.errors > 0) {
             findings.push_back(
                 {false,

@@ -296,6 +296,20 @@ std::int64_t MemberStanding::committed_position() const {
     return committed.recording_id == replica_.log_recording_id ? committed.position : 0;
 }
 
+void MemberStanding::check_log_length(std::int64_t position) {
+    const auto committed = committed_position();
+    if (position >= committed) return;
+    change([&](MemberState& state) {
+        if (!state.accepts_loss) state.standing = std::max(state.standing, Standing::incomplete);
+    });
+    replica_.errors.event(
+        fmt::format("the log ends at position {}, although it was committed up to {}. This member "
+                    "will fetch the "
+                    "rest from the other members",
+                    position, committed));
+    file_->save(CommittedLog{replica_.log_recording_id, position});
+}
+
 void MemberStanding::on_committed(std::int64_t position) {
     if (file_ && position > committed_position()) {
         file_->save(CommittedLog{replica_.log_recording_id, position});

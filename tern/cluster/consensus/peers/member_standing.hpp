@@ -65,6 +65,8 @@ class MemberStanding {
 
     /// The log is known to be committed up to this position, from this run or an earlier one.
     [[nodiscard]] std::int64_t committed_position() const;
+    /// A log that ends before that position has lost entries, which makes the member recovering.
+    void check_log_length(std::int64_t position);
     void on_committed(std::int64_t position);
     /// The member stops gracefully.
     void close();
