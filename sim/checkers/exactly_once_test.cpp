@@ -52,11 +52,11 @@ TEST_F(ExactlyOnceTest, AcceptsAReplayAfterARestart) {
 }
 
 TEST_F(ExactlyOnceTest, FindsACommandAppliedTwice) {
-    EXPECT_THAT(checker_.applied(0, 640, {7, 2}), Optional(HasSubstr("applied at 384 before")));
+    EXPECT_THAT(checker_.applied(0, 640, {7, 2}), Optional(HasSubstr("already applied at 384")));
 }
 
 TEST_F(ExactlyOnceTest, FindsACommandAppliedAgainWithoutARestart) {
-    EXPECT_THAT(checker_.applied(0, 512, {8, 2}), Optional(HasSubstr("at 512 already")));
+    EXPECT_THAT(checker_.applied(0, 512, {8, 2}), Optional(HasSubstr("already at 512")));
 }
 
 TEST_F(ExactlyOnceTest, FindsAReplayThatDiffers) {

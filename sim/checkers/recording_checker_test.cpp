@@ -57,7 +57,8 @@ TEST_F(RecordingCheckerTest, ExpectsTheFirstMessageThatBeginsInTheReplay) {
 TEST_F(RecordingCheckerTest, FindsAReplayThatBeginsWithTheWrongMessage) {
     for (const std::uint64_t first : {1U, 3U}) {
         EXPECT_THAT(replay(2 * kFrame).replayed(message(first), end_of(first)),
-                    Optional(AllOf(HasSubstr("recording 33"), HasSubstr("expected 2"))));
+                    Optional(AllOf(HasSubstr("recording 33"),
+                                   ::testing::ContainsRegex("expected (message )?2"))));
     }
 }
 
@@ -66,7 +67,7 @@ TEST_F(RecordingCheckerTest, FindsADamagedMessageAndOneInTheWrongPlace) {
     std::vector<std::byte> damaged(intact.begin(), intact.end());
     damaged[70] ^= std::byte{4};
     EXPECT_THAT(replay(2 * kFrame).replayed(damaged, end_of(2)),
-                Optional(HasSubstr("from byte 70 on")));
+                Optional(HasSubstr("from byte 70,")));
     EXPECT_THAT(replay(2 * kFrame).replayed(message(2), end_of(2) + 32),
                 Optional(HasSubstr("ends at 416, but was sent up to 384")));
 }

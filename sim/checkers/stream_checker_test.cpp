@@ -82,7 +82,7 @@ TEST_F(StreamCheckerTest, SaysWhereAMessageIsDamaged) {
     Message damaged = sent_[5];
     std::fill(damaged.begin() + 1344, damaged.begin() + 2688, std::byte{});
     EXPECT_THAT(reader_.on_message(damaged),
-                Optional(AllOf(HasSubstr("sequence number 5"), HasSubstr("from byte 1344 on"))));
+                Optional(AllOf(HasSubstr("sequence number 5"), HasSubstr("from byte 1344,"))));
 }
 
 TEST_F(StreamCheckerTest, FindsTruncatedAndLengthenedMessages) {
