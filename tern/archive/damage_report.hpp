@@ -10,8 +10,11 @@
 namespace tern::archive {
 
 inline constexpr std::string_view kDamageRemedy =
-    "To replace damaged data, restore the archive from a copy. For a cluster member, move its "
-    "archive and cluster directories aside and start it while the other members are running";
+    "A cluster member that has peers replaces damaged data with theirs. Otherwise, restore the "
+    "archive "
+    "from a copy";
+inline constexpr std::string_view kUncheckedFrameAdvice =
+    ". If the frame was recorded without a checksum, unset aeron.archive.replay.checksum";
 
 /// The sentences that follow the error of a replay that met damage in this segment file.
 [[nodiscard]] inline std::string damage_advice(std::string_view segment_path) {
@@ -23,6 +26,13 @@ inline constexpr std::string_view kDamageRemedy =
 [[nodiscard]] inline bool reports_damage(std::string_view error) noexcept {
     return error.starts_with("CRC checksum mismatch") ||
            (error.starts_with("unexpected end of recording") && error.ends_with(kDamageRemedy));
+}
+
+/// Whether such an error proves damage. A replay checksum that does not suit the data causes one
+/// too.
+[[nodiscard]] inline bool proves_damage(std::string_view error) noexcept {
+    return reports_damage(error) && error.ends_with(kDamageRemedy) &&
+           !error.contains(kUncheckedFrameAdvice);
 }
 
 }  // namespace tern::archive

@@ -220,8 +220,7 @@ std::string ReplaySession::advice_on(std::string_view read_error) const {
     const auto path = platform::join_path(spec_.archive_directory, reader_.segment_name());
     if (reader_.is_checksummed()) return damage_advice(path);
     if (!reports_damage(read_error)) return {};
-    return ". If the frame was recorded without a checksum, unset aeron.archive.replay.checksum" +
-           damage_advice(path);
+    return std::string(kUncheckedFrameAdvice) + damage_advice(path);
 }
 
 /// Whoever asked it to stop may have cut off, meanwhile, what it was about to read: no failure

@@ -5,7 +5,6 @@
 #include <array>
 #include <utility>
 
-#include "tern/archive/damage_report.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/driver/configuration.hpp"
@@ -225,8 +224,6 @@ void ClusteredNode::share_directories() {
             if (tell) tell(error);
             const auto* termination = dynamic_cast<const AgentTermination*>(&error);
             if (termination != nullptr && !termination->expected()) on_part_ended(*termination);
-            // The replay may be another member's, of which the module does not hear.
-            if (archive::reports_damage(error.what())) on_part_ended({error.what(), false});
         };
     add_handler(context_.module.error_handler);
     if (!context_.container) return;

@@ -64,7 +64,7 @@ class DamagedMember : public ::testing::Test {
 
     static auto names(const std::string& path) {
         return AllOf(HasSubstr("position=0 "), HasSubstr(path + " failed verification"),
-                     HasSubstr("move its archive and cluster directories aside"));
+                     HasSubstr("restore the archive from a copy"));
     }
 
     void expect_refusal_until_repaired(std::int64_t recording_id, std::int64_t bit) {

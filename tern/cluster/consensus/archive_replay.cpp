@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "tern/archive/damage_report.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/module_errors.hpp"
@@ -36,7 +37,9 @@ ArchiveReplay::~ArchiveReplay() {
 
 void ArchiveReplay::check_damage() const {
     const auto& damage = archive_.damaged_replay();
-    if (damage && damage->correlation_id == correlation_id_) throw DamagedData(damage->message);
+    if (!damage || damage->correlation_id != correlation_id_) return;
+    if (archive::proves_damage(damage->message)) throw DamagedData(damage->message);
+    throw fatal_error(damage->message);
 }
 
 bool ArchiveReplay::poll() {

@@ -35,7 +35,8 @@ class ArchiveReplay {
 
     /// True when the image is there.
     [[nodiscard]] bool poll();
-    /// Throws DamagedData if this replay has met damage. poll() does so, too.
+    /// Throws DamagedData, or another fatal Error, if a frame has failed verification. poll() does
+    /// so, too.
     void check_damage() const;
     /// Once poll() was true.
     [[nodiscard]] client::Image& image() const { return *image_; }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/archive/damage_report.hpp"
 #include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
@@ -32,7 +33,8 @@ int DataIntegrity::poll() {
 void DataIntegrity::slow_tick() {
     if (core_.is_single_member()) return;
     // A replay for a follower that is catching up can meet damage, too.
-    if (const auto& error = core_.archive->damaged_replay(); error && !damage_) {
+    if (const auto& error = core_.archive->damaged_replay();
+        error && !damage_ && archive::proves_damage(error->message)) {
         on_damage(error->message);
     }
     if (damage_) repair();
