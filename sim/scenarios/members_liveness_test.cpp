@@ -371,7 +371,9 @@ TEST(MembersTerm, IsLedByAMemberThatHasJustFetchedItsWholeLog) {
         run.await("the fetch to end", kStoryPatienceNs, [&] { return !is_fetching(); });
         cluster.lose(source, true);
         cluster.serve_again("by the member that was empty");
-        EXPECT_EQ(empty.node->findings(), std::vector<std::string>{});
+        for (const auto& finding : empty.node->findings()) {  // It may notice that the source died.
+            EXPECT_TRUE(finding.contains("leader heartbeat timeout")) << finding;
+        }
     });
 }
 
