@@ -11,12 +11,15 @@
 
 #include <csignal>
 #include <cstdlib>
+#include <fstream>
 #include <numeric>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "tern/base/duration.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/whole_file.hpp"
 #include "tern/platform/sim/prng.hpp"
 #include "tests/support/cluster_rig.hpp"
 #include "tests/support/private_network.hpp"
@@ -135,6 +138,28 @@ class SoakedCluster {
                            stalls);
     }
 
+    /// One bit flips in a file of a member that is stopped or killed. Nobody does more than start
+    /// it.
+    std::string play_bit_flip() {
+        const auto id = draw_member();
+        rig_.await_all_in_office();
+        if (prng_.chance(kHalfPpm)) {
+            rig_.kill(id);
+        } else {
+            rig_.terminate(id);
+        }
+        const std::string flip = flip_bit(rig_.member(id).files);
+        rig_.set("tern.cluster.scrub.interval", "300ms");
+        rig_.start(id);
+        std::string output;
+        rig_.await("a scrub that finds no damage after " + flip, [&] {
+            std::getline(std::ifstream(rig_.member(id).output_path), output, '\0');
+            return output.contains("found no damage") && rig_.is_in_office(id) &&
+                   rig_.member(id).files.counter(cluster::kRecoveryStageTypeId) == 0;
+        });
+        return flip + (output.contains("will replace") ? ", repaired" : ", harmless");
+    }
+
     /// After each round.
     std::string expect_agreement() {
         rig_.await(
@@ -151,6 +176,37 @@ class SoakedCluster {
     bool is_lost(Cut cut, bool is_from_it, bool is_to_it) {
         if (cut == Cut::at_random) return prng_.chance(kHalfPpm);
         return (is_from_it && cut != Cut::to_it) || (is_to_it && cut != Cut::from_it);
+    }
+    /// Between the first and the last byte in use. A damaged catalog needs an operator.
+    std::string flip_bit(const MemberFiles& files) {
+        auto& storage = rig_.platform().storage;
+        std::vector<std::string> paths;
+        const auto directory =
+            prng_.chance(kHalfPpm) ? files.cluster_directory() : files.archive_directory();
+        for (const auto& name : storage.list(directory)) {
+            const auto path = platform::join_path(directory, name);
+            const bool is_read = name.ends_with(".rec") || name.ends_with("state.dat") ||
+                                 name == "recording.log" || name == "archive.checksums" ||
+                                 name == "archive.zeros";
+            if (is_read) paths.push_back(path);
+        }
+        while (true) {
+            const auto& path =
+                paths[static_cast<std::size_t>(prng_.between({0, std::ssize(paths) - 1}))];
+            const auto bytes = cluster::read_whole_file(storage, path);
+            const auto text = as_text(bytes);
+            const auto first = text.find_first_not_of('\0');
+            if (first == std::string_view::npos) continue;
+            const auto offset =
+                prng_.between({static_cast<std::int64_t>(first),
+                               static_cast<std::int64_t>(text.find_last_not_of('\0'))});
+            if (path.ends_with("node-state.dat") && offset == 2) continue;  // its major version
+            const auto bit = prng_.between({0, 7});
+            const auto byte =
+                bytes[static_cast<std::size_t>(offset)] ^ static_cast<std::byte>(1 << bit);
+            storage.open(path, platform::Access::read_write)->write_at(offset, {&byte, 1});
+            return fmt::format("bit {} of byte {} of {}", bit, offset, path);
+        }
     }
     /// A member that ends when it has just been asked for one would be waited for.
     void open_session() {
@@ -219,6 +275,7 @@ constexpr SoakKind kSoakKinds[]{
     {"kill_leader", 1, &SoakedCluster::play_kill_leader},
     {"kill_follower", 1, &SoakedCluster::play_kill_follower},
     {"stall_leader", 1, &SoakedCluster::play_stall_leader},
+    {"bit_flip", 4, &SoakedCluster::play_bit_flip},
     {"partition", 1, &SoakedCluster::play_partition},
 };
 

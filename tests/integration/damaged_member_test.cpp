@@ -12,6 +12,8 @@
 
 #include "tern/archive/checksum_file.hpp"
 #include "tern/archive/segment_file.hpp"
+#include "tern/client/exclusive_publication.hpp"
+#include "tern/client/image.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/tern_process.hpp"

@@ -16,8 +16,6 @@ aeron.archive.dir=/var/lib/aeron/archive
 aeron.cluster.dir=/var/lib/aeron/cluster
 aeron.archive.file.sync.level=1
 aeron.archive.catalog.file.sync.level=1
-aeron.archive.record.checksum=CRC-32C
-aeron.archive.replay.checksum=CRC-32C
 EOF
     id=$((id + 1))
     ssh $host tern node --service counter node.properties >$host.log &

@@ -95,7 +95,10 @@ std::int64_t Scrubber::scan() {
     scan_.reset();
     queue.pop_front();
     if (queue.empty() && is_snapshot) digest_ = next_digest_.value_or(digest_);
-    if (queue.empty() && !is_snapshot) ++passes_;
+    if (queue.empty() && !is_snapshot) {
+        ++passes_;
+        replica_.notify("the scrub has finished, and found no damage");
+    }
     return bytes;
 }
 
