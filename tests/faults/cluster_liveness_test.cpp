@@ -10,6 +10,7 @@
 
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/control_toggle.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tests/support/cluster_rig.hpp"
@@ -92,7 +93,7 @@ TEST(ClusterLiveness, AMemberOfSeveralSaysAtStartupThatItDoesNotSync) {
         auto arguments = as_defines(member.settings());
         arguments.insert(arguments.begin(), {"node", "--service", "counter"});
         const auto node = start_tern(arguments);
-        member.await_counter(memory::counter_type::kClusterElectionCount, 1);
+        member.await_counter(cluster::kRecoveryStageTypeId, 1);
         node->terminate();
         EXPECT_EQ(expect_exit(*node, 0).contains("does not sync its log"), level == "0");
     }

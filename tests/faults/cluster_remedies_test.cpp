@@ -69,12 +69,6 @@ TEST_F(ClusterRemedies, of_an_old_copy_of_the_archive) {
     rig_.terminate(patient_);
     std::filesystem::remove_all(files().archive_directory());
     std::filesystem::rename(copy, files().archive_directory());
-    for (int i = 0; i < 2; ++i) {
-        expect_refusal("before the latest snapshot");
-        const auto tool =
-            start_tern({"cluster-tool", files().cluster_directory(), "invalidate-latest-snapshot"});
-        expect_exit(*tool, 0);
-    }
     expect_recovery();
 }
 

@@ -190,11 +190,11 @@ TEST_F(DriverTools, AMistakeIsOneClearLine) {
         {{"stat", "kind=1"}, "Unrecognised argument: 'kind=1'"},
         {{"stat", "type=["}, "'type=[': invalid regular expression"},
         {{"stat", "--watch", "often"}, "--watch: often is not a number"},
-        {{"publish", "--rate", "-1"}, "--rate: -1 is not zero or a positive number"},
+        {{"publish", "--rate", "-1"}, "--rate: -1 is not a number from 0 to 1000000000"},
         {{"publish", "--length", "17m"}, "--length: 17825792 is not a number from 0 to 16777216"},
         {{"publish", "--driver", "--length", "8", "--verify"}, "--verify needs at least 12 bytes"},
         {{"publish", "--driver", "--length", "1m", "-c", "aeron:ipc?term-length=64k"},
-         "--length 1048576: messages on aeron:ipc?term-length=64k have at most 8192 bytes"},
+         "--length 1048576: the maximum message length on aeron:ipc?term-length=64k is 8192 bytes"},
         {{"ping", "--driver", "--length", "7"}, "--length 7: a ping needs at least 8 bytes"},
         {{"pong", "--idle", "nap"}, "idle strategy \"nap\""},
     };

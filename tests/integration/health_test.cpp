@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -121,10 +122,10 @@ TEST_F(Health, OfAMemberWithoutAMajorityIsNone) {
     const MemberFiles member(platform_, scratch_.path(), 0, members);
     auto node = start_node(member);
     await_line(*node, "node started");
-    member.await_counter(memory::counter_type::kClusterElectionState, 1);
+    member.await_counter(cluster::kRecoveryStageTypeId, 1);
     EXPECT_THAT(ask(0, {member.cluster_directory(), "--alive", "--wait", "--timeout", "60"}),
-                AllOf(HasSubstr("in an election"), HasSubstr("a majority")));
-    EXPECT_THAT(ask(1, {member.cluster_directory()}), HasSubstr("in an election"));
+                AllOf(HasSubstr("not a voter"), HasSubstr("waiting for the other members")));
+    EXPECT_THAT(ask(1, {member.cluster_directory()}), HasSubstr("not a voter"));
     node->terminate();
     expect_exit(*node, 0);
 }

@@ -359,7 +359,8 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
 
 /// A member with damaged data replaces it at its next start, once the others can do without it.
 void ConsensusModule::Impl::prepare_restart(const std::exception& error) {
-    if (dynamic_cast<const DamagedData*>(&error) != nullptr && !core_.is_single_member() &&
+    const bool has_copy = !core_.is_single_member() && !core_.standing.state().accepts_loss;
+    if (dynamic_cast<const DamagedData*>(&error) != nullptr && has_copy &&
         !planted(Fault::damage_not_repaired)) {
         try {
             core_.standing.set_pending(PendingInstall::everything);

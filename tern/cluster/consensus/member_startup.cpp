@@ -136,6 +136,12 @@ std::string MemberStartup::reason_to_wait() const {
             "cluster with only a majority of its members, run `tern cluster-tool {} bootstrap`",
             missing, core_.files.directory());
     }
+    if (standing.is_cluster_mixed()) {
+        return "this member's data is damaged, and it cannot confirm that the other members have a "
+               "complete copy, because one of them runs Aeron or an earlier release. When they are "
+               "serving, move this member's cluster and archive directories away and start it "
+               "again";
+    }
     const auto is_lost = [](const PeerStatus& peer) {
         return peer.testimony.standing == rules::Standing::lost;
     };

@@ -35,6 +35,7 @@ void Scrubber::plan_snapshot() {
 }
 
 void Scrubber::plan_pass() {
+    is_pass_complete_ = true;
     next_pass_ns_ = replica_.now_ns() + std::min(replica_.ctx.scrub_interval_ns, INT64_MAX / 2);
     pass_.push_back({.recording_id = replica_.log_recording_id, .to = replica_.commit_position});
     for (const auto& entry : replica_.files.recording_log().entries()) {
@@ -91,13 +92,14 @@ std::int64_t Scrubber::scan() {
         replica_.errors.event(fmt::format("recording {} was not checked for damage: {}",
                                           queue.front().recording_id, failure.what()));
         if (is_snapshot) next_digest_.reset();
+        is_pass_complete_ = is_pass_complete_ && is_snapshot;
     }
     scan_.reset();
     queue.pop_front();
     if (queue.empty() && is_snapshot) digest_ = next_digest_.value_or(digest_);
-    if (queue.empty() && !is_snapshot) {
+    if (queue.empty() && !is_snapshot && std::exchange(is_pass_complete_, false)) {
         ++passes_;
-        replica_.notify("the scrub has finished, and found no damage");
+        replica_.notify("the scrub has read all stored data, and found no damage");
     }
     return bytes;
 }

@@ -50,6 +50,7 @@ class Scrubber {
     std::int64_t next_check_ns_ = INT64_MIN;
     std::int64_t last_bytes_ = 0;
     std::int64_t passes_ = 0;
+    bool is_pass_complete_ = false;  // `pass_` covers everything, and nothing has been skipped
 };
 
 }  // namespace tern::cluster
