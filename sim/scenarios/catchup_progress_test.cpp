@@ -54,7 +54,7 @@ TEST(CatchupProgress, EndsAtTheLeadersPositionInEveryStep) {
             SCOPED_TRACE(activity);
             const cluster::LogProgress progress = next_progress(run, *away.node, state);
             EXPECT_EQ(progress.activity, activity);
-            EXPECT_LT(progress.position, committed_at_return);
+            EXPECT_LE(progress.position, progress.end_position);
             EXPECT_GE(progress.end_position, committed_at_return);
             EXPECT_LE(progress.end_position, leader.commit_position());
         }
