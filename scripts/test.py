@@ -199,7 +199,9 @@ def sim(tier: Tier) -> None:
     transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
     with (
         tier.step_beside("consensus model", "build/debug/bin/consensus_model"),
-        tier.step_beside("transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts),
+        tier.step_beside(
+            "transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts
+        ),
         tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
     ):
         tier.run(program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER=chosen))

@@ -124,6 +124,7 @@ void NodeActor::after_turn_of_module(node::ClusteredNode& node) {
     if (status.log_recording_id >= 0) log_recording_id_ = status.log_recording_id;
     commit_position_ = status.commit_position;
     is_voter = status.is_voter;
+    identity = status.identity;
     if (node_ == nullptr && !status.is_closed) term_while_closing_ = status.last_recorded_term_id;
     try {
         node.module()->check_invariants();

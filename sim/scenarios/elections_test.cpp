@@ -87,7 +87,7 @@ INSTANTIATE_TEST_SUITE_P(
         {Fault::truncation_skipped, "uncommitted tail is reported"},
         {Fault::vote_counts_whole, "member with an uncommitted tail votes"},
         {Fault::vote_request_ignored, "voter becomes a candidate against the leader"},
-        {Fault::vote_twice_in_a_term, "commit position from a dead leader"},
+        {Fault::vote_twice_in_a_term, "voter restarts"},
     })),
     [](const auto& test) {
         return std::string(to_string(test.param.fault)) + "_in_" + test_name(test.param.story);

@@ -13,6 +13,7 @@
 namespace tern::sim {
 namespace {
 
+constexpr std::int64_t kMajorVersionOffset = 2;
 constexpr std::int64_t kRepairedWithinNs = 120 * kNanosPerSecond;
 constexpr std::uint32_t kAccidentIsWipePpm = 150'000;
 constexpr std::uint32_t kAccidentIsForeignPpm = 80'000;
@@ -37,8 +38,8 @@ void MemberAccidents::step() {
         prng.chance(kQuickAccidentPpm) ? 300 * kNanosPerMilli : 5 * kNanosPerSecond;
     next_ns_ = run_.now_ns() + prng.between({0, most_ns});
     if (!stage_.can_spare(victim_)) return;
-    if (is_foreign_ || prng.chance(kAccidentIsWipePpm)) {
-        is_foreign_ = false;
+    if (needs_wipe_ || prng.chance(kAccidentIsWipePpm)) {
+        needs_wipe_ = false;
         return stage_.wipe(victim_);
     }
     auto& process = victim_.host->start("accident");
@@ -87,6 +88,10 @@ void MemberAccidents::flip_bit(platform::Storage& storage) {
     const auto file = storage.open(path, platform::Access::read_write);
     file->write_at(offset, {&flipped, 1});
     file->sync(false);
+    // This looks like a file of a later release, so the operator has to empty the directories.
+    if (path.ends_with(cluster::kNodeStateFileName) && offset == kMajorVersionOffset) {
+        needs_wipe_ = true;
+    }
 }
 
 /// Its data becomes that of a cluster which has seen more elections, so that it would win one.
@@ -98,7 +103,7 @@ void MemberAccidents::make_foreign(platform::Platform platform) {
                               cluster::RecordingLog::Open::create_or_read_write, 1);
     if (!file.state() || log.find_last_term() == nullptr) return;
     run_.tell(victim_.host->name() + " gets the directories of another cluster");
-    is_foreign_ = true;
+    needs_wipe_ = true;
     file.save(cluster::MemberState{.member_id = victim_.id,
                                    .identity = cluster::ClusterIdentity::generate(platform.random),
                                    .is_sealed = true});
@@ -108,7 +113,7 @@ void MemberAccidents::make_foreign(platform::Platform platform) {
 }
 
 void MemberAccidents::await_repair() {
-    if (is_foreign_) stage_.wipe(victim_);
+    if (needs_wipe_) stage_.wipe(victim_);
     victim_.node->kill();  // Its small files are read only at a start.
     run_.await(victim_.host->name() + " to repair itself", kRepairedWithinNs, [&] {
         stage_.start_all();

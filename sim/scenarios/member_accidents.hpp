@@ -29,7 +29,7 @@ class MemberAccidents {
     MembersStage& stage_;
     MembersStage::Member& victim_;
     std::int64_t next_ns_ = 0;
-    bool is_foreign_ = false;
+    bool needs_wipe_ = false;
 };
 
 }  // namespace tern::sim

@@ -17,8 +17,9 @@ constexpr std::int64_t kOperatorIntervalNs = 20 * kNanosPerMilli;
 constexpr std::int64_t kOperationTimeoutNs = 120 * kNanosPerSecond;
 /// Shorter than the timeouts after which a paused node gives up its driver, or a leader a member.
 constexpr std::int64_t kMaxLagNs = 3 * kNanosPerSecond;
-/// A log entry of a command with a long value exceeds this; a heartbeat does not.
-constexpr std::size_t kLongestSmallDatagram = 160;
+/// A log entry of a command with a long value exceeds this; a consensus message does not.
+constexpr std::size_t kLongestSmallDatagram = 800;
+constexpr std::int64_t kLongValueLength = 1200;
 
 bool request_of_leader(MembersStage& stage, ControlToggle toggle) {
     return std::ranges::any_of(stage.members(), [&](MembersStage::Member& member) {
@@ -101,8 +102,12 @@ void drop_large_datagrams_of_leader(Run& run, MembersStage& stage) {
         if (&other == &leader) continue;
         network.block_longer_than(leader.host->index(), other.host->index(), kLongestSmallDatagram);
     }
+    for (const auto& client : stage.clients()) client->set_max_value_length(kLongValueLength);
     stage.pass(kNanosPerSecond);
     stage.serve_again("while the leader's large datagrams are dropped");
+    for (const auto& client : stage.clients()) {
+        client->set_max_value_length(KvClientOptions{}.max_value_length);
+    }
     network.heal();
 }
 

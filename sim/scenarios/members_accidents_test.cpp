@@ -405,9 +405,11 @@ TEST(ADamagedSmallFile, IsSetAsideAndTheMemberReplacesItsData) {
     expect_to_depend_on(Fault::damage_not_repaired, [](sim::Run& run) {
         Trio trio(run);
         // The candidate term, and the base position of the first term.
-        for (const auto& flip : {std::pair("node-state.dat", 28U), std::pair("recording.log", 17U)}) {
+        for (const auto& flip :
+             {std::pair("node-state.dat", 28U), std::pair("recording.log", 17U)}) {
             trio.stop(*trio.first);
-            const auto path = platform::join_path(trio.first->node->layout().cluster_directory(), flip.first);
+            const auto path =
+                platform::join_path(trio.first->node->layout().cluster_directory(), flip.first);
             on_host(*trio.first, [&](platform::Platform platform, const std::string& directory) {
                 auto bytes = cluster::read_whole_file(platform.storage, path);
                 bytes[flip.second] ^= std::byte{1};

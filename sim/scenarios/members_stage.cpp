@@ -246,9 +246,14 @@ void MembersStage::bring_back() {
 }
 
 bool MembersStage::can_spare(const Member& member) const {
-    const auto voters = std::ranges::count_if(
-        members_, [&](const Member& other) { return &other != &member && other.node->is_voter; });
-    return std::cmp_greater_equal(voters, cluster::quorum_threshold(members_.size()));
+    // A member that is left over from an abandoned founding is a voter of another cluster.
+    return std::ranges::any_of(members_, [&](const Member& one) {
+        const auto voters = std::ranges::count_if(members_, [&](const Member& other) {
+            return &other != &member && other.node->is_voter &&
+                   other.node->identity == one.node->identity;
+        });
+        return std::cmp_greater_equal(voters, cluster::quorum_threshold(members_.size()));
+    });
 }
 
 void MembersStage::wipe(Member& member) {

@@ -216,9 +216,9 @@
     X(power_loss_unnoticed, "cluster", "a member votes after losing its unsynced log")             \
     X(foreign_message_accepted, "cluster", "a member obeys another cluster's messages")            \
     X(committed_position_forgotten, "cluster", "a restarted member truncates committed entries")   \
-    X(snapshot_not_installed, "cluster", "an empty member starts without the others' snapshot") \
-    X(overrun_follower_waits, "cluster", "an overrun follower waits for its image to time out") \
-    X(snapshot_difference_ignored, "cluster", "members whose snapshots differ say nothing") \
+    X(snapshot_not_installed, "cluster", "an empty member starts without the others' snapshot")    \
+    X(overrun_follower_waits, "cluster", "an overrun follower waits for its image to time out")    \
+    X(snapshot_difference_ignored, "cluster", "members whose snapshots differ say nothing")        \
     X(damage_not_repaired, "cluster", "a member with damaged data only exits")
 
 namespace tern {

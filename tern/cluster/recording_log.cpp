@@ -535,6 +535,23 @@ void RecordingLog::add_checksums() {
     force();
 }
 
+void RecordingLog::repair_term_ends() {
+    RecordingLogEntry* previous = nullptr;
+    for (auto& entry : entries_) {
+        if (!entry.is_valid_term()) continue;
+        if (previous != nullptr && previous->leadership_term_id + 1 == entry.leadership_term_id &&
+            previous->log_position != entry.term_base_log_position) {
+            notices_.push_back(fmt::format(
+                "{}: changed the end of term {} from {} to {}, where the next term begins",
+                file_->path(), previous->leadership_term_id, previous->log_position,
+                entry.term_base_log_position));
+            set_log_position(*previous, entry.term_base_log_position);
+            force();
+        }
+        previous = &entry;
+    }
+}
+
 void RecordingLog::force() {
     if (planted(Fault::recording_log_not_synced)) return;
     if (file_ != nullptr && file_sync_level_ > 0) file_->sync(file_sync_level_ > 1);

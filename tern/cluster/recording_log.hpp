@@ -122,6 +122,8 @@ class RecordingLog {
     /// Gives every term and snapshot entry a checksum in its padding (CLF-22.3), now and whenever
     /// one is written. An entry that has a checksum is always verified when the file is opened.
     void add_checksums();
+    /// No checksum covers the end of a term, but one covers the base of the next, which equals it.
+    void repair_term_ends();
 
     void force();  ///< to the disk, as the sync level says
     void close();  ///< harmless when repeated

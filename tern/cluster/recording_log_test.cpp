@@ -320,6 +320,20 @@ TEST_F(RecordingLogTest, TermsBeyondTheLogAreCut) {
     EXPECT_EQ(log.find_term(2)->log_position, 640) << "another log";
 }
 
+TEST_F(RecordingLogTest, RepairsTheEndOfATermFromTheBaseOfTheNext) {
+    {
+        auto log = open();
+        log.append_term(7, 0, 0, 1);
+        log.append_term(7, 1, 640, 2);
+        log.commit_log_position(0, 642);
+    }
+    auto log = open();
+    log.repair_term_ends();
+    EXPECT_EQ(log.notices().size(), 1U);
+    EXPECT_EQ(open().find_term(0)->log_position, 640);
+    EXPECT_EQ(open().find_term(1)->log_position, -1);
+}
+
 TEST_F(RecordingLogTest, AStartThatIsRefusedLeavesNoFile) {
     auto log = open();
     EXPECT_TRUE(log.is_new());

@@ -140,8 +140,8 @@ void run(const NodeOptions& options) {
         node->close();
         if (stop.is_raised()) break;
         if (context.container) {
-context.container->service = node::make_builtin_service(options.service);
-}
+            context.container->service = node::make_builtin_service(options.service);
+        }
     }
     say("node closed");
 }

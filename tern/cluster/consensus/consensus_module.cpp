@@ -740,7 +740,8 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
             .is_closed = is_closed_,
             .is_voter = core_.standing.is_voter(),
             .has_damage = integrity_.has_damage(),
-            .scrub_passes = integrity_.scrubber().passes()};
+            .scrub_passes = integrity_.scrubber().passes(),
+            .identity = core_.standing.state().identity};
 }
 
 void ConsensusModule::Impl::check_invariants() {

@@ -31,6 +31,7 @@
 #include "tern/base/agent.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
+#include "tern/cluster/member_state_file.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::cluster {
@@ -53,6 +54,7 @@ struct ConsensusModuleStatus {
     bool is_voter = true;     ///< false while the member is recovering
     bool has_damage = false;  ///< It has found damage, and has not yet replaced its data.
     std::int64_t scrub_passes = 0;
+    ClusterIdentity identity{};
 };
 
 class ConsensusModule final : public Agent {

@@ -72,6 +72,7 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     if (!has_peers_) return;
     node_state_->keep_copy();
     recording_log_->add_checksums();
+    recording_log_->repair_term_ends();
 }
 
 void ModuleFiles::open_or_set_aside(std::string_view name, const std::function<void()>& open) {
