@@ -9,6 +9,7 @@ set(TERN_TIDY_UNITS  # a pattern and the unit of what it matches first
     "^tern/tools/.*/" tools_parts
     "^tern/tools/" tools
     "^tern/cluster/" cluster
+    "^sim/model/" model
     "^(sim|tests|examples)/" sim
     "." rooms)
 function(tern_tidy_unit file result)
@@ -61,5 +62,8 @@ if(TERN_TIDY)
         CXX_COMPILER_LAUNCHER "sh;-c;exec \"$@\" -E -Qunused-arguments;sh"
         CXX_CLANG_TIDY
             "clang-tidy-22;--quiet;--warnings-as-errors=*;--header-filter=/(${patterns})$")
+    set_source_files_properties(  # as in the model's own build
+        ${CMAKE_BINARY_DIR}/CMakeFiles/tidy.dir/Unity/unity_UnifiedSource_model_cxx.cxx
+        PROPERTIES COMPILE_DEFINITIONS TERN_NARROW_RULES)
     tern_precompiled(tidy tests)
 endif()

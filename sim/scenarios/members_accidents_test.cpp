@@ -458,7 +458,8 @@ TEST(AnInstallation, SurvivesAPowerFailureAtAnyPoint) {
             trio.wipe(*trio.first);
             auto left = writes;
             disk.on_change([&](const std::string& path) {
-                if (path.contains("mark") || left == 0 || --left > 0) return;
+                if (path.contains("mark") || left == 0) return;
+                if (--left > 0) return;
                 trio.first->node->process()->pause();
                 run.world().scheduler().delay(1);
             });

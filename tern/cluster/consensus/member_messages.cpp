@@ -19,9 +19,8 @@ constexpr std::int64_t kSilentIntervals = 2;
 /// Messages that do not name their sender come from the leader.
 template <typename Message>
 std::int32_t sender_of(const Message& message, std::int32_t leader_id) {
-    if constexpr (std::is_same_v<Message, msg::StopCatchup>) {
-        return leader_id;
-    } else if constexpr (requires { message.follower_member_id; }) {
+    constexpr bool names_receiver = std::is_same_v<Message, msg::StopCatchup>;
+    if constexpr (!names_receiver && requires { message.follower_member_id; }) {
         return message.follower_member_id;
     } else if constexpr (requires { message.candidate_member_id; }) {
         return message.candidate_member_id;

@@ -49,6 +49,7 @@ class PeerTable {
     /// One for each peer. Those whose reply fails `test` count as silent.
     [[nodiscard]] std::vector<rules::Testimony> testimonies(auto&& test) const {
         std::vector<rules::Testimony> result;
+        result.reserve(peers_.size());
         for (const auto& peer : peers_) {
             result.push_back(peer.status && test(*peer.status) ? peer.status->testimony
                                                                : rules::Testimony{});
