@@ -19,6 +19,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/platform/sim/prng.hpp"
 #include "tests/support/cluster_rig.hpp"
@@ -183,10 +184,15 @@ class SoakedCluster {
         std::vector<std::string> paths;
         const auto directory =
             prng_.chance(kHalfPpm) ? files.cluster_directory() : files.archive_directory();
+        const cluster::RecordingLog log(storage, files.cluster_directory(),
+                                        cluster::RecordingLog::Open::read_only, 0);
         for (const auto& name : storage.list(directory)) {
             const auto path = platform::join_path(directory, name);
-            const bool is_read = name.ends_with(".rec") || name.ends_with("state.dat") ||
-                                 name == "recording.log" || name == "archive.checksums" ||
+            const bool is_listed = std::ranges::any_of(log.entries(), [&](const auto& entry) {
+                return entry.is_valid && name.starts_with(fmt::format("{}-", entry.recording_id));
+            });
+            const bool is_read = is_listed || name.ends_with("state.dat") ||
+                                 name == "recording.log" || name == "archive.catalog.checksums" ||
                                  name == "archive.zeros";
             if (is_read) paths.push_back(path);
         }
