@@ -3,8 +3,10 @@
 
 #include <fmt/format-inl.h>
 #include <isa-l/crc.h>
+#include <isa-l/crc64.h>
 #include <nmmintrin.h>
 
+#include <array>
 #include <cstdint>
 #include <cstring>
 
@@ -26,4 +28,21 @@ template char decimal_point_impl<char>(locale_ref);
     }
     for (; length > 0; --length) crc = _mm_crc32_u8(crc, *bytes++);
     return crc;
+}
+
+/// ISA-L's CRC-64/XZ, which members use to compare their snapshots.
+std::uint64_t crc64_ecma_refl(std::uint64_t init_crc, const unsigned char* buf, std::uint64_t len) {
+    static constexpr auto kTable = [] {
+        constexpr std::uint64_t kPolynomial = 0xC96C'5795'D787'0F42U;
+        std::array<std::uint64_t, 256> table{};
+        for (std::uint64_t byte = 0; byte < table.size(); ++byte) {
+            auto crc = byte;
+            for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ ((crc & 1U) * kPolynomial);
+            table[byte] = crc;
+        }
+        return table;
+    }();
+    auto crc = ~init_crc;
+    for (; len > 0; --len) crc = kTable[(crc ^ *buf++) & 0xFFU] ^ (crc >> 8U);
+    return ~crc;
 }

@@ -60,7 +60,7 @@ class NodeActor final : public Actor {
     void set_may_fail(bool may_fail) noexcept { options_.may_fail = may_fail; }
     /// Whether it was a voter in its module's last duty cycle, in this or an earlier run.
     bool is_voter = false;
-    cluster::ClusterIdentity identity{};  ///< as of the same duty cycle
+    std::array<std::uint64_t, 2> identity{};  ///< as of the same duty cycle
     /// The notices of its module, from all runs.
     std::vector<std::string> notices;
     /// What its module has told last.

@@ -35,7 +35,7 @@ TEST(ThreadSettings, TellOfANamingThatNobodyKnows) {
     Properties properties;
     properties.set("aeron.thread.naming", "old");
     EXPECT_EQ(ThreadSettings::from_properties(properties).naming, ThreadNaming::classic);
-    EXPECT_THAT(properties.warnings(), ::testing::ElementsAre(::testing::HasSubstr("=old is")));
+    EXPECT_THAT(properties.warnings(), ::testing::ElementsAre(::testing::HasSubstr("=old:")));
 }
 
 }  // namespace

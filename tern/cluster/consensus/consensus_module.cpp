@@ -722,6 +722,7 @@ void ConsensusModule::Impl::close() {
 
 ConsensusModuleStatus ConsensusModule::Impl::status() const {
     const auto* last_term = is_closed_ ? nullptr : core_.files.recording_log().find_last_term();
+    const auto& identity = core_.standing.state().identity;
     return {.state = core_.state,
             .role = core_.role,
             .election_state =
@@ -741,7 +742,7 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
             .is_voter = core_.standing.is_voter(),
             .has_damage = integrity_.has_damage(),
             .scrub_passes = integrity_.scrubber().passes(),
-            .identity = core_.standing.state().identity};
+            .identity = {identity.high, identity.low}};
 }
 
 void ConsensusModule::Impl::check_invariants() {

@@ -24,6 +24,7 @@
 // context.error_handler.
 // Thread safety: one thread at a time; status() from that thread.
 
+#include <array>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -31,7 +32,6 @@
 #include "tern/base/agent.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
-#include "tern/cluster/member_state_file.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::cluster {
@@ -54,7 +54,7 @@ struct ConsensusModuleStatus {
     bool is_voter = true;     ///< false while the member is recovering
     bool has_damage = false;  ///< It has found damage, and has not yet replaced its data.
     std::int64_t scrub_passes = 0;
-    ClusterIdentity identity{};
+    std::array<std::uint64_t, 2> identity{};  ///< the cluster's; zeros if it has none
 };
 
 class ConsensusModule final : public Agent {
