@@ -188,7 +188,7 @@ void Steps::snapshot(int self) {
 void Steps::ballot(int self) {
     const Member& own = member(self);
     if (own.state != State::canvass) {
-        play("gives up (time-out) and canvasses", self, kNone,
+        play("times out and canvasses", self, kNone,
              [](Turn&, Member& changed) { begin_canvass(changed); });
         return;
     }

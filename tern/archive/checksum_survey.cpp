@@ -91,9 +91,9 @@ class ChecksumSurvey {
     const RecordingSummary& recording_;
     const ChecksumRanges& outdated_;
     ChecksumRanges ranges_;
-    std::optional<FrameChecksum> kind_;   // of the last frame
-    std::int64_t end_;                    // of the last frame
-    std::int64_t whole_frames_end_ = -1;  // of the last frame with a whole-frame checksum
+    std::optional<FrameChecksum> kind_;   // the last frame's kind of checksum
+    std::int64_t end_;                    // where the last frame ends
+    std::int64_t whole_frames_end_ = -1;  // where the last frame with a whole-frame checksum ends
 };
 
 }  // namespace

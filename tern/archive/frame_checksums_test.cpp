@@ -191,7 +191,7 @@ class FrameChecksums : public testing::Test {
     std::optional<Catalog> catalog_;
     std::optional<RecordingWriter> writer_;
     std::int64_t id_ = -1;
-    std::vector<std::int64_t> positions_;  // of every frame written
+    std::vector<std::int64_t> positions_;  // where each written frame starts
 
   private:
     static constexpr std::int32_t kSession = 42;

@@ -106,7 +106,7 @@ class RecordingReader {
     std::int64_t position_;
     Checksum checksum_;
     ChecksumRanges ranges_;
-    std::vector<std::byte> payload_;  // of a frame that a read brought only in part
+    std::vector<std::byte> payload_;  // collects a frame that spans two reads
     std::int64_t message_end_ = -1;   // after the last verified fragment that ended a message
 };
 

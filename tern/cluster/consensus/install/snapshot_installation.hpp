@@ -36,7 +36,7 @@ class SnapshotInstallation {
     ModuleCore& core_;
     const ClusterMember& member_;
     PeerStatus source_;
-    std::vector<RecordingLogEntry> entries_;  // of the new recording.log
+    std::vector<RecordingLogEntry> entries_;  // what the new recording.log will list
     std::optional<RecordingReplication> replication_;
     client::AsyncResource<client::ExclusivePublication> log_publication_;
     std::optional<LogRecording> log_recording_;
