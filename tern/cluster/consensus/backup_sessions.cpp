@@ -117,9 +117,9 @@ bool BackupSessions::on_message(ConstBytes message, const client::Header& header
 /// Always true: the message was for here, whatever became of it.
 template <typename Message>
 bool BackupSessions::take(ConstBytes message, const client::Header& header) {
-    const bool is_serving = !core_.is_electing && (core_.state == ModuleState::active ||
-                                                   core_.state == ModuleState::suspended ||
-                                                   core_.state == ModuleState::snapshot);
+    const bool is_serving = !core_.is_electing() && (core_.state() == ModuleState::active ||
+                                                     core_.state() == ModuleState::suspended ||
+                                                     core_.state() == ModuleState::snapshot);
     if (!is_serving) return true;
     const auto name = request_name(Message::kId.id);
     const auto decoded = wire::decode<Message>(message);
@@ -299,8 +299,8 @@ bool BackupSessions::tell_rejection(Request& request) {
         *session.connected_response(),
         {.cluster_session_id = session.id,
          .correlation_id = session.correlation_id,
-         .leadership_term_id = core_.leadership_term_id,
-         .leader_member_id = core_.leader_member_id,
+         .leadership_term_id = core_.term().value(),
+         .leader_member_id = core_.leader_id(),
          .code = session.reject_code,
          .leader_heartbeat_timeout_ns = core_.ctx.leader_heartbeat_timeout_ns,
          .detail = session.reject_detail});
@@ -351,7 +351,7 @@ bool BackupSessions::answer_query(Request& request) {
                                     .last_leadership_term_id = term->leadership_term_id,
                                     .last_term_base_log_position = term->term_base_log_position,
                                     .commit_position_counter_id = commit_position_id,
-                                    .leader_member_id = core_.leader_member_id,
+                                    .leader_member_id = core_.leader_id(),
                                     .member_id = core_.ctx.member_id,
                                     .snapshots = snapshots,
                                     .cluster_members = members});

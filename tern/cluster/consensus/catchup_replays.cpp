@@ -21,7 +21,7 @@ bool CatchupReplays::has(std::int32_t follower_id) const {
 void CatchupReplays::on_catchup_position(ClusterMember& follower,
                                          const msg::CatchupPosition& request) {
     const auto* log = core_.leader_log ? core_.leader_log->publication() : nullptr;
-    if (log == nullptr || core_.log_recording_id == -1) return;
+    if (log == nullptr || core_.log_recording_id() == -1) return;
     stop(follower.id);  // of a request of an earlier term, which came late
     follower.progress.on_catchup_request();
     follower.published_at_last_report = INT64_MAX;
@@ -48,9 +48,9 @@ bool CatchupReplays::is_busy(const std::string& endpoint) const {
 }
 
 void CatchupReplays::begin(Replay& replay) {
-    replay.request_id =
-        core_.archive->start_replay(core_.log_recording_id, replay.channel, core_.ctx.log_stream_id,
-                                    {.position = replay.position, .length = INT64_MAX});
+    replay.request_id = core_.archive->start_replay(
+        core_.log_recording_id(), replay.channel, core_.ctx.log_stream_id,
+        {.position = replay.position, .length = INT64_MAX});
     replay.is_asked_for = true;
 }
 

@@ -17,21 +17,25 @@ namespace {
 constexpr std::int64_t kInactiveLogTimeoutNs = 300 * kNanosPerMilli;
 }  // namespace
 
-void Follower::begin() {
+Follower::Follower(ModuleCore& core, LogReader& reader)
+    : core_(core), consumer_(core, reader, *this) {
     consumer_.begin(*core_.follower_log->image());
-    reported_position_ = kNullPosition;
-    log_inactive_since_ns_.reset();
-    core_.followed_position = 0;
 }
 
-std::int64_t Follower::committed_position() const {
-    if (planted(Fault::follower_applies_uncommitted)) return core_.append_position().value_or(0);
-    return std::min(core_.notified_commit_position(),
-                    core_.append_position().value_or(core_.followed_position));
+rules::Position Follower::committed_position() const {
+    const auto recorded = core_.append_position().value_or(recorded_position_);
+    if (planted(Fault::follower_applies_uncommitted)) return recorded;
+    return std::min(core_.terms.notified_commit_position(), recorded);
+}
+
+rules::Position Follower::reachable_position() const {
+    if (core_.follower_log->image()->is_closed()) return core_.commit_position();
+    return std::max(core_.commit_position(),
+                    std::min(core_.terms.notified_commit_position(), recorded_position_));
 }
 
 int Follower::work() {
-    core_.followed_position = core_.append_position().value_or(core_.followed_position);
+    recorded_position_ = core_.append_position().value_or(recorded_position_);
     const int applied = apply();
     look_for_end();
     return applied + report();
@@ -39,20 +43,20 @@ int Follower::work() {
 
 int Follower::report() {
     const auto position = core_.append_position();
-    return position ? report(core_.leadership_term_id, *position, append_flags::kJoined) : 0;
+    return position ? report(core_.term(), *position, append_flags::kJoined) : 0;
 }
 
-int Follower::report(std::int64_t leadership_term_id, std::int64_t position, std::uint8_t flags) {
-    const auto* leader = find_member(core_.members, core_.leader_member_id);
+int Follower::report(rules::Term term, rules::Position position, std::uint8_t flags) {
+    const auto* leader = find_member(core_.members, core_.leader_id());
     if (leader == nullptr) return 0;
-    if (core_.state == ModuleState::snapshot) flags |= append_flags::kBusy;
+    if (core_.state() == ModuleState::snapshot) flags |= append_flags::kBusy;
     const auto now_ns = core_.now_ns();
     const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns;
     if (position <= reported_position_ && flags == reported_flags_ && !is_due) return 0;
     const bool is_sent = core_.send(
         *leader,
-        msg::AppendPosition{.leadership_term_id = leadership_term_id,
-                            .log_position = position,
+        msg::AppendPosition{.leadership_term_id = term.value(),
+                            .log_position = position.value(),
                             .follower_member_id = core_.ctx.member_id,
                             .flags = static_cast<std::uint8_t>(flags | append_flags::kNative)});
     if (!is_sent) return 0;
@@ -67,16 +71,15 @@ void Follower::look_for_end() {
     if (!core_.may_apply()) return;
     const auto& image = *core_.follower_log->image();
     const auto position = core_.append_position();
-    const bool is_over = position && image.end_of_stream_position() <= *position;
+    const bool is_over = position && image.end_of_stream_position() <= position->value();
     if (position && !is_over && !image.is_closed()) return;
     const bool has_closed = image.end_of_stream_position() != INT64_MAX;
     core_.enter_election(fmt::format("log recording stopped: eos={}", has_closed),
-                         has_closed ? core_.leader_member_id : -1);
+                         has_closed ? core_.leader_id() : -1);
 }
 
 void Follower::check_leader() {
-    const bool is_late =
-        core_.now_ns() >= core_.time_of_last_log_update_ns + core_.ctx.leader_heartbeat_timeout_ns;
+    const bool is_late = leader_silence_ns() >= core_.ctx.leader_heartbeat_timeout_ns;
     if (core_.may_apply() && is_late && !core_.is_in_snapshot_grace()) {
         core_.enter_election("leader heartbeat timeout");
     }
@@ -87,7 +90,7 @@ void Follower::check_leader() {
 /// it can retransmit. An election then leads to a catchup in the same term. It waits until the
 /// services have applied what did arrive, because they could not join the catchup any earlier.
 void Follower::check_live_log() {
-    const bool is_behind = core_.followed_position < core_.notified_commit_position();
+    const bool is_behind = recorded_position_ < core_.terms.notified_commit_position();
     if (!is_behind || core_.follower_log->image()->active_transport_count() > 0) {
         log_inactive_since_ns_.reset();
         return;
@@ -98,7 +101,7 @@ void Follower::check_live_log() {
     core_.enter_election(fmt::format(
         "this member fell behind the live log at position {} and will catch up from the leader's "
         "archive. If this happens often, check the speed of its services, disk and network",
-        core_.followed_position));
+        recorded_position_));
 }
 
 }  // namespace tern::cluster

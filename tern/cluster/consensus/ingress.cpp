@@ -155,7 +155,7 @@ ControlledAction Ingress::on_message(ConstBytes message, const client::Header& h
 
 ClusterSession* Ingress::open_session(std::int64_t term_id, std::int64_t session_id,
                                       const client::Header& header) {
-    if (!is_leader() || term_id != core_.leadership_term_id) return nullptr;
+    if (!is_leader() || term_id != core_.term().value()) return nullptr;
     auto* session = core_.sessions.find_open(session_id);
     if (session == nullptr) return nullptr;
     const auto image = image_of(header);
@@ -179,7 +179,7 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         return ControlledAction::continue_;
     }
     const auto appended = core_.log_publisher.append_message(
-        request.cluster_session_id, core_.leadership_term_id, arrival().cluster_time, payload);
+        request.cluster_session_id, core_.term().value(), arrival().cluster_time, payload);
     if (!appended) return ControlledAction::abort;
     if (session != nullptr) session->time_of_last_activity_ns = arrival().monotonic_ns;
     return ControlledAction::continue_;

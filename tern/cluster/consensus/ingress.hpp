@@ -88,7 +88,7 @@ class Ingress {
     /// its client's.
     [[nodiscard]] ClusterSession* open_session(std::int64_t term_id, std::int64_t session_id,
                                                const client::Header& header);
-    [[nodiscard]] bool is_leader() const noexcept { return core_.role == Role::leader; }
+    [[nodiscard]] bool is_leader() const noexcept { return core_.role() == Role::leader; }
     /// When the messages of one poll came.
     [[nodiscard]] const Arrival& arrival();
 

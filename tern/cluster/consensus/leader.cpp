@@ -20,8 +20,8 @@ constexpr std::int64_t kSessionCheckIntervalNs = 10'000'000;
 int Leader::work() {
     if (is_log_lost()) return on_log_lost();
     int work = 0;
-    if (core_.state == ModuleState::active && !is_aborting_) work = append();
-    if (core_.state == ModuleState::terminating) work = termination_.work();
+    if (core_.state() == ModuleState::active && !is_aborting_) work = append();
+    if (core_.state() == ModuleState::terminating) work = termination_.work();
     return work + core_.update_leader_position();
 }
 
@@ -30,11 +30,12 @@ int Leader::append() {
     const auto timestamp = core_.cluster_time();
     work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
         // A timer that was loaded from a snapshot or restored was requested before this term.
-        const auto requested_by = std::max(core_.timers->requested_by(correlation_id),
-                                           core_.base_of_term(core_.leadership_term_id));
-        const auto position = core_.log_publisher.append_timer(
-            correlation_id, core_.leadership_term_id, timestamp, requested_by);
-        if (position) core_.uncommitted_timers.push(*position, {correlation_id, deadline});
+        const auto requested_by =
+            std::max(core_.timers->requested_by(correlation_id), core_.term_base_position());
+        const auto position = core_.log_publisher.append_timer(correlation_id, core_.term().value(),
+                                                               timestamp, requested_by);
+        if (position)
+            core_.on_timer_appended(rules::Position(*position), {correlation_id, deadline});
         return position.has_value();
     });
     for (auto& tracker : core_.trackers) {
@@ -52,7 +53,7 @@ std::optional<std::int64_t> Leader::append_service_message(std::int64_t message_
                                                            std::int64_t timestamp) {
     auto& log = core_.log_publisher;
     if (payload.size() <= log.max_payload_length()) {
-        return log.append_message(message_id, core_.leadership_term_id, timestamp, payload);
+        return log.append_message(message_id, core_.term().value(), timestamp, payload);
     }
     core_.errors.event(
         fmt::format("a message of service {} was dropped: {}",
@@ -66,13 +67,13 @@ std::optional<std::int64_t> Leader::append_service_message(std::int64_t message_
 /// needs to be recorded when all is committed and nothing will be appended.
 bool Leader::is_log_lost() const {
     if (core_.append_position()) return false;
-    return core_.may_apply() || core_.commit_position < core_.log_publisher.position();
+    return core_.may_apply() || core_.commit_position() < core_.published_position();
 }
 
 int Leader::on_log_lost() {
     constexpr const char* kWhat = "log recording has ended";
     // Services were told a position that they will never reach.
-    if (core_.state == ModuleState::terminating) core_.terminate_unexpectedly(kWhat);
+    if (core_.state() == ModuleState::terminating) core_.terminate_unexpectedly(kWhat);
     core_.enter_election(kWhat);
     return 1;
 }
@@ -82,7 +83,7 @@ int Leader::slow_tick(const ClusterNow& now) {
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_ingress(now.monotonic_ns);
-    if (core_.state == ModuleState::active && core_.has_quorum()) {
+    if (core_.state() == ModuleState::active && core_.has_quorum()) {
         work += core_.sessions.process_pending(now);
         // All of them: not in each tick while many are being opened.
         if (now.monotonic_ns >= session_check_deadline_ns_) {
@@ -99,29 +100,31 @@ int Leader::slow_tick(const ClusterNow& now) {
 /// no quorum to finish a snapshot or a termination that is already committed.
 void Leader::check_quorum(std::int64_t now_ns) {
     const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    const auto log_position = core_.log_publisher.position();
-    const auto recorded_by_quorum = std::min(quorum_position(core_.members, now_ns, timeout_ns),
-                                             core_.append_position().value_or(0));
-    const bool is_stalled = stall_.is_stalled(
-        {.now_ns = now_ns, .quorum_position = recorded_by_quorum, .log_position = log_position},
-        core_.members);
-    const bool needs_quorum = core_.may_apply() || core_.commit_position < log_position;
+    const auto log_position = core_.published_position();
+    const auto recorded_by_quorum = std::min(core_.quorum_position(now_ns),
+                                             core_.append_position().value_or(rules::Position(0)));
+    const bool is_stalled = stall_.is_stalled({.now_ns = now_ns,
+                                               .quorum_position = recorded_by_quorum.value(),
+                                               .log_position = log_position.value()},
+                                              core_.members);
+    const bool needs_quorum = core_.may_apply() || core_.commit_position() < log_position;
     if (core_.is_single_member() || !needs_quorum || core_.is_in_snapshot_grace()) return;
     if (!core_.has_quorum()) {
         if (!planted(Fault::lone_leader_stays)) core_.enter_election("inactive follower quorum");
-    } else if (is_stalled && core_.commit_position < log_position) {
+    } else if (is_stalled && core_.commit_position() < log_position) {
         core_.stand_aside();
         core_.enter_election(fmt::format(
             "the leader steps down: its log has not been committed beyond position {} for {} ms, "
             "although its followers respond. Check the MTU of its network path and its disk",
-            core_.commit_position, timeout_ns / kNanosPerMilli));
+            core_.commit_position(), timeout_ns / kNanosPerMilli));
     }
 }
 
 /// Who cannot be reached by clients lets somebody else lead.
 void Leader::check_ingress(std::int64_t now_ns) {
     const auto patience_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    if (core_.is_single_member() || ingress_.is_connected() || core_.state != ModuleState::active) {
+    if (core_.is_single_member() || ingress_.is_connected() ||
+        core_.state() != ModuleState::active) {
         deaf_since_ns_.reset();
     } else if (!deaf_since_ns_) {
         deaf_since_ns_ = now_ns;
@@ -134,13 +137,12 @@ void Leader::check_ingress(std::int64_t now_ns) {
 
 bool Leader::append_action(msg::ClusterAction action, std::int32_t flags) {
     const auto position = core_.log_publisher.append_cluster_action(
-        action, flags, core_.leadership_term_id, core_.base_of_term(core_.leadership_term_id),
-        core_.cluster_time());
+        action, flags, core_.term().value(), core_.term_base_position(), core_.cluster_time());
     if (!position) return false;
     if (flags == kActionFlagsStandbySnapshot) return true;
-    core_.uncommitted_states.push(*position, core_.state);
+    core_.on_action_appended(rules::Position(*position));
     if (action == msg::ClusterAction::snapshot) {
-        core_.begin_snapshot(*position, core_.leadership_term_id);
+        core_.begin_snapshot(core_.term(), rules::Position(*position));
     }
     return true;
 }
@@ -152,11 +154,11 @@ int Leader::check_control_toggle() {
         core_.set_control_toggle(ControlToggle::neutral);
         throw Error(fmt::format("invalid toggle value: {}", value));
     }
-    if (*toggle == ControlToggle::resume && core_.state == ModuleState::active) {
+    if (*toggle == ControlToggle::resume && core_.state() == ModuleState::active) {
         core_.set_control_toggle(ControlToggle::neutral);  // it would block every later request
     }
     is_aborting_ = false;
-    if (!is_honoured(*toggle, core_.state)) return 0;
+    if (!is_honoured(*toggle, core_.state())) return 0;
     using Action = msg::ClusterAction;
     switch (*toggle) {
         case ControlToggle::suspend:
@@ -184,9 +186,9 @@ int Leader::check_control_toggle() {
         case ControlToggle::abort:
             // The services cannot reach a final position that is never committed.
             is_aborting_ = true;
-            if (core_.commit_position < core_.log_publisher.position()) return 0;
+            if (core_.commit_position() < core_.published_position()) return 0;
             termination_.begin();
-            core_.set_state(ModuleState::terminating);
+            termination_.stop_work();
             break;
         case ControlToggle::inactive:
         case ControlToggle::neutral:

@@ -24,15 +24,16 @@ void LogConsumer::begin(client::Image& image) {
 int LogConsumer::poll() {
     if (!replica_.may_apply()) return 0;
     track_services();
-    const int fragments = reader_.poll(*image_, source_.committed_position(), requests_position_);
-    replica_.advance_commit_position(image_->position());
+    const int fragments =
+        reader_.poll(*image_, source_.committed_position().value(), requests_position_);
+    replica_.advance_commit_position(rules::Position(image_->position()));
     return fragments;
 }
 
 /// A service's requests up to a position have arrived once it has read that far and the control
 /// stream has been drained since.
 void LogConsumer::track_services() {
-    if (replica_.is_control_drained) requests_position_ = read_position_;
+    if (replica_.is_control_drained()) requests_position_ = read_position_;
     const auto& counters = replica_.aeron->counters_reader();
     read_position_ = image_->position();
     for (const auto id : reader_counters_) {

@@ -24,7 +24,9 @@ class LogConsumer {
     /// Reads a little, unless the module's state forbids it; returns the fragments read.
     int poll();
     /// Whether the module and its services had read all of the committed log at the last poll.
-    [[nodiscard]] bool is_idle() const { return read_position_ >= source_.committed_position(); }
+    [[nodiscard]] bool is_idle() const {
+        return read_position_ >= source_.committed_position().value();
+    }
 
   private:
     void track_services();

@@ -134,7 +134,7 @@ void LogReader::on_session_close(ConstBytes message) {
 void LogReader::on_cluster_action(ConstBytes message) {
     const auto action = decode_log_message<msg::ClusterActionRequest>(message);
     if (planted(Fault::older_action_ignored) &&
-        action.leadership_term_id != core_.leadership_term_id) {
+        rules::Term(action.leadership_term_id) != core_.term()) {
         return;
     }
     if (action.action == msg::ClusterAction::suspend) {
@@ -143,7 +143,8 @@ void LogReader::on_cluster_action(ConstBytes message) {
         core_.set_state(ModuleState::active);
     } else if (action.action == msg::ClusterAction::snapshot &&
                action.flags == kActionFlagsDefault) {
-        core_.begin_snapshot(action.log_position, action.leadership_term_id);
+        core_.begin_snapshot(rules::Term(action.leadership_term_id),
+                             rules::Position(action.log_position));
     }
 }
 
@@ -160,8 +161,8 @@ void LogReader::on_new_leadership_term(ConstBytes message) {
                                 event.app_version),
                     kGenericError, Severity::fatal);
     }
-    core_.events.on_replay(event, core_.is_electing);
-    core_.set_leadership_term_id(event.leadership_term_id);
+    core_.events.on_replay(event, core_.is_electing());
+    core_.set_term(rules::Term(event.leadership_term_id));
     if (on_new_term_) on_new_term_(event);
 }
 

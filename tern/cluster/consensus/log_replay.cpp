@@ -8,16 +8,16 @@
 
 namespace tern::cluster {
 
-LogReplay::LogReplay(ReplicaState& replica, LogReader& reader, std::int64_t start_position,
-                     std::int64_t stop_position)
+LogReplay::LogReplay(ReplicaState& replica, LogReader& reader, rules::Position start,
+                     rules::Position stop)
     : replica_(replica),
-      start_position_(start_position),
-      stop_position_(stop_position),
-      position_(start_position),
+      start_position_(start.value()),
+      stop_position_(stop.value()),
+      position_(start.value()),
       replay_(*replica.aeron, *replica.archive,
-              {.recording_id = replica.log_recording_id,
-               .position = start_position,
-               .length = stop_position - start_position,
+              {.recording_id = replica.log_recording_id(),
+               .position = start_position_,
+               .length = stop_position_ - start_position_,
                .channel = replica.ctx.replay_channel,
                .stream_id = replica.ctx.replay_stream_id}),
       consumer_(replica, reader, *this) {}
@@ -79,7 +79,7 @@ void LogReplay::replay() {
         }
         position_ = position;
     }
-    if (position_ < stop_position_ || replica_.state == ModuleState::snapshot) return;
+    if (position_ < stop_position_ || replica_.state() == ModuleState::snapshot) return;
     replay_.stop();
     state_ = State::done;
 }

@@ -15,8 +15,8 @@ namespace tern::cluster {
 class LogReplay final : public CommitSource {
   public:
     /// Of [start, stop) of the log's recording, all of it committed.
-    LogReplay(ReplicaState& replica, LogReader& reader, std::int64_t start_position,
-              std::int64_t stop_position);
+    LogReplay(ReplicaState& replica, LogReader& reader, rules::Position start,
+              rules::Position stop);
     LogReplay(const LogReplay&) = delete;
     LogReplay& operator=(const LogReplay&) = delete;
 
@@ -24,7 +24,9 @@ class LogReplay final : public CommitSource {
     [[nodiscard]] bool poll();
     [[nodiscard]] std::int64_t position() const noexcept { return position_; }
     [[nodiscard]] std::int64_t stop_position() const noexcept { return stop_position_; }
-    [[nodiscard]] std::int64_t committed_position() const override { return stop_position_; }
+    [[nodiscard]] rules::Position committed_position() const override {
+        return rules::Position(stop_position_);
+    }
 
   private:
     enum class State : std::uint8_t { await_image, await_services, replay, done };

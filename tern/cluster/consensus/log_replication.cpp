@@ -22,7 +22,7 @@ archive::ReplicationParams replication_params(ReplicaState& replica, const Clust
     auto channels = member_replication_channels(replica.ctx.replication_channel,
                                                 leader.endpoints.archive_response);
     return {
-        .destination_recording_id = replica.log_recording_id,
+        .destination_recording_id = replica.log_recording_id(),
         .stop_position = stop_position,
         .replication_channel = std::move(channels.replication),
         .source_response_channel = std::move(channels.response),
@@ -43,7 +43,7 @@ LogReplication::LogReplication(ReplicaState& replica, const ClusterMember& leade
               .destination(leader.endpoints.archive)
               .to_string(),
           replication_params(replica, leader, stop_position))),
-      recording_id_(replica.log_recording_id),
+      recording_id_(replica.log_recording_id()),
       progress_ns_(replica.now_ns()),
       first_position_(position) {}
 

@@ -37,13 +37,13 @@ std::int32_t sender_of(const Message& message, std::int32_t leader_id) {
 template <typename Message>
 void MemberMessages::decode_and_handle(ConstBytes bytes) {
     if (const auto message = wire::decode<Message>(bytes)) {
-        const auto sender_id = sender_of(*message, core_.leader_member_id);
+        const auto sender_id = sender_of(*message, core_.leader_id());
         const auto stamp = read_stamp(bytes);
         if (!core_.standing.accepts(sender_id, stamp)) return;
         if (auto* sender = find_member(core_.members, sender_id); sender != nullptr && !stamp) {
             sender->abstains = false;
         }
-        if (core_.state == ModuleState::init) return;  // The member is still starting.
+        if (core_.state() == ModuleState::init) return;  // The member is still starting.
         core_.events.on_message(*message);
         handle(*message);
     } else {
@@ -94,31 +94,29 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
     member->progress.on_canvass();
     member->is_busy = false;
     if (election_ != nullptr) return election_->on_canvass_position(*member, message);
-    if (core_.role == Role::follower) return join_search(*member);
-    if (core_.role != Role::leader || message.log_leadership_term_id > core_.leadership_term_id) {
-        return;
-    }
+    if (follower_) return join_search(*member);
+    const rules::Term log_term(message.log_leadership_term_id);
+    if (log_term > core_.term()) return;
     // A sign of life, and no more: its log may end in what is about to be cut (CON-4.3).
     member->update_position(message.log_leadership_term_id, message.log_position, core_.now_ns());
     if (planted(Fault::older_terms_counted)) {
         member->progress.on_report({rules::Position(message.log_position), true});
     }
-    if (core_.log_extent.begins_after(message.log_leadership_term_id)) return;
-    core_.send(*member,
-               make_announcement(core_, message.log_leadership_term_id,
-                                 {.term_base = core_.base_of_term(core_.leadership_term_id),
-                                  .log_position = core_.log_publisher.position(),
-                                  .commit_position = core_.commit_position}));
+    if (core_.log_extent.begins_after(log_term)) return;
+    core_.send(*member, make_announcement(core_, log_term,
+                                          {.term_base = rules::Position(core_.term_base_position()),
+                                           .log_position = core_.published_position(),
+                                           .commit_position = core_.commit_position()}));
 }
 
 /// A leader that closes tells the end of its log, but what it says last may be lost on the way to
 /// one member; the others cannot go on without that one. Should the leader live, it says so at
 /// once.
 void MemberMessages::join_search(const ClusterMember& searching) {
-    const auto silence_ns = core_.now_ns() - core_.time_of_last_log_update_ns;
+    const auto silence_ns = follower_->leader_silence_ns();
     const bool is_silent = silence_ns > kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns;
-    const bool is_at_work = core_.may_apply() && !core_.termination;
-    if (!is_at_work || !is_silent || searching.id == core_.leader_member_id) return;
+    const bool is_at_work = core_.may_apply() && !termination_.is_pending();
+    if (!is_at_work || !is_silent || searching.id == core_.leader_id()) return;
     core_.enter_election(fmt::format(
         "the leader is silent, and member {} has also started an election", searching.id));
 }
@@ -128,20 +126,22 @@ void MemberMessages::handle(const msg::RequestVote& message) {
     if (candidate == nullptr || candidate->id == core_.ctx.member_id) return;
     if (election_ != nullptr) return election_->on_request_vote(*candidate, message);
     const bool is_heard = !planted(Fault::vote_request_ignored);
-    if (message.candidate_term_id <= core_.leadership_term_id || !is_heard) return;
+    if (rules::Term(message.candidate_term_id) <= core_.term() || !is_heard) return;
     termination_.on_vote_request(candidate->id);
     core_.enter_election(
         fmt::format("unexpected vote request: this.leadershipTermId={} candidateTermId={}",
-                    core_.leadership_term_id, message.candidate_term_id));
+                    core_.term(), message.candidate_term_id));
 }
 
 void MemberMessages::handle(const msg::Vote& message) {
     if (election_ != nullptr) election_->on_vote(message);
 }
 
-void MemberMessages::on_leader_heartbeat(std::int64_t commit_position) {
-    core_.terms.on_commit_position(rules::Position(commit_position));
-    core_.time_of_last_log_update_ns = core_.now_ns();
+void MemberMessages::on_leader_heartbeat(std::int32_t leader_id, rules::Term term,
+                                         rules::Position committed) {
+    if (!follower_ || term != core_.term() || leader_id != core_.leader_id()) return;
+    core_.terms.on_commit_position(committed);
+    follower_->on_leader_heard();
 }
 
 void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
@@ -151,21 +151,22 @@ void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
         throw fatal_error(fmt::format("incompatible version: {:#x} log={:#x}",
                                       core_.ctx.app_version, message.app_version));
     }
-    core_.hear_leader(message.leadership_term_id);
+    const rules::Term term(message.leadership_term_id);
+    core_.hear_leader(term);
     if (election_ != nullptr) return election_->on_new_leadership_term(*leader, message);
-    if (message.leadership_term_id > core_.leadership_term_id) {
+    if (term > core_.term()) {
         core_.enter_election(fmt::format(
             "unexpected new leadership term event: this.leadershipTermId={} newLeadershipTermId={}",
-            core_.leadership_term_id, message.leadership_term_id));
-    } else if (message.leadership_term_id == core_.leadership_term_id &&
-               core_.role == Role::follower && leader->id == core_.leader_member_id) {
-        on_leader_heartbeat(message.commit_position);
+            core_.term(), message.leadership_term_id));
+    } else {
+        on_leader_heartbeat(message.leader_member_id, term,
+                            rules::Position(message.commit_position));
     }
 }
 
 void MemberMessages::handle(const msg::AppendPosition& message) {
     auto* follower = find_member(core_.members, message.follower_member_id);
-    if (follower == nullptr || core_.role != Role::leader) return;
+    if (follower == nullptr || core_.role() != Role::leader) return;
     const auto own_term = core_.own_member().leadership_term_id;
     if (message.leadership_term_id > own_term) return;
     core_.on_append_position(*follower, message);
@@ -173,22 +174,22 @@ void MemberMessages::handle(const msg::AppendPosition& message) {
 }
 
 void MemberMessages::handle(const msg::CommitPosition& message) {
-    core_.hear_leader(message.leadership_term_id);
+    const rules::Term term(message.leadership_term_id);
+    core_.hear_leader(term);
     if (election_ != nullptr) return election_->on_commit_position(message);
-    if (message.leadership_term_id > core_.leadership_term_id) {
-        core_.enter_election(fmt::format(
-            "unexpected commit position from new leader - this.leadershipTermId={} "
-            "newLeadershipTermId={} newLeaderMemberId={}",
-            core_.leadership_term_id, message.leadership_term_id, message.leader_member_id));
-    } else if (message.leadership_term_id == core_.leadership_term_id &&
-               core_.role == Role::follower && message.leader_member_id == core_.leader_member_id) {
-        on_leader_heartbeat(message.log_position);
+    if (term > core_.term()) {
+        core_.enter_election(
+            fmt::format("unexpected commit position from new leader - this.leadershipTermId={} "
+                        "newLeadershipTermId={} newLeaderMemberId={}",
+                        core_.term(), message.leadership_term_id, message.leader_member_id));
+    } else {
+        on_leader_heartbeat(message.leader_member_id, term, rules::Position(message.log_position));
     }
 }
 
 void MemberMessages::handle(const msg::CatchupPosition& message) {
     auto* follower = find_member(core_.members, message.follower_member_id);
-    if (core_.role != Role::leader || follower == nullptr) return;
+    if (core_.role() != Role::leader || follower == nullptr) return;
     catchups_.on_catchup_position(*follower, message);
 }
 
@@ -198,7 +199,7 @@ void MemberMessages::handle(const msg::StopCatchup& message) {
 }
 
 void MemberMessages::handle(const msg::TerminationPosition& message) {
-    termination_.on_position(message);
+    if (termination_.on_position(message) && follower_) follower_->on_leader_heard();
 }
 
 void MemberMessages::handle(const msg::TerminationAck& message) { termination_.on_ack(message); }

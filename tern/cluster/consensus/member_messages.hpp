@@ -8,6 +8,7 @@
 // Thread safety: the module's thread.
 
 #include <memory>
+#include <optional>
 
 #include "tern/cluster/consensus/catchup_replays.hpp"
 #include "tern/cluster/consensus/election/election.hpp"
@@ -18,10 +19,14 @@ namespace tern::cluster {
 
 class MemberMessages {
   public:
-    /// `election` is null while there is none.
+    /// `election` and `follower` are empty while the member is not in that role.
     MemberMessages(ModuleCore& core, CatchupReplays& catchups, TerminationDuty& termination,
-                   const std::unique_ptr<Election>& election)
-        : core_(core), catchups_(catchups), termination_(termination), election_(election) {}
+                   const std::unique_ptr<Election>& election, std::optional<Follower>& follower)
+        : core_(core),
+          catchups_(catchups),
+          termination_(termination),
+          election_(election),
+          follower_(follower) {}
     MemberMessages(const MemberMessages&) = delete;
     MemberMessages& operator=(const MemberMessages&) = delete;
 
@@ -40,13 +45,14 @@ class MemberMessages {
     void handle(const wire::cluster::StopCatchup& message);
     void handle(const wire::cluster::TerminationPosition& message);
     void handle(const wire::cluster::TerminationAck& message);
-    void on_leader_heartbeat(std::int64_t commit_position);
+    void on_leader_heartbeat(std::int32_t leader_id, rules::Term term, rules::Position committed);
     void join_search(const ClusterMember& searching);
 
     ModuleCore& core_;
     CatchupReplays& catchups_;
     TerminationDuty& termination_;
     const std::unique_ptr<Election>& election_;
+    std::optional<Follower>& follower_;
 };
 
 }  // namespace tern::cluster

@@ -43,9 +43,10 @@ void MemberStartup::on_signal(const archive::RecordingSignal& signal) {
 
 void MemberStartup::read_plan() {
     if (!recovery_->poll_plan()) return;
-    log_end_ = {rules::Term(plan().last_leadership_term_id),
-                rules::Position(plan().appended_log_position)};
-    core_.standing.check_log_length(plan().appended_log_position);
+    const auto& plan = recovery_->plan();
+    log_end_ = {rules::Term(plan.last_leadership_term_id),
+                rules::Position(plan.appended_log_position)};
+    core_.standing.check_log_length(log_end_->position);
     core_.log_extent.set(recovery_->extent());
     step_ = has_installed_ ? Step::verify : Step::await_admission;
 }

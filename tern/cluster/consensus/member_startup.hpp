@@ -33,7 +33,7 @@ class MemberStartup {
     [[nodiscard]] std::optional<rules::LogEnd> log_end() const { return log_end_; }
     [[nodiscard]] bool is_installing() const { return step_ == Step::install; }
     /// Once poll() has returned true.
-    [[nodiscard]] const RecoveryPlan& plan() const { return recovery_->plan(); }
+    [[nodiscard]] const Recovery& recovery() const { return *recovery_; }
 
   private:
     enum class Step : std::uint8_t { plan, await_admission, install, verify, load };

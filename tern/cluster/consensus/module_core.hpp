@@ -9,8 +9,9 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
-#include "tern/base/retry_delay.hpp"
+#include "tern/cluster/consensus/election/election_memory.hpp"
 #include "tern/cluster/consensus/follower_log.hpp"
 #include "tern/cluster/consensus/leader_log.hpp"
 #include "tern/cluster/consensus/log_recording.hpp"
@@ -40,35 +41,21 @@ struct ElectionCause {
     std::int32_t closed_leader_id = -1;
 };
 
-struct ModuleCore : ReplicaState {
-    ModuleCore(ConsensusModuleContext context, platform::Platform host);
+class ModuleCore : public ReplicaState {
+  public:
+    ModuleCore(ConsensusModuleContext context, platform::Platform host)
+        : ReplicaState(std::move(context), host) {}
 
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
+    rules::TermState terms;  ///< set when the recovery plan is known
+    ElectionMemory elections{ctx, is_single_member()};
     std::unique_ptr<MemberLinks> links;  ///< once there is a client
+
+    // These exist from the election in which the member takes a role until the next one begins.
     std::optional<LogRecording> recording;
     std::optional<LeaderLog> leader_log;
     std::unique_ptr<FollowerLog> follower_log;
-
-    /// So that what fails for long, such as a disk, does not use up counters and log by elections.
-    RetryDelay election_delay;
-    std::optional<ElectionCause> election_cause;  ///< taken up when the part that runs returns
-    std::int64_t time_of_last_log_update_ns = 0;
-    /// How far the log that this member follows is recorded. It outlives the recording.
-    std::int64_t followed_position = 0;
-
-    rules::TermState terms;  ///< set when the recovery plan is known
-    std::int64_t voted_term_id =
-        -1;  ///< the latest vote that this process has granted, and to whom
-    std::int32_t voted_member_id = -1;
-    std::optional<std::int64_t> time_of_last_leader_update_ns;
-
-    /// Others may lead as well as this member, or better.
-    std::int64_t no_nomination_before_ns = INT64_MIN;
-
-    [[nodiscard]] std::int64_t notified_commit_position() const {
-        return terms.notified_commit_position().value();
-    }
 
     /// The part of the log that no leader can truncate, once an entry of this member's term is in
     /// it.
@@ -76,14 +63,16 @@ struct ModuleCore : ReplicaState {
     /// Writes that position to tern-state.dat.
     void save_committed_position();
 
+    /// The election begins when the part of the module that is running has returned.
     void enter_election(std::string reason, std::int32_t closed_leader_id = -1);
-    /// Keeps this member from becoming a candidate until the others have had time to elect one.
-    void stand_aside();
-    [[nodiscard]] bool is_standing_aside() const { return now_ns() < no_nomination_before_ns; }
+    [[nodiscard]] std::optional<ElectionCause> take_election_cause() {
+        return std::exchange(election_cause_, std::nullopt);
+    }
+    void stand_aside() { elections.stand_aside(now_ns()); }
     /// To the event log.
     void tell_of_election(std::string_view reason) const;
     /// The leader of this term was heard.
-    void hear_leader(std::int64_t term_id);
+    void hear_leader(rules::Term term);
 
     template <typename Message>
     bool send(const ClusterMember& to, const Message& message) {
@@ -102,15 +91,31 @@ struct ModuleCore : ReplicaState {
     }
     /// Leader: takes over what the archive has recorded, and commits what a quorum has (CON-7.7).
     int update_leader_position();
+    /// Leader: makes the next update send the commit position, even if it has not changed.
+    void repeat_commit_position() { next_commit_message_ns_ = INT64_MIN; }
+    /// Leader: the end of what it has appended, whether or not that is recorded yet.
+    [[nodiscard]] rules::Position published_position() const {
+        return rules::Position(log_publisher.position());
+    }
+    /// Leader: how much of its log a quorum of active members has reported.
+    [[nodiscard]] rules::Position quorum_position(std::int64_t now_ns) const {
+        return rules::Position(
+            cluster::quorum_position(members, now_ns, ctx.leader_heartbeat_timeout_ns));
+    }
     /// Leader: what a follower has reported; counts for the commit when it is of this term
     /// (CON-4.3).
     void on_append_position(ClusterMember& follower, const wire::cluster::AppendPosition& report);
 
     /// What the archive has recorded of the log that this node leads or follows; nullopt while it
     /// does not.
-    [[nodiscard]] std::optional<std::int64_t> append_position() const {
-        return recording ? recording->append_position() : std::nullopt;
+    [[nodiscard]] std::optional<rules::Position> append_position() const {
+        const auto position = recording ? recording->append_position() : std::nullopt;
+        return position ? std::optional(rules::Position(*position)) : std::nullopt;
     }
+
+  private:
+    std::optional<ElectionCause> election_cause_;
+    std::int64_t next_commit_message_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::cluster

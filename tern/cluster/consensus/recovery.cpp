@@ -132,7 +132,7 @@ void Recovery::make_plan() {
     extent_ = query_->extent().value_or(LogRecordingExtent{});
     query_.reset();
     check_log_reaches_snapshot();
-    if (plan_.log) core_.log_recording_id = plan_.log->recording_id;
+    if (plan_.log) core_.set_log_recording_id(plan_.log->recording_id);
     state_ = State::planned;
 }
 
@@ -158,7 +158,7 @@ void Recovery::check_log_reaches_snapshot() const {
 }
 
 void Recovery::begin_recovery_counter() {
-    memory::RecoveryStateKey key{.leadership_term_id = core_.leadership_term_id,
+    memory::RecoveryStateKey key{.leadership_term_id = core_.term().value(),
                                  .log_position = 0,
                                  .timestamp = 0,
                                  .cluster_id = core_.ctx.cluster_id,
@@ -202,18 +202,16 @@ void Recovery::load_snapshot() {
     loader_.reset();
     const auto& snapshot = plan_.snapshots.front();
     core_.timers->set_current_time(core_.cluster_time());
-    core_.commit_position = snapshot.log_position;
-    core_.counters.set(ModuleCounter::commit_position, snapshot.log_position);
-    core_.set_leadership_term_id(snapshot.leadership_term_id);
+    core_.advance_commit_position(rules::Position(snapshot.log_position));
+    core_.set_term(rules::Term(snapshot.leadership_term_id));
     state_ = State::await_services;
 }
 
 void Recovery::await_services() {
-    if (!core_.acks.is_reached(core_.commit_position)) return;
+    if (!core_.acks.is_reached(core_.commit_position().value())) return;
     bool all_started = true;
-    core_.service_client_ids.clear();
     for (const auto& ack : core_.acks.take()) {
-        core_.service_client_ids.push_back(ack.relevant_id);
+        service_client_ids_.push_back(ack.relevant_id);
         if (ack.relevant_id != -1) continue;
         all_started = false;
         core_.errors.event(
@@ -228,7 +226,7 @@ void Recovery::await_services() {
 /// The first may have gone while the last was starting, when nobody watched their clients yet.
 void Recovery::check_services_are_there() const {
     const auto& counters = core_.aeron->counters_reader();
-    auto missing = core_.service_client_ids;
+    auto missing = service_client_ids_;
     counters.for_each([&](std::int32_t id) {
         if (counters.type_id(id) != memory::counter_type::kClientHeartbeat) return;
         std::ranges::replace(missing, counters.registration_id(id), kNullPosition);

@@ -19,6 +19,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <vector>
 
 #include "tern/archive/client/async_archive_client.hpp"
 #include "tern/client/async_resource.hpp"
@@ -41,6 +42,10 @@ class Recovery {
     /// Once poll_plan() was true.
     [[nodiscard]] const RecoveryPlan& plan() const { return plan_; }
     [[nodiscard]] const LogRecordingExtent& extent() const { return extent_; }
+    /// The Aeron client of each service, once poll() has returned true.
+    [[nodiscard]] const std::vector<std::int64_t>& service_client_ids() const {
+        return service_client_ids_;
+    }
 
   private:
     enum class State : std::uint8_t {
@@ -76,6 +81,7 @@ class Recovery {
     LogRecordingExtent extent_;
     client::AsyncResource<client::Counter> recovery_counter_;
     std::unique_ptr<SnapshotLoader> loader_;
+    std::vector<std::int64_t> service_client_ids_;
 };
 
 }  // namespace tern::cluster

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/assert.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -47,7 +48,6 @@ ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform ho
       own_index(find_own_member(members, ctx.member_id, ctx.member_endpoints)),
       files(ctx, host, kFilePageSize, members.size() > 1),
       aeron(ctx.aeron),
-      owns_aeron(ctx.aeron == nullptr),
       acks(ctx.service_count),
       join(services, acks),
       trackers(make_trackers(ctx.service_count)),
@@ -74,72 +74,102 @@ ClusterNow ReplicaState::now() const {
             .cluster_time = cluster_time()};
 }
 
-std::int64_t ReplicaState::base_of_term(std::int64_t term_id) const {
-    const auto* term = files.recording_log().find_term(term_id);
-    return term == nullptr ? kNullPosition : term->term_base_log_position;
-}
-
-bool ReplicaState::may_append() const noexcept {
-    return role == Role::leader && state == ModuleState::active &&
-           (!is_electing || planted(Fault::entry_before_term_start));
-}
-
-bool ReplicaState::is_in_snapshot_grace() const {
-    return now_ns() < snapshot_grace_end_ns && !planted(Fault::snapshot_causes_election);
-}
-
 void ReplicaState::set_state(ModuleState next) {
-    events.on_change(state, next);
-    state = next;
+    const bool is_ending = state_ == ModuleState::terminating || state_ == ModuleState::closed;
+    TERN_ASSERT(!is_ending || next == state_ || next == ModuleState::closed,
+                "a member that is ending does not go back to work");
+    events.on_change(state_, next);
+    state_ = next;
     if (counters.is_ready()) counters.set(ModuleCounter::state, static_cast<std::int64_t>(next));
 }
 
 void ReplicaState::set_role(Role next) {
-    events.on_change(role, next);
-    role = next;
+    TERN_ASSERT(next == role_ || is_electing_, "only an election changes the role");
+    events.on_change(role_, next);
+    role_ = next;
     if (counters.is_ready()) {
         counters.set(ModuleCounter::node_role, static_cast<std::int64_t>(next));
     }
 }
 
-void ReplicaState::set_leadership_term_id(std::int64_t term_id) {
-    leadership_term_id = term_id;
-    counters.set(ModuleCounter::leadership_term_id, term_id);
+void ReplicaState::set_leader(std::int32_t id) {
+    leader_id_ = id;
+    set_role(id == ctx.member_id ? Role::leader : Role::follower);
 }
 
-void ReplicaState::set_control_toggle(ControlToggle toggle) {
+void ReplicaState::set_control_toggle(ControlToggle toggle) const {
     counters.set(ModuleCounter::control_toggle, static_cast<std::int64_t>(toggle));
 }
 
-void ReplicaState::advance_commit_position(std::int64_t position) {
-    if (position <= commit_position) return;
-    commit_position = position;
-    counters.set(ModuleCounter::commit_position, position);
-    for (auto& tracker : trackers) tracker.sweep_committed(position);
-    uncommitted_timers.sweep(position);
-    uncommitted_states.sweep(position);
-    sessions.sweep(position);
+void ReplicaState::set_term(rules::Term term) {
+    term_ = term;
+    counters.set(ModuleCounter::leadership_term_id, term.value());
+}
+
+std::optional<rules::Position> ReplicaState::base_of(rules::Term term) const {
+    const auto* entry = files.recording_log().find_term(term.value());
+    if (entry == nullptr) return std::nullopt;
+    return rules::Position(entry->term_base_log_position);
+}
+
+std::int64_t ReplicaState::term_base_position() const {
+    return base_of(term_).value_or(rules::Position(kNullPosition)).value();
+}
+
+void ReplicaState::advance_commit_position(rules::Position position) {
+    if (position <= commit_position_) return;
+    commit_position_ = position;
+    const auto committed = position.value();
+    counters.set(ModuleCounter::commit_position, committed);
+    for (auto& tracker : trackers) tracker.sweep_committed(committed);
+    uncommitted_timers_.sweep(committed);
+    uncommitted_states_.sweep(committed);
+    sessions.sweep(committed);
+}
+
+bool ReplicaState::may_append() const noexcept {
+    return role_ == Role::leader && state_ == ModuleState::active &&
+           (!is_electing_ || planted(Fault::entry_before_term_start));
+}
+
+void ReplicaState::on_timer_appended(rules::Position end, FiredTimer timer) {
+    TERN_ASSERT(may_append(), "a leader appends only after its term's first entry");
+    uncommitted_timers_.push(end.value(), timer);
+}
+
+void ReplicaState::on_action_appended(rules::Position end) {
+    TERN_ASSERT(role_ == Role::leader && !is_electing_,
+                "a leader appends only after its term's first entry");
+    uncommitted_states_.push(end.value(), state_);
 }
 
 void ReplicaState::restore_uncommitted() {
-    for (auto& tracker : trackers) tracker.restore_uncommitted(commit_position);
+    const auto committed = commit_position_.value();
+    for (auto& tracker : trackers) tracker.restore_uncommitted(committed);
     // Due at once, as soon as this node leads again; snapshots are to say what those of others do.
-    uncommitted_timers.restore(commit_position, [&](const FiredTimer& timer) {
+    uncommitted_timers_.restore(committed, [&](const FiredTimer& timer) {
         if (planted(Fault::cut_timer_lost)) return;
         timers->schedule(timer.correlation_id, timer.deadline);
     });
-    uncommitted_states.restore(commit_position, [&](ModuleState before) {
+    uncommitted_states_.restore(committed, [&](ModuleState before) {
         if (planted(Fault::cut_snapshot_awaited)) return;
-        if (state != ModuleState::closed) set_state(before);
+        if (state_ != ModuleState::closed) set_state(before);
     });
-    sessions.prepare_for_new_leadership(commit_position);
+    sessions.prepare_for_new_leadership(committed);
 }
 
-void ReplicaState::begin_snapshot(std::int64_t log_position, std::int64_t term_id) {
-    snapshot_log_position = log_position;
-    snapshot_term_id = term_id;
-    snapshot_begin_ns = now_ns();
+void ReplicaState::begin_snapshot(rules::Term term, rules::Position position) {
+    snapshot_action_ = {term, position, now_ns()};
     set_state(ModuleState::snapshot);
+}
+
+void ReplicaState::on_snapshot_listed() {
+    ++snapshot_count_;
+    counters.at(ModuleCounter::snapshot_count).increment();
+}
+
+bool ReplicaState::is_in_snapshot_grace() const {
+    return now_ns() < snapshot_grace_end_ns_ && !planted(Fault::snapshot_causes_election);
 }
 
 void ReplicaState::terminate_unexpectedly(const std::string& reason) {

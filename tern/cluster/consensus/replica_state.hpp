@@ -1,9 +1,9 @@
 #pragma once
-// What a member has in common with everybody else who reads the cluster's log: sessions, timers,
-// messages and acks of its services, snapshots, and how far the log was applied. How a member comes
-// to lead or to follow is not known here: that is ModuleCore, and what works on it.
+// The part of a member that applies the log: its sessions, timers and services, and how far they
+// have got. How a member comes to lead or to follow is not known here; ModuleCore adds that.
 //
-// Who applies the log asks a CommitSource how far he may go.
+// The public members are components, which guard their own state. The member's own state is
+// private, and the functions that change it assert what must hold.
 //
 // Thread safety: the module's thread.
 
@@ -25,6 +25,7 @@
 #include "tern/cluster/consensus/module_events.hpp"
 #include "tern/cluster/consensus/module_files.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
+#include "tern/cluster/consensus/rules/types.hpp"
 #include "tern/cluster/consensus/service_acks.hpp"
 #include "tern/cluster/consensus/service_join.hpp"
 #include "tern/cluster/consensus/service_proxy.hpp"
@@ -40,17 +41,7 @@ namespace tern::cluster {
 class CommitSource {
   public:
     virtual ~CommitSource() = default;
-    [[nodiscard]] virtual std::int64_t committed_position() const = 0;
-};
-
-/// A shutdown or abort under way (CON-14).
-struct Termination {
-    std::int64_t position = kNullPosition;
-    std::int64_t deadline_ns = 0;  ///< for the other members
-    bool are_services_told = false;
-    bool are_services_done = false;
-    std::vector<std::int64_t> services_gone = {};  ///< ids; they should have acknowledged
-    std::int64_t leadership_term_id = -1;          ///< in which it was begun
+    [[nodiscard]] virtual rules::Position committed_position() const = 0;
 };
 
 /// The reason for an end.
@@ -61,19 +52,26 @@ struct FiredTimer {
     std::int64_t deadline;
 };
 
-struct ReplicaState {
+/// The log entry that has asked for the snapshot in progress.
+struct SnapshotAction {
+    rules::Term term;
+    rules::Position position;  ///< where the entry ends
+    std::int64_t begin_ns = 0;
+};
+
+class ReplicaState {
+  public:
     ReplicaState(ConsensusModuleContext context, platform::Platform host);
 
-    ConsensusModuleContext ctx;
+    const ConsensusModuleContext ctx;
     platform::Platform platform;
     ModuleErrors errors;
     ModuleEvents events;
     ClusterMembers members;
-    std::size_t own_index = 0;
+    const std::size_t own_index;
     ModuleFiles files;
 
     std::shared_ptr<client::Aeron> aeron;  ///< null until connected
-    bool owns_aeron = true;
     ModuleCounters counters;
     std::unique_ptr<archive::AsyncArchiveClient> archive;
 
@@ -81,33 +79,9 @@ struct ReplicaState {
     ServiceAcks acks;
     ServiceJoin join;
     std::vector<PendingServiceMessageTracker> trackers;
-    std::unique_ptr<TimerService> timers;
-    /// Nothing that services or tools have sent was left when it was last looked.
-    bool is_control_drained = false;
+    const std::unique_ptr<TimerService> timers;
     LogPublisher log_publisher;  ///< connected while this node leads
     SessionManager sessions;
-
-    // State. Set through the functions below where there is one.
-    ModuleState state = ModuleState::init;
-    Role role = Role::follower;
-    std::int64_t leadership_term_id = -1;
-    std::int32_t leader_member_id = -1;
-    std::int64_t commit_position = 0;
-    std::int64_t log_recording_id = -1;
-    std::int64_t snapshot_count = 0;
-    std::vector<std::int64_t> service_client_ids;
-    std::optional<Termination> termination;
-    /// Position of the cluster action that put the module into SNAPSHOT, and its term.
-    std::int64_t snapshot_log_position = kNullPosition;
-    std::int64_t snapshot_term_id = -1;
-    std::int64_t snapshot_begin_ns = 0;
-    /// Until then, a silent member may just be writing its snapshot.
-    std::int64_t snapshot_grace_end_ns = INT64_MIN;
-    bool is_electing = false;
-
-    // Effects of this leader's appends that are not committed yet (CON-7.10).
-    UncommittedQueue<FiredTimer> uncommitted_timers;
-    UncommittedQueue<ModuleState> uncommitted_states;  ///< the state before
 
     [[nodiscard]] ClusterMember& own_member() { return members[own_index]; }
     [[nodiscard]] bool is_single_member() const noexcept { return members.size() == 1; }
@@ -115,34 +89,85 @@ struct ReplicaState {
     /// Cluster time, in ctx.time_unit.
     [[nodiscard]] std::int64_t cluster_time() const;
     [[nodiscard]] ClusterNow now() const;
-    /// Where a leadership term begins in the log; -1 when recording.log has no such term.
-    [[nodiscard]] std::int64_t base_of_term(std::int64_t term_id) const;
+
+    [[nodiscard]] ModuleState state() const noexcept { return state_; }
+    void set_state(ModuleState next);
     /// Whether the log may be applied in this state.
     [[nodiscard]] bool may_apply() const noexcept {
-        return state == ModuleState::active || state == ModuleState::suspended;
+        return state_ == ModuleState::active || state_ == ModuleState::suspended;
     }
+
+    [[nodiscard]] Role role() const noexcept { return role_; }
+    /// The current leader, or the last one; -1 before the first.
+    [[nodiscard]] std::int32_t leader_id() const noexcept { return leader_id_; }
+    [[nodiscard]] bool is_electing() const noexcept { return is_electing_; }
+    void set_role(Role next);
+    /// This member leads if the id is its own, and follows otherwise.
+    void set_leader(std::int32_t id);
+    void set_electing(bool is_electing) noexcept { is_electing_ = is_electing; }
+    void set_control_toggle(ControlToggle toggle) const;
+
+    /// The term of the log entries that this member is applying or appending.
+    [[nodiscard]] rules::Term term() const noexcept { return term_; }
+    void set_term(rules::Term term);
+    /// Where a term begins in the log; empty if recording.log does not have it.
+    [[nodiscard]] std::optional<rules::Position> base_of(rules::Term term) const;
+    /// The same for a term that this member has joined, as the log's entries carry it.
+    [[nodiscard]] std::int64_t term_base_position() const;
+    [[nodiscard]] std::int64_t log_recording_id() const noexcept { return log_recording_id_; }
+    void set_log_recording_id(std::int64_t id) noexcept { log_recording_id_ = id; }
+
+    /// How far the services may read. On a follower, this is also how far the module has read.
+    [[nodiscard]] rules::Position commit_position() const noexcept { return commit_position_; }
+    /// Raises the commit position, and lets go of what it commits.
+    void advance_commit_position(rules::Position position);
 
     /// Whether entries may be appended now. In an election, the term's own entry is still to come.
     [[nodiscard]] bool may_append() const noexcept;
+    /// A leader has appended an entry whose effect it must undo if the entry is lost (CON-7.10).
+    void on_timer_appended(rules::Position end, FiredTimer timer);
+    void on_action_appended(rules::Position end);
+    /// Undoes the effects of what this member has appended beyond the commit position.
+    void restore_uncommitted();
+
+    /// Enters the state SNAPSHOT.
+    void begin_snapshot(rules::Term term, rules::Position position);
+    [[nodiscard]] const SnapshotAction& snapshot_action() const noexcept {
+        return snapshot_action_;
+    }
+    /// The number of snapshots that this process has added to recording.log.
+    [[nodiscard]] std::int64_t snapshot_count() const noexcept { return snapshot_count_; }
+    void on_snapshot_listed();
     /// Whether the other members may still be writing a snapshot that this member has finished. A
     /// node on one thread sends nothing while that thread waits for its service or its disk.
     [[nodiscard]] bool is_in_snapshot_grace() const;
+    void set_snapshot_grace_end(std::int64_t end_ns) noexcept { snapshot_grace_end_ns_ = end_ns; }
 
-    void set_state(ModuleState next);
-    void set_role(Role next);
-    void set_leadership_term_id(std::int64_t term_id);
-    void set_control_toggle(ControlToggle toggle);
-    /// Raises the commit position, and lets go of what it commits.
-    void advance_commit_position(std::int64_t position);
-    /// The log was cut back to what is committed: undoes what this leader did beyond (CON-7.10).
-    void restore_uncommitted();
-    /// Enters SNAPSHOT because of that term's action that ends at `log_position`.
-    void begin_snapshot(std::int64_t log_position, std::int64_t term_id);
+    /// Whether the last poll of the control stream found nothing from services or tools.
+    [[nodiscard]] bool is_control_drained() const noexcept { return is_control_drained_; }
+    void set_control_drained(bool is_drained) noexcept { is_control_drained_ = is_drained; }
+
     void notify(std::string_view notice) const {
         if (ctx.on_notice) ctx.on_notice(notice);
     }
     /// Ends the node at once: services are told, the reason is logged; throws AgentTermination.
     [[noreturn]] void terminate_unexpectedly(const std::string& reason);
+
+  private:
+    ModuleState state_ = ModuleState::init;
+    Role role_ = Role::follower;
+    std::int32_t leader_id_ = -1;
+    bool is_electing_ = false;
+    bool is_control_drained_ = false;
+    rules::Term term_{-1};
+    rules::Position commit_position_;
+    std::int64_t log_recording_id_ = -1;
+    SnapshotAction snapshot_action_;
+    std::int64_t snapshot_count_ = 0;
+    std::int64_t snapshot_grace_end_ns_ = INT64_MIN;
+    // These outlive the leadership, because the next election undoes them.
+    UncommittedQueue<FiredTimer> uncommitted_timers_;
+    UncommittedQueue<ModuleState> uncommitted_states_;  // the state before each action
 };
 
 }  // namespace tern::cluster

@@ -16,9 +16,9 @@ ServiceMessages::ServiceMessages(ReplicaState& core)
       }) {}
 
 int ServiceMessages::poll(client::Subscription& control) {
-    core_.is_control_drained = false;  // also when a message is refused
+    core_.set_control_drained(false);  // also when a message is refused
     const int fragments = control.controlled_poll(assembler_, kFragmentLimit);
-    core_.is_control_drained = fragments == 0;
+    core_.set_control_drained(fragments == 0);
     return fragments;
 }
 
@@ -43,7 +43,8 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
         case msg::ScheduleTimer::kId:
             with.operator()<msg::ScheduleTimer>([&](const auto& m) {
                 // Services read no further than the commit position.
-                core_.timers->schedule(m.correlation_id, m.deadline, core_.commit_position);
+                core_.timers->schedule(m.correlation_id, m.deadline,
+                                       core_.commit_position().value());
             });
             break;
         case msg::CancelTimer::kId:
@@ -97,12 +98,12 @@ void ServiceMessages::on_close_session(std::int64_t session_id) {
 
 void ServiceMessages::on_members_query(std::int64_t correlation_id, bool is_extended) {
     const ClusterNow now = core_.now();
-    const bool is_sent = is_extended ? core_.services.members_extended_response(
-                                           correlation_id, core_.ctx.member_id,
-                                           core_.leader_member_id, core_.members, now.monotonic_ns,
-                                           now.cluster_time * nanos_per(core_.ctx.time_unit))
-                                     : core_.services.members_response(
-                                           correlation_id, core_.leader_member_id, core_.members);
+    const bool is_sent =
+        is_extended
+            ? core_.services.members_extended_response(
+                  correlation_id, core_.ctx.member_id, core_.leader_id(), core_.members,
+                  now.monotonic_ns, now.cluster_time * nanos_per(core_.ctx.time_unit))
+            : core_.services.members_response(correlation_id, core_.leader_id(), core_.members);
     if (!is_sent) core_.errors.event("failed to send cluster members response");
 }
 

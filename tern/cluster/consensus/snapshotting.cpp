@@ -16,7 +16,7 @@ constexpr std::int64_t kSnapshotGraceFactor = 2;
 }  // namespace
 
 int Snapshotting::poll() {
-    const int work = core_.state == ModuleState::snapshot ? take() : 0;
+    const int work = core_.state() == ModuleState::snapshot ? take() : 0;
     return work + append_taken();
 }
 
@@ -43,13 +43,14 @@ void Snapshotting::attempt(const std::function<void()>& step) {
 }
 
 int Snapshotting::take() {
-    if (core_.commit_position < core_.snapshot_log_position) uncommitted_ns_ = core_.now_ns();
+    if (core_.commit_position() < core_.snapshot_action().position)
+        uncommitted_ns_ = core_.now_ns();
     if (taker_ != nullptr) {
         if (!poll_taker()) return 0;
         finish();
         return 1;
     }
-    if (!core_.acks.is_reached(core_.snapshot_log_position)) return 0;
+    if (!core_.acks.is_reached(core_.snapshot_action().position.value())) return 0;
     begin();
     if (taker_ == nullptr) finish();
     return 1;
@@ -73,10 +74,12 @@ void Snapshotting::begin() {
                         tracker.missed_messages(), tracker.service_id()),
             Severity::error);
     }
+    const auto& action = core_.snapshot_action();
     auto messages = encode_module_snapshot(
-        {.log_position = core_.snapshot_log_position,
-         .leadership_term_id = core_.snapshot_term_id,
-         .term_base_log_position = core_.base_of_term(core_.snapshot_term_id),
+        {.log_position = action.position.value(),
+         .leadership_term_id = action.term.value(),
+         .term_base_log_position =
+             core_.base_of(action.term).value_or(rules::Position(kNullPosition)).value(),
          .time_unit = core_.ctx.time_unit,
          .app_version = core_.ctx.app_version},
         {core_.sessions, *core_.timers, core_.trackers});
@@ -100,17 +103,16 @@ bool Snapshotting::poll_taker() {
 }
 
 void Snapshotting::keep() {
-    const auto* term = core_.files.recording_log().find_term(core_.snapshot_term_id);
-    if (term == nullptr) {
-        throw Error(fmt::format("unknown leadershipTermId={}", core_.snapshot_term_id));
-    }
+    const auto& action = core_.snapshot_action();
+    const auto base = core_.base_of(action.term);
+    if (!base) throw Error(fmt::format("unknown leadershipTermId={}", action.term));
     taken_.push_back({.recording_id = taker_->recording_id(),
-                      .leadership_term_id = core_.snapshot_term_id,
-                      .term_base_log_position = term->term_base_log_position,
-                      .log_position = core_.snapshot_log_position,
+                      .leadership_term_id = action.term.value(),
+                      .term_base_log_position = base->value(),
+                      .log_position = action.position.value(),
                       .timestamp = acks_.empty() ? core_.cluster_time() : acks_.back().timestamp,
                       .acks = std::exchange(acks_, {})});
-    const auto duration_ns = core_.now_ns() - core_.snapshot_begin_ns;
+    const auto duration_ns = core_.now_ns() - core_.snapshot_action().begin_ns;
     core_.counters.at(ModuleCounter::max_snapshot_duration).propose_max(duration_ns);
     if (duration_ns > core_.ctx.total_snapshot_threshold_ns) {
         core_.counters.at(ModuleCounter::snapshot_threshold_exceeded).increment();
@@ -120,8 +122,7 @@ void Snapshotting::keep() {
 /// As far as it is committed: a term begins with an entry that a quorum has with the term's row.
 bool Snapshotting::is_log_final() const {
     if (planted(Fault::snapshot_listed_at_once)) return true;
-    return !core_.is_electing &&
-           core_.commit_position > core_.base_of_term(core_.leadership_term_id);
+    return !core_.is_electing() && core_.commit_position() > core_.base_of(core_.term());
 }
 
 void Snapshotting::append_rows(const Taken& snapshot) {
@@ -137,26 +138,25 @@ void Snapshotting::append_rows(const Taken& snapshot) {
     }
     append(snapshot.recording_id, kConsensusModuleServiceId);
     log.force();
-    ++core_.snapshot_count;
-    core_.counters.at(ModuleCounter::snapshot_count).increment();
+    core_.on_snapshot_listed();
 }
 
 void Snapshotting::finish() {
     append_taken();  // before the toggle says that it is done
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);
-    const auto duration_ns = now_ns - std::max(core_.snapshot_begin_ns, uncommitted_ns_);
-    core_.snapshot_grace_end_ns = now_ns + kSnapshotGraceFactor * duration_ns;
+    const auto duration_ns = now_ns - std::max(core_.snapshot_action().begin_ns, uncommitted_ns_);
+    core_.set_snapshot_grace_end(now_ns + kSnapshotGraceFactor * duration_ns);
     // A follower may know of the shutdown while it is still taking an earlier snapshot. It returns
     // to its log, and terminates when it has applied that up to the final position.
-    const bool is_last = core_.role == Role::leader || planted(Fault::lagging_follower_never_exits);
-    if (core_.termination && is_last) {
-        core_.termination->deadline_ns = now_ns + core_.ctx.termination_timeout_ns;
-        core_.set_state(ModuleState::terminating);
-        return;
+    const bool is_last =
+        core_.role() == Role::leader || planted(Fault::lagging_follower_never_exits);
+    if (termination_.is_pending() && is_last) {
+        termination_.start_timeout(now_ns);
+        return termination_.stop_work();
     }
     core_.set_state(ModuleState::active);
-    if (core_.role == Role::leader && !core_.is_electing) {
+    if (core_.role() == Role::leader && !core_.is_electing()) {
         core_.set_control_toggle(ControlToggle::neutral);
     }
 }

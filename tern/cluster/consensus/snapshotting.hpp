@@ -17,12 +17,14 @@
 
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/snapshot_taker.hpp"
+#include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
 
 class Snapshotting {
   public:
-    explicit Snapshotting(ReplicaState& core) : core_(core) {}
+    Snapshotting(ReplicaState& core, TerminationDuty& termination)
+        : core_(core), termination_(termination) {}
     Snapshotting(const Snapshotting&) = delete;
     Snapshotting& operator=(const Snapshotting&) = delete;
 
@@ -51,6 +53,7 @@ class Snapshotting {
     void finish();
 
     ReplicaState& core_;
+    TerminationDuty& termination_;
     std::vector<ServiceAck> acks_;  // of the snapshot under way
     std::vector<Taken> taken_;
     std::int64_t uncommitted_ns_ = INT64_MIN;  // when a leader last waited for the action's commit

@@ -28,8 +28,8 @@ int StandbyNotices::poll(std::int64_t now_ns) {
     }
     if (auto* received = received_.poll()) received->set(received_count_);
     const auto filed = std::erase_if(waiting_, [&](const Notice& notice) {
-        const bool is_due =
-            now_ns >= notice.due_ns && notice.rows.front().log_position <= replica_.commit_position;
+        const bool is_due = now_ns >= notice.due_ns &&
+                            notice.rows.front().log_position <= replica_.commit_position().value();
         if (is_due) file(notice);
         return is_due;
     });

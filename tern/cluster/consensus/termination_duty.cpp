@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/assert.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 
@@ -18,14 +19,17 @@ constexpr std::int64_t kMaxTimeoutsWithoutProgress = 30;
 }  // namespace
 
 void TerminationDuty::begin() {
-    core_.termination =
-        Termination{.position = core_.log_publisher.position(),
-                    .deadline_ns = core_.now_ns() + core_.ctx.termination_timeout_ns,
-                    .leadership_term_id = core_.leadership_term_id};
+    pending_ = Pending{core_.term(), core_.published_position()};
+    start_timeout(core_.now_ns());
     for (auto& member : core_.members) member.has_terminated = false;
     told_ns_ = 0;
     progress_ns_ = core_.now_ns();
     tell_others();
+}
+
+void TerminationDuty::stop_work() {
+    TERN_ASSERT(pending_.has_value(), "a member terminates only on request");
+    core_.set_state(ModuleState::terminating);
 }
 
 /// Again and again: a message may be lost, and hearing it twice does no harm.
@@ -35,58 +39,48 @@ int TerminationDuty::tell_others() {
     told_ns_ = now_ns;
     for (const auto& member : core_.members) {
         if (member.has_terminated || member.id == core_.ctx.member_id) continue;
-        core_.send(member, msg::TerminationPosition{
-                               .leadership_term_id = core_.termination->leadership_term_id,
-                               .log_position = core_.termination->position});
+        core_.send(member, msg::TerminationPosition{.leadership_term_id = pending_->term.value(),
+                                                    .log_position = pending_->position.value()});
     }
     return 1;
 }
 
 void TerminationDuty::on_ack(const msg::TerminationAck& ack) {
-    const bool is_ours = core_.role == Role::leader && core_.termination &&
-                         ack.leadership_term_id == core_.termination->leadership_term_id &&
-                         ack.log_position >= core_.termination->position;
+    const bool is_ours = core_.role() == Role::leader && pending_ &&
+                         ack.leadership_term_id == pending_->term.value() &&
+                         ack.log_position >= pending_->position.value();
     auto* member = find_member(core_.members, ack.member_id);
     if (is_ours && member != nullptr) member->has_terminated = true;
 }
 
-void TerminationDuty::on_position(const msg::TerminationPosition& message) {
+bool TerminationDuty::on_position(const msg::TerminationPosition& message) {
     const bool is_from_leader =
-        core_.role == Role::follower && message.leadership_term_id == core_.leadership_term_id;
-    if (!is_from_leader || core_.state == ModuleState::terminating) return;
-    core_.time_of_last_log_update_ns = core_.now_ns();
-    core_.termination = Termination{.position = message.log_position,
-                                    .leadership_term_id = message.leadership_term_id};
+        core_.role() == Role::follower && rules::Term(message.leadership_term_id) == core_.term();
+    if (!is_from_leader || core_.state() == ModuleState::terminating) return false;
+    pending_ = Pending{core_.term(), rules::Position(message.log_position)};
+    return true;
 }
 
 bool TerminationDuty::is_reached() const {
-    return core_.role == Role::follower && core_.termination && core_.may_apply() &&
-           core_.commit_position >= core_.termination->position;
-}
-
-bool TerminationDuty::is_irrevocable() const {
-    if (!core_.termination) return false;
-    const auto position = core_.termination->position;
-    if (core_.commit_position >= position) return true;
-    return core_.role == Role::follower && core_.follower_log != nullptr &&
-           !core_.follower_log->image()->is_closed() &&
-           std::min(core_.notified_commit_position(), core_.followed_position) >= position;
+    return core_.role() == Role::follower && pending_ && core_.may_apply() &&
+           core_.commit_position() >= pending_->position;
 }
 
 int TerminationDuty::work() {
-    auto& termination = *core_.termination;
+    auto& termination = *pending_;
     if (!termination.are_services_done) check_services_gone();
-    const int told = core_.role == Role::leader ? tell_others() : 0;
+    const int told = core_.role() == Role::leader ? tell_others() : 0;
     if (!termination.are_services_told) {
-        termination.are_services_told = core_.services.termination_position(termination.position);
+        termination.are_services_told =
+            core_.services.termination_position(termination.position.value());
         return termination.are_services_told ? 1 : told;
     }
     if (!termination.are_services_done) {
-        if (!core_.acks.is_reached(termination.position)) return told;
+        if (!core_.acks.is_reached(termination.position.value())) return told;
         (void)core_.acks.take();
         termination.are_services_done = true;
     }
-    if (core_.role == Role::leader) {
+    if (core_.role() == Role::leader) {
         if (!have_others_ended()) return told;
         tell_of_missing_members();
     }
@@ -107,7 +101,7 @@ bool TerminationDuty::have_others_ended() {
 bool TerminationDuty::is_awaited(const ClusterMember& member) const {
     if (member.has_terminated || member.id == core_.ctx.member_id) return false;
     const auto now_ns = core_.now_ns();
-    if (now_ns < core_.termination->deadline_ns || core_.is_in_snapshot_grace()) return true;
+    if (now_ns < pending_->deadline_ns || core_.is_in_snapshot_grace()) return true;
     const auto timeout_ns = core_.ctx.termination_timeout_ns;
     // One that keeps asking for votes has promised a later term, and may not follow this leader.
     const auto request = vote_request_ns_.find(member.id);
@@ -126,23 +120,23 @@ void TerminationDuty::tell_of_missing_members() {
 
 /// A service goes after its ack, which may still be unread; one that went without it is lost.
 void TerminationDuty::check_services_gone() {
-    if (!core_.is_control_drained) return;
-    for (const auto service_id : core_.termination->services_gone) {
+    if (!core_.is_control_drained()) return;
+    for (const auto service_id : pending_->services_gone) {
         if (core_.acks.has_ack_of(service_id)) continue;
         core_.terminate_unexpectedly(service_has_gone(service_id));
     }
 }
 
 void TerminationDuty::leave() {
-    const auto& termination = *core_.termination;
-    if (const auto* leader = find_member(core_.members, core_.leader_member_id);
-        leader != nullptr && core_.role == Role::follower) {
-        core_.send(*leader,
-                   msg::TerminationAck{.leadership_term_id = termination.leadership_term_id,
-                                       .log_position = termination.position,
-                                       .member_id = core_.ctx.member_id});
+    const auto& termination = *pending_;
+    if (const auto* leader = find_member(core_.members, core_.leader_id());
+        leader != nullptr && core_.role() == Role::follower) {
+        core_.send(*leader, msg::TerminationAck{.leadership_term_id = termination.term.value(),
+                                                .log_position = termination.position.value(),
+                                                .member_id = core_.ctx.member_id});
     }
-    core_.files.recording_log().commit_log_position(core_.leadership_term_id, termination.position);
+    core_.files.recording_log().commit_log_position(core_.term().value(),
+                                                    termination.position.value());
     core_.files.recording_log().force();
     core_.set_state(ModuleState::closed);
     throw AgentTermination("expected termination", true);

@@ -13,7 +13,9 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string_view>
+#include <vector>
 
 #include "tern/cluster/consensus/module_core.hpp"
 
@@ -25,21 +27,47 @@ class TerminationDuty {
   public:
     explicit TerminationDuty(ModuleCore& core) : core_(core) {}
 
+    [[nodiscard]] bool is_pending() const { return pending_.has_value(); }
+    [[nodiscard]] bool are_services_told() const { return pending_ && pending_->are_services_told; }
+    void cancel() { pending_.reset(); }
+    /// A request that arrived during an election may be from a leader that has been replaced.
+    void cancel_unless_of(rules::Term term) {
+        if (pending_ && pending_->term != term) cancel();
+    }
+
     /// Leader: at the present end of the log.
     void begin();
+    /// Leader: the other members' time to acknowledge counts from this moment.
+    void start_timeout(std::int64_t now_ns) {
+        pending_->deadline_ns = now_ns + core_.ctx.termination_timeout_ns;
+    }
+    /// Enters the state TERMINATING.
+    void stop_work();
     void on_ack(const wire::cluster::TerminationAck& ack);
     /// Leader: the member asks for votes in a later term.
     void on_vote_request(std::int32_t member_id) { vote_request_ns_[member_id] = core_.now_ns(); }
-    /// Follower.
-    void on_position(const wire::cluster::TerminationPosition& message);
+    /// Follower: returns whether the message is from its leader.
+    bool on_position(const wire::cluster::TerminationPosition& message);
     /// Follower: the log was applied up to there.
     [[nodiscard]] bool is_reached() const;
-    /// The final position is committed, and this member needs nobody else to reach it.
-    [[nodiscard]] bool is_irrevocable() const;
-    /// In state TERMINATING.
+    /// Whether the final position is within the committed log that this member can apply alone.
+    [[nodiscard]] bool is_irrevocable(rules::Position reachable) const {
+        return pending_ && reachable >= pending_->position;
+    }
+    /// In state TERMINATING, like the next.
+    void on_service_gone(std::int64_t id) { pending_->services_gone.push_back(id); }
     int work();
 
   private:
+    struct Pending {
+        rules::Term term;  // in which it was requested
+        rules::Position position;
+        std::int64_t deadline_ns = 0;  // for the other members
+        bool are_services_told = false;
+        bool are_services_done = false;
+        std::vector<std::int64_t> services_gone{};  // by id; each should have acknowledged
+    };
+
     int tell_others();
     [[nodiscard]] bool have_others_ended();
     [[nodiscard]] bool is_awaited(const ClusterMember& member) const;
@@ -48,6 +76,7 @@ class TerminationDuty {
     [[noreturn]] void leave();
 
     ModuleCore& core_;
+    std::optional<Pending> pending_;
     std::int64_t told_ns_ = 0;
     std::uint64_t members_position_sum_ = 0;  // changes whenever a lagging member makes progress
     std::int64_t progress_ns_ = 0;

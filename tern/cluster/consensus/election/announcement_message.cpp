@@ -13,37 +13,35 @@ rules::TermSpan term_span(std::int64_t term_id, std::int64_t base, std::int64_t 
 
 }  // namespace
 
-wire::cluster::NewLeadershipTerm make_announcement(const ModuleCore& core, std::int64_t log_term_id,
+wire::cluster::NewLeadershipTerm make_announcement(const ModuleCore& core, rules::Term log_term,
                                                    const LeaderPositions& positions) {
     const auto term = core.terms.term();
-    const auto* entry = log_term_id < term.value()
-                            ? core.files.recording_log().find_term(log_term_id + 1)
-                            : nullptr;
+    const auto* entry =
+        log_term < term ? core.files.recording_log().find_term(log_term.value() + 1) : nullptr;
     std::optional<rules::TermSpan> next;
     if (entry != nullptr) {
-        // An entry's checksum does not cover its end, so the following term's base is safer.
-        const auto end = core.base_of_term(entry->leadership_term_id + 1);
         next = term_span(entry->leadership_term_id, entry->term_base_log_position,
-                         end != kNullPosition ? end : entry->log_position);
+                         entry->log_position);
+        // An entry's checksum does not cover its end, so the following term's base is safer.
+        if (const auto end = core.base_of(rules::Term(next->term.value() + 1))) next->end = end;
     }
-    next =
-        rules::announce(rules::Term(log_term_id), next, term, rules::Position(positions.term_base),
-                        rules::Position(positions.log_position), core.is_electing)
-            .next;
-    return {.log_leadership_term_id = log_term_id,
+    next = rules::announce(log_term, next, term, positions.term_base, positions.log_position,
+                           core.is_electing())
+               .next;
+    return {.log_leadership_term_id = log_term.value(),
             .next_leadership_term_id = next ? next->term.value() : -1,
             .next_term_base_log_position = next ? next->base.value() : kNullPosition,
             .next_log_position = next && next->end ? next->end->value() : kNullPosition,
             .leadership_term_id = term.value(),
-            .term_base_log_position = positions.term_base,
-            .log_position = positions.log_position,
-            .leader_recording_id = core.log_recording_id,
+            .term_base_log_position = positions.term_base.value(),
+            .log_position = positions.log_position.value(),
+            .leader_recording_id = core.log_recording_id(),
             .timestamp = core.cluster_time(),
             .leader_member_id = core.ctx.member_id,
             .log_session_id = core.leader_log->publication()->session_id(),
             .app_version = core.ctx.app_version,
             .is_startup = wire::BooleanType::no,  // Clients may have outlived a restart.
-            .commit_position = positions.commit_position};
+            .commit_position = positions.commit_position.value()};
 }
 
 rules::Announcement read_announcement(const wire::cluster::NewLeadershipTerm& message) {

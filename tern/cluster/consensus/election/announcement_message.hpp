@@ -9,15 +9,15 @@
 namespace tern::cluster {
 
 struct LeaderPositions {
-    std::int64_t term_base;
-    std::int64_t log_position;
-    std::int64_t commit_position;
+    rules::Position term_base;
+    rules::Position log_position;
+    rules::Position commit_position;
 };
 
-/// What this leader announces to a member whose log ends in `log_term_id`. The leader's log
+/// What this leader announces to a member whose log ends in `log_term`. The leader's log
 /// publication must exist.
 [[nodiscard]] wire::cluster::NewLeadershipTerm make_announcement(const ModuleCore& core,
-                                                                 std::int64_t log_term_id,
+                                                                 rules::Term log_term,
                                                                  const LeaderPositions& positions);
 
 [[nodiscard]] rules::Announcement read_announcement(

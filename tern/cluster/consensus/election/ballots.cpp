@@ -13,13 +13,13 @@ namespace msg = wire::cluster;
 /// Durable before anybody hears of it.
 void Election::persist(rules::Term term) {
     if (planted(Fault::vote_not_durable)) return;
-    core_.files.node_state().propose_max(term.value(), log_position_,
+    core_.files.node_state().propose_max(term.value(), applied_.value(),
                                          core_.platform.clock.epoch_ms());
 }
 
 void Election::begin_canvass() {
     for (auto& member : core_.members) member.reset();
-    core_.own_member().update_position(log_leadership_term_id_, append_position_, core_.now_ns());
+    update_own_position(log_.term);
     following_.reset();
     ballot_.reset();
     core_.set_role(Role::follower);
@@ -27,9 +27,9 @@ void Election::begin_canvass() {
 }
 
 msg::CanvassPosition Election::canvass_position() const {
-    return {.log_leadership_term_id = log_leadership_term_id_,
-            .log_position = append_position_,
-            .leadership_term_id = term_id(),
+    return {.log_leadership_term_id = log_.term.value(),
+            .log_position = log_.position.value(),
+            .leadership_term_id = term().value(),
             .follower_member_id = core_.ctx.member_id,
             .protocol_version = kConsensusProtocolVersion};
 }
@@ -47,7 +47,7 @@ int Election::publish_canvass() {
 }
 
 int Election::canvass() {
-    if (truncation_position_ != kNullPosition) return truncate();
+    if (truncation_) return truncate();
     const int work = publish_canvass();
     if (work > 0) check_log_can_continue();
     if (!may_nominate()) return work;
@@ -63,14 +63,14 @@ bool Election::may_nominate() const {
     const auto& ctx = core_.ctx;
     if (ctx.appointed_leader_id != -1 && ctx.appointed_leader_id != ctx.member_id) return false;
     const auto now_ns = core_.now_ns();
-    if (core_.is_standing_aside() || !core_.standing.is_voter()) return false;
+    if (core_.elections.is_standing_aside(core_.now_ns()) || !core_.standing.is_voter())
+        return false;
     const auto& own = core_.own_member();
     if (is_unanimous_candidate(core_.members, own, closed_leader_id_)) return true;
-    const auto heard_ns = core_.time_of_last_leader_update_ns;
     const auto waiting_ns = core_.standing.waiting_since_ns().value_or(state_entry_ns_);
     const bool is_time = is_canvass_extended_
                              ? now_ns >= waiting_ns + ctx.startup_canvass_timeout_ns
-                             : !heard_ns || now_ns >= *heard_ns + ctx.leader_heartbeat_timeout_ns;
+                             : core_.elections.is_leader_overdue(now_ns);
     return is_time &&
            (is_quorum_candidate(core_.members, own) || planted(Fault::vote_for_shorter_log));
 }
@@ -108,8 +108,8 @@ int Election::request_votes() {
     for (auto& member : core_.members) {
         if (ballot_->is_asked(index_of(member))) continue;
         const bool is_sent =
-            core_.send(member, msg::RequestVote{.log_leadership_term_id = log_leadership_term_id_,
-                                                .log_position = append_position_,
+            core_.send(member, msg::RequestVote{.log_leadership_term_id = log_.term.value(),
+                                                .log_position = log_.position.value(),
                                                 .candidate_term_id = ballot_->term().value(),
                                                 .candidate_member_id = core_.ctx.member_id,
                                                 .protocol_version = kConsensusProtocolVersion});
@@ -150,8 +150,8 @@ int Election::follower_ballot() {
 
 void Election::vote(const ClusterMember& candidate, const msg::RequestVote& request, bool yes) {
     core_.send(candidate, msg::Vote{.candidate_term_id = request.candidate_term_id,
-                                    .log_leadership_term_id = log_leadership_term_id_,
-                                    .log_position = append_position_,
+                                    .log_leadership_term_id = log_.term.value(),
+                                    .log_position = log_.position.value(),
                                     .candidate_member_id = request.candidate_member_id,
                                     .follower_member_id = core_.ctx.member_id,
                                     .vote = wire::boolean_type(yes)});
@@ -159,35 +159,32 @@ void Election::vote(const ClusterMember& candidate, const msg::RequestVote& requ
 
 void Election::on_request_vote(const ClusterMember& candidate, const msg::RequestVote& request) {
     // Where the log ends is not known then.
-    if (state_ == ElectionState::init || truncation_position_ != kNullPosition) return;
+    if (state_ == ElectionState::init || truncation_) return;
     const rules::Term term(request.candidate_term_id);
     if (planted(Fault::vote_twice_in_a_term) && term <= core_.terms.candidate_term()) {
         core_.terms = {rules::Term(term.value() - 1), rules::Term(term.value() - 1)};
     }
     auto theirs = rules::LogEnd{rules::Term(request.log_leadership_term_id),
                                 rules::Position(request.log_position)};
-    if (planted(Fault::longer_log_wins)) theirs.term = log_end().term;
-    if (planted(Fault::vote_for_shorter_log)) theirs = log_end();
+    if (planted(Fault::longer_log_wins)) theirs.term = log_.term;
+    if (planted(Fault::vote_for_shorter_log)) theirs = log_;
     if (!core_.standing.may_vote_for(theirs)) return;
     const bool is_free = state_ == ElectionState::canvass || state_ == ElectionState::nominate ||
                          state_ == ElectionState::candidate_ballot ||
                          state_ == ElectionState::follower_ballot;
-    switch (core_.terms.on_vote_request(term, theirs, log_end(), is_free, persister())) {
+    switch (core_.terms.on_vote_request(term, theirs, log_, is_free, persister())) {
         case rules::Verdict::stale:
-            return vote(
-                candidate, request,
-                core_.voted_term_id == term.value() && core_.voted_member_id == candidate.id);
+            return vote(candidate, request, core_.elections.has_voted_for(term, candidate.id));
         case rules::Verdict::refuse:
             // A leader that has stepped down has the longest log, and its refusal would lose the
             // ballot.
-            if (!core_.is_standing_aside()) vote(candidate, request, false);
-            if (is_leading()) answer(candidate, request.log_leadership_term_id);
+            if (!core_.elections.is_standing_aside(core_.now_ns())) vote(candidate, request, false);
+            if (is_leading()) answer(candidate, rules::Term(request.log_leadership_term_id));
             return;
         case rules::Verdict::ignore:
             return;
         case rules::Verdict::grant:
-            core_.voted_term_id = term.value();
-            core_.voted_member_id = candidate.id;
+            core_.elections.on_vote(term, candidate.id);
             vote(candidate, request, true);
             ballot_.reset();
             core_.set_role(Role::follower);
@@ -216,15 +213,14 @@ void Election::on_canvass_position(ClusterMember& member, const msg::CanvassPosi
     // It may not have heard what was said before it began to canvass.
     if (is_first && state_ == ElectionState::canvass) core_.send(member, canvass_position());
     if (!is_leading()) return;
-    if (message.log_leadership_term_id > term_id()) {
-        return restart("potential new election in progress");
+    const rules::LogEnd theirs{rules::Term(message.log_leadership_term_id),
+                               rules::Position(message.log_position)};
+    if (theirs.term > term()) return restart("potential new election in progress");
+    if (rules::Term(message.leadership_term_id) == term()) {
+        member.progress.on_log_end(std::min(theirs.position, log_.position),
+                                   match_limit(theirs.term));
     }
-    if (message.leadership_term_id == term_id()) {
-        member.progress.on_log_end(
-            rules::Position(std::min(message.log_position, append_position_)),
-            match_limit(message.log_leadership_term_id));
-    }
-    answer(member, message.log_leadership_term_id);
+    answer(member, theirs.term);
 }
 
 }  // namespace tern::cluster

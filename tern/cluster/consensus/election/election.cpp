@@ -25,24 +25,21 @@ Election::Election(ModuleCore& core, Parts parts, std::optional<RecoveryPlan> pl
       is_canvass_extended_(is_node_startup_),
       closed_leader_id_(closed_leader_id),
       init_step_(plan ? InitStep::stand : InitStep::withdraw),
-      log_position_(core.commit_position),
-      append_position_(core.append_position().value_or(core.commit_position)),
-      log_leadership_term_id_(core.leadership_term_id),
-      initial_log_leadership_term_id_(core.leadership_term_id),
-      initial_term_base_log_position_(0) {
+      applied_(core.commit_position()),
+      log_{core.term(), core.append_position().value_or(applied_)},
+      initial_term_(core.term()),
+      initial_term_base_(core.base_of(core.term()).value_or(rules::Position(0))) {
     if (plan) {
         adopt(*plan);
-        initial_log_leadership_term_id_ = plan_.last_leadership_term_id;
-        initial_term_base_log_position_ = plan_.last_term_base_log_position;
+        initial_term_ = log_.term;
+        initial_term_base_ = rules::Position(plan_.last_term_base_log_position);
         check_log_channel();
-    } else if (const auto* term = core.files.recording_log().find_term(core.leadership_term_id)) {
-        initial_term_base_log_position_ = term->term_base_log_position;
     }
     if (!is_node_startup_ && core_.is_single_member()) {
-        retry_ns_ = core_.now_ns() + core_.election_delay.next(core_.now_ns());
+        retry_ns_ = core_.now_ns() + core_.elections.next_retry_delay_ns(core_.now_ns());
     }
     parts_.reader.set_on_new_term([this](const auto& event) { on_new_term(event); });
-    core_.is_electing = true;
+    core_.set_electing(true);
     core_.set_role(Role::follower);
     core_.counters.at(ModuleCounter::election_count).increment();
     core_.counters.set(ModuleCounter::election_state, static_cast<std::int64_t>(state_));
@@ -52,13 +49,13 @@ Election::Election(ModuleCore& core, Parts parts, std::optional<RecoveryPlan> pl
 Election::~Election() {
     if (request_id_ != -1) core_.archive->abandon(request_id_);
     parts_.reader.set_on_new_term({});
-    core_.is_electing = false;
+    core_.set_electing(false);
 }
 
 void Election::adopt(const RecoveryPlan& plan) {
     plan_ = plan;
-    append_position_ = plan_.appended_log_position;
-    log_leadership_term_id_ = plan_.last_leadership_term_id;
+    log_ = {rules::Term(plan_.last_leadership_term_id),
+            rules::Position(plan_.appended_log_position)};
 }
 
 void Election::set_state(ElectionState next, std::string_view reason) {
@@ -67,15 +64,16 @@ void Election::set_state(ElectionState next, std::string_view reason) {
     if (state_ == ElectionState::canvass) is_canvass_extended_ = false;
     const auto before = std::exchange(state_, next);
     const auto followed_id = following_ ? following_->leader->id : -1;
+    const auto catchup_position = following_ ? following_->catchup_join_position : std::nullopt;
     core_.events.on_change(
         before, next,
-        {.leader_id = core_.role == Role::leader ? core_.ctx.member_id : followed_id,
-         .candidate_term_id = candidate_term_id(),
-         .leadership_term_id = term_id(),
-         .log_position = log_position_,
-         .log_leadership_term_id = log_leadership_term_id_,
-         .append_position = append_position_,
-         .catchup_position = following_ ? following_->catchup_join_position : kNullPosition,
+        {.leader_id = core_.role() == Role::leader ? core_.ctx.member_id : followed_id,
+         .candidate_term_id = core_.terms.candidate_term().value(),
+         .leadership_term_id = term().value(),
+         .log_position = applied_.value(),
+         .log_leadership_term_id = log_.term.value(),
+         .append_position = log_.position.value(),
+         .catchup_position = catchup_position ? catchup_position->value() : kNullPosition,
          .reason = reason});
     state_entry_ns_ = next_due_ns_ = core_.now_ns();
     core_.counters.set(ModuleCounter::election_state, static_cast<std::int64_t>(next));
@@ -125,29 +123,27 @@ int Election::do_work() {
 
 std::optional<LogProgress> Election::progress() const {
     // A follower's work ends at its leader's position, not at the end of the current step.
-    const auto leader_position =
-        following_ ? std::max(following_->catchup_join_position, core_.notified_commit_position())
-                   : 0;
+    const auto leader_position = following_ ? this->leader_position().value() : 0;
     if (replay_) {
         return {{"replaying the log", replay_->position(),
                  std::max(replay_->stop_position(), leader_position)}};
     }
     if (following_ && following_->replication) {
         return {{"fetching the leader's log",
-                 std::max(append_position_, following_->replication->position()),
+                 std::max(log_.position.value(), following_->replication->position()),
                  std::max(following_->step.stop.value(), leader_position)}};
     }
     if (state_ != ElectionState::follower_catchup) return std::nullopt;
-    return {{"catching up with the leader", core_.commit_position, leader_position}};
+    return {{"catching up with the leader", core_.commit_position().value(), leader_position}};
 }
 
 /// After a pause, so that a lasting fault does not spin.
 void Election::on_error(const std::exception& error) {
     core_.errors.report(error);
-    log_position_ = core_.commit_position;
+    applied_ = core_.commit_position();
     set_state(ElectionState::init, error.what());
     init_step_ = InitStep::withdraw;
-    retry_ns_ = core_.now_ns() + core_.election_delay.next(core_.now_ns());
+    retry_ns_ = core_.now_ns() + core_.elections.next_retry_delay_ns(core_.now_ns());
 }
 
 /// Nothing has failed, but somebody else leads, or may soon.
@@ -157,7 +153,7 @@ void Election::restart(const std::string& reason) {
 }
 
 void Election::begin_anew(std::string_view reason) {
-    log_position_ = core_.commit_position;
+    applied_ = core_.commit_position();
     set_state(ElectionState::init, reason);
     init_step_ = InitStep::withdraw;
 }
@@ -198,11 +194,48 @@ bool Election::is_due(std::int64_t interval_ns) {
 
 /// A term met in the log belongs into recording.log, whatever was lost of that.
 void Election::on_new_term(const msg::NewLeadershipTermEvent& event) {
+    const rules::Term term(event.leadership_term_id);
+    record_term({term, rules::Position(event.term_base_log_position), std::nullopt},
+                event.timestamp);
+    applied_ = rules::Position(event.log_position);
+    log_.term = std::max(log_.term, term);
+}
+
+void Election::record_term(const rules::TermSpan& span, std::int64_t timestamp) {
     core_.files.recording_log().ensure_coherent(
-        core_.log_recording_id, initial_log_leadership_term_id_, initial_term_base_log_position_,
-        event.leadership_term_id, event.term_base_log_position, kNullPosition, event.timestamp);
-    log_position_ = event.log_position;
-    log_leadership_term_id_ = std::max(log_leadership_term_id_, event.leadership_term_id);
+        core_.log_recording_id(), initial_term_.value(), initial_term_base_.value(),
+        span.term.value(), span.base.value(), span.end ? span.end->value() : kNullPosition,
+        timestamp);
+}
+
+void Election::update_own_position(rules::Term term) {
+    core_.own_member().update_position(term.value(), log_.position.value(), core_.now_ns());
+}
+
+void Election::begin_recording(const std::string& channel, std::int32_t session_id,
+                               archive::SourceLocation source) {
+    const auto* last = core_.files.recording_log().find_last_term();
+    core_.recording.emplace(*core_.aeron, *core_.archive);
+    core_.recording->begin(
+        {.channel = with_cluster_alias(channel, core_.ctx.cluster_id),
+         .stream_id = core_.ctx.log_stream_id,
+         .session_id = session_id,
+         .source = source,
+         .recording_id = last == nullptr ? core_.log_recording_id() : last->recording_id,
+         .position = applied_.value()});
+}
+
+void Election::begin_join(const std::string& channel, std::int32_t session_id, bool is_startup) {
+    core_.join.begin({.log_position = applied_.value(),
+                      .max_log_position = INT64_MAX,
+                      .member_id = core_.ctx.member_id,
+                      .log_session_id = session_id,
+                      .log_stream_id = core_.ctx.log_stream_id,
+                      .is_startup = wire::boolean_type(is_startup),
+                      .role = static_cast<std::int32_t>(core_.role()),
+                      .is_standby = wire::BooleanType::no,
+                      .log_channel = {}},
+                     channel);
 }
 
 // --- INIT: withdraw from what was, find out where the log ends
@@ -239,8 +272,9 @@ int Election::withdraw() {
     ballot_.reset();
     query_.reset();
     is_joining_ = false;
-    truncation_position_ = kNullPosition;
-    if (core_.leader_log) core_.leader_log->close();
+    truncation_.reset();
+    core_.leader_log.reset();
+    parts_.follower.reset();
     core_.follower_log.reset();
     const std::int64_t subscription_id =
         core_.recording ? core_.recording->subscription_id() : std::int64_t{-1};
@@ -248,8 +282,8 @@ int Election::withdraw() {
     if (request_id_ != -1) core_.archive->abandon(std::exchange(request_id_, -1));
     if (subscription_id != -1) {
         request_id_ = core_.archive->stop_recording(subscription_id);
-    } else if (core_.log_recording_id != -1) {
-        request_id_ = core_.archive->stop_recording_by_identity(core_.log_recording_id);
+    } else if (core_.log_recording_id() != -1) {
+        request_id_ = core_.archive->stop_recording_by_identity(core_.log_recording_id());
     }
     init_step_ = InitStep::await_recording_stopped;
     return 1;
@@ -264,9 +298,9 @@ int Election::await_recording_stopped() {
             core_.errors.event("failed to stop log recording: " + outcome->message);
         }
     }
-    if (core_.log_recording_id != -1) {
+    if (core_.log_recording_id() != -1) {
         query_.emplace(*core_.archive, core_.files.recording_log(), core_.ctx.service_count,
-                       core_.log_recording_id,
+                       core_.log_recording_id(),
                        core_.now_ns() + core_.ctx.leader_heartbeat_timeout_ns);
     }
     init_step_ = InitStep::await_plan;
@@ -277,7 +311,7 @@ int Election::await_plan() {
     if (query_) {
         if (!query_->poll(core_.now_ns())) return 0;
         adopt(query_->plan());
-        if (query_->extent()) append_position_ = query_->extent()->stop_position;
+        if (query_->extent()) log_.position = rules::Position(query_->extent()->stop_position);
         query_.reset();
         core_.restore_uncommitted();
     }
@@ -286,8 +320,8 @@ int Election::await_plan() {
 }
 
 int Election::await_counter_gone() {
-    if (core_.log_recording_id != -1 &&
-        RecordingCounter::is_recording(core_.aeron->counters_reader(), core_.log_recording_id,
+    if (core_.log_recording_id() != -1 &&
+        RecordingCounter::is_recording(core_.aeron->counters_reader(), core_.log_recording_id(),
                                        core_.archive->archive_id())) {
         check_deadline("the log recording to stop");
         return 0;
@@ -299,27 +333,25 @@ int Election::await_counter_gone() {
 void Election::stand() {
     if (!core_.is_single_member()) return begin_canvass();
     // Nobody's vote is needed; the term is durable all the same.
-    const bool is_reused = planted(Fault::term_led_twice) && candidate_term_id() >= 0;
+    const bool is_reused =
+        planted(Fault::term_led_twice) && core_.terms.candidate_term() >= rules::Term(0);
     if (!is_reused) core_.terms.nominate(persister());
     begin_leading();
 }
 
 void Election::complete() {
-    // A request that arrived during the election may be from a leader that has been replaced.
-    if (core_.termination && core_.termination->leadership_term_id != term_id()) {
-        core_.termination.reset();
-    }
-    core_.set_leadership_term_id(term_id());
-    core_.sessions.set_leadership(term_id(), core_.leader_member_id,
+    parts_.termination.cancel_unless_of(term());
+    core_.set_term(term());
+    core_.sessions.set_leadership(term().value(), core_.leader_id(),
                                   encode_ingress_endpoints(core_.members));
     core_.counters.set(ModuleCounter::node_control_toggle,
                        static_cast<std::int64_t>(NodeControlToggle::neutral));
-    core_.advance_commit_position(log_position_);
-    core_.terms.on_commit_position(rules::Position(log_position_));
-    core_.standing.update(log_end(), core_.committed_log());
+    core_.advance_commit_position(applied_);
+    core_.terms.on_commit_position(applied_);
+    core_.standing.update(log_, core_.committed_log());
     parts_.ingress.connect();
     set_state(ElectionState::closed);
-    if (core_.ctx.on_elected) core_.ctx.on_elected(core_.role, term_id());
+    if (core_.ctx.on_elected) core_.ctx.on_elected(core_.role(), term().value());
 }
 
 }  // namespace tern::cluster

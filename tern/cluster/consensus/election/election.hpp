@@ -33,6 +33,7 @@
 #include "tern/cluster/consensus/recovery_plan_query.hpp"
 #include "tern/cluster/consensus/rules/announcement.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
+#include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
 
@@ -42,8 +43,9 @@ class Election {
     struct Parts {
         Ingress& ingress;
         LogReader& reader;
-        Follower& follower;
+        std::optional<Follower>& follower;  ///< The election creates and destroys it.
         CatchupReplays& catchups;
+        TerminationDuty& termination;
     };
     /// `plan`: of recovery for the first election of this life, where nothing has to be undone;
     /// empty for later ones, which find out.
@@ -68,9 +70,8 @@ class Election {
     void on_recording_signal(const archive::RecordingSignal& signal);
     /// Where this member's log ends; empty while that is being determined or changed.
     [[nodiscard]] std::optional<rules::LogEnd> known_log_end() const {
-        const bool is_known =
-            state_ != ElectionState::init && truncation_position_ == kNullPosition;
-        return is_known ? std::optional(log_end()) : std::nullopt;
+        const bool is_known = state_ != ElectionState::init && !truncation_;
+        return is_known ? std::optional(log_) : std::nullopt;
     }
     /// Nullopt unless it waits for a part of the log.
     [[nodiscard]] std::optional<LogProgress> progress() const;
@@ -112,7 +113,7 @@ class Election {
     // Leader.
     void begin_leading();
     void count_votes();
-    [[nodiscard]] rules::Position match_limit(std::int64_t log_term_id) const;
+    [[nodiscard]] rules::Position match_limit(rules::Term log_term) const;
     [[nodiscard]] bool is_leading() const noexcept;
     void begin_leader_log();
     int leader_log_replication();
@@ -120,9 +121,9 @@ class Election {
     int leader_init();
     int leader_ready();
     int announce();
-    void answer(const ClusterMember& member, std::int64_t log_term_id);
-    [[nodiscard]] wire::cluster::NewLeadershipTerm announcement(std::int64_t log_term_id) const;
-    [[nodiscard]] std::int64_t counted_quorum() const;
+    void answer(const ClusterMember& member, rules::Term log_term);
+    [[nodiscard]] wire::cluster::NewLeadershipTerm announcement(rules::Term log_term) const;
+    [[nodiscard]] rules::Position counted_quorum() const;
     [[nodiscard]] bool is_replication_stalled();
     void write_row();
     void complete_as_leader();
@@ -130,9 +131,11 @@ class Election {
     // Follower.
     void begin_following(ClusterMember& leader, const wire::cluster::NewLeadershipTerm& message);
     [[nodiscard]] bool is_leader_silent() const;
+    /// How far this member has to get, as far as it knows.
+    [[nodiscard]] rules::Position leader_position() const;
     void check_log_can_continue();
-    void check_truncation(std::int64_t position) const;
-    void begin_truncation(std::int64_t position);
+    void check_truncation(rules::Position position) const;
+    void begin_truncation(rules::Position position);
     int truncate();
     int follower_log_replication();
     void end_replication();
@@ -146,22 +149,23 @@ class Election {
     void begin_follower_log();
     bool restart_if_log_has_ended();
     bool join_follower_log();
-    [[nodiscard]] std::int64_t recorded_position() const;
+    [[nodiscard]] rules::Position recorded_position() const;
     int report_append_position();
-    void complete_as_follower();
 
     /// The term that this member leads or follows, or the last one that it did.
-    [[nodiscard]] std::int64_t term_id() const { return core_.terms.term().value(); }
-    [[nodiscard]] std::int64_t candidate_term_id() const {
-        return core_.terms.candidate_term().value();
-    }
-    [[nodiscard]] rules::LogEnd log_end() const {
-        return {rules::Term(log_leadership_term_id_), rules::Position(append_position_)};
-    }
+    [[nodiscard]] rules::Term term() const { return core_.terms.term(); }
     [[nodiscard]] std::size_t index_of(const ClusterMember& member) const {
         return static_cast<std::size_t>(&member - core_.members.data());
     }
 
+    /// Adds the term to recording.log, together with any that are missing before it.
+    void record_term(const rules::TermSpan& span, std::int64_t timestamp);
+    /// Makes the archive record the log that this member leads or follows.
+    void begin_recording(const std::string& channel, std::int32_t session_id,
+                         archive::SourceLocation source);
+    /// Makes the services read it, in this member's role.
+    void begin_join(const std::string& channel, std::int32_t session_id, bool is_startup);
+    void update_own_position(rules::Term term);
     void complete();
     void restart(const std::string& reason);
     void begin_anew(std::string_view reason);
@@ -188,23 +192,22 @@ class Election {
     bool has_lost_ballot_ = false;
 
     RecoveryPlan plan_;
-    std::int64_t log_position_;  // committed or replayed so far
-    std::int64_t append_position_;
-    std::int64_t log_leadership_term_id_;  // of recording.log's last row
-    std::int64_t initial_log_leadership_term_id_;
-    std::int64_t initial_term_base_log_position_;
+    rules::Position applied_;  // committed or replayed so far
+    rules::LogEnd log_;
+    rules::Term initial_term_;  // the term of the log's end when the election began
+    rules::Position initial_term_base_;
 
     std::int64_t request_id_ = -1;
     std::optional<RecoveryPlanQuery> query_;
     std::unique_ptr<LogReplay> replay_;
     bool is_joining_ = false;
-    std::int64_t reported_ns_ = INT64_MIN;  // of the append position; INT64_MIN: it is news
-    std::int64_t truncation_position_ = kNullPosition;  // while the archive cuts the log
+    std::int64_t reported_ns_ = INT64_MIN;       // of the append position; INT64_MIN: it is news
+    std::optional<rules::Position> truncation_;  // while the archive truncates the log there
 
     // Each of these exists only while this member has that role.
     struct Leading {
         StallDetector stall;  // while a quorum fetches this leader's log
-        std::int64_t announced_commit_position = kNullPosition;
+        std::optional<rules::Position> announced_commit_position{};
     };
     struct Following {
         ClusterMember* leader;
@@ -212,7 +215,8 @@ class Election {
         std::int32_t session_id;
         bool is_startup;
         std::int64_t heard_ns;
-        std::int64_t catchup_join_position;  // -1 if the log reaches the leader's position
+        std::optional<rules::Position>
+            catchup_join_position;  // empty if the log reaches the leader's position
         rules::FollowStep step;
         std::unique_ptr<LogReplication> replication{};
     };

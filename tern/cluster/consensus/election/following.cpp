@@ -18,20 +18,19 @@ namespace msg = wire::cluster;
 void Election::on_new_leadership_term(ClusterMember& leader,
                                       const msg::NewLeadershipTerm& message) {
     if (leader.id == closed_leader_id_) closed_leader_id_ = -1;
-    const auto leader_term_id = message.leadership_term_id;
+    const rules::Term leader_term(message.leadership_term_id);
     const bool is_in_ballot =
         state_ == ElectionState::follower_ballot || state_ == ElectionState::candidate_ballot;
-    if (state_ == ElectionState::init || state_ == ElectionState::nominate ||
-        truncation_position_ != kNullPosition ||
-        (is_in_ballot && leader_term_id != candidate_term_id())) {
+    if (state_ == ElectionState::init || state_ == ElectionState::nominate || truncation_ ||
+        (is_in_ballot && leader_term != core_.terms.candidate_term())) {
         return;
     }
     if (state_ != ElectionState::canvass && !is_in_ballot) {  // it leads or follows already
-        if (leader_term_id > term_id()) {
+        if (leader_term > term()) {
             return restart(fmt::format("new leader detected: memberId={} leadershipTermId={}",
-                                       leader.id, leader_term_id));
+                                       leader.id, leader_term));
         }
-        if (following_ && following_->leader == &leader && leader_term_id == term_id()) {
+        if (following_ && following_->leader == &leader && leader_term == term()) {
             following_->heard_ns = core_.now_ns();
             core_.terms.on_commit_position(rules::Position(message.commit_position));
         }
@@ -39,8 +38,8 @@ void Election::on_new_leadership_term(ClusterMember& leader,
     }
     const bool is_weakened =
         planted(Fault::older_leader_followed) ||
-        (planted(Fault::own_term_forgotten) && leader_term_id >= core_.voted_term_id);
-    if (!core_.terms.may_follow(rules::Term(leader_term_id)) && !is_weakened) {
+        (planted(Fault::own_term_forgotten) && leader_term >= core_.elections.voted_term());
+    if (!core_.terms.may_follow(leader_term) && !is_weakened) {
         // Its followers would commit what a later leader may already have cut: it has to stand
         // anew.
         if (state_ == ElectionState::canvass) begin_nomination(0);
@@ -53,7 +52,7 @@ void Election::on_commit_position(const msg::CommitPosition& message) {
     if (following_ && message.leader_member_id == following_->leader->id) {
         following_->heard_ns = core_.now_ns();
         core_.terms.on_commit_position(rules::Position(message.log_position));
-    } else if (message.leadership_term_id > term_id() &&
+    } else if (rules::Term(message.leadership_term_id) > term() &&
                message.leader_member_id != core_.ctx.member_id && is_leading()) {
         restart(
             fmt::format("new leader detected due to commit position: memberId={} "
@@ -67,6 +66,11 @@ bool Election::is_leader_silent() const {
            !planted(Fault::dead_leader_awaited);
 }
 
+rules::Position Election::leader_position() const {
+    return std::max(following_->catchup_join_position.value_or(rules::Position(0)),
+                    core_.terms.notified_commit_position());
+}
+
 void Election::on_recording_signal(const archive::RecordingSignal& signal) {
     if (following_ && following_->replication) following_->replication->on_signal(signal);
 }
@@ -74,18 +78,18 @@ void Election::on_recording_signal(const archive::RecordingSignal& signal) {
 /// What the leader says of the term after this log's last one tells what is missing, or too much.
 void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTerm& message) {
     check_log_can_continue();
-    if (message.log_leadership_term_id != log_leadership_term_id_) {
+    if (rules::Term(message.log_leadership_term_id) != log_.term) {
         // It has not answered for this log yet: ask.
         begin_canvass();
         core_.send(leader, canvass_position());
         return;
     }
     const auto announced = read_announcement(message);
-    auto own = log_end();
+    auto own = log_;
     if (planted(Fault::leaders_term_cut)) own.term = rules::Term(-1);
     if (const auto position = rules::truncation(announced, own);
         position && !planted(Fault::truncation_skipped)) {
-        return begin_truncation(position->value());
+        return begin_truncation(*position);
     }
     const auto notified_before = core_.terms.notified_commit_position();
     core_.terms.follow(announced.term, [&](rules::Term term) {
@@ -99,12 +103,11 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
                            .session_id = message.log_session_id,
                            .is_startup = wire::is_true(message.is_startup),
                            .heard_ns = core_.now_ns(),
-                           .catchup_join_position = append_position_ < message.log_position
-                                                        ? message.log_position
-                                                        : kNullPosition,
-                           .step = rules::next_step(announced, log_end())};
-    core_.leader_member_id = leader.id;
-    core_.set_role(Role::follower);
+                           .catchup_join_position = log_.position < announced.log_position
+                                                        ? std::optional(announced.log_position)
+                                                        : std::nullopt,
+                           .step = rules::next_step(announced, log_)};
+    core_.set_leader(leader.id);
     switch (following_->step.kind) {
         case rules::FollowStep::Kind::replay:
             return set_state(ElectionState::follower_replay);
@@ -119,7 +122,7 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
             throw Error(
                 fmt::format("invalid newLeadershipTerm - this.appendPosition={} < "
                             "termBaseLogPosition={} and nextLeadershipTermId=-1",
-                            append_position_, message.term_base_log_position));
+                            log_.position, message.term_base_log_position));
     }
 }
 
@@ -130,19 +133,19 @@ void Election::check_log_can_continue() {
                peer.identity == core_.standing.state().identity;
     });
     if (leader == nullptr || planted(Fault::snapshot_not_installed)) return;
-    if (is_before_log_of(*leader, log_end())) {
+    if (is_before_log_of(*leader, log_)) {
         core_.standing.set_pending(PendingInstall::snapshot);
         throw RestartNeeded(fmt::format(
             "its log ends at position {}, and the leader's begins at {}. It will copy a snapshot "
             "from the other members",
-            append_position_, leader->log.start_position));
+            log_.position, leader->log.start_position));
     }
-    const auto start_position = core_.log_extent.get().start_position;
-    if (start_position > core_.commit_position &&
+    const rules::Position start_position(core_.log_extent.get().start_position);
+    if (start_position > core_.commit_position() &&
         leader->testimony.office == rules::Office::leader) {
         throw DamagedData(fmt::format(
             "the log begins at position {}, but the services have only got as far as {}",
-            start_position, core_.commit_position));
+            start_position, core_.commit_position()));
     }
 }
 
@@ -150,9 +153,9 @@ void Election::check_log_can_continue() {
 
 /// Not below a snapshot, which only has what was committed; nor below what this member's services
 /// have applied, which cannot take it back, but start again without it.
-void Election::check_truncation(std::int64_t position) const {
+void Election::check_truncation(rules::Position position) const {
     const auto snapshots = core_.files.recording_log().latest_snapshots(core_.ctx.service_count);
-    if (!snapshots.empty() && position < snapshots.front().log_position) {
+    if (!snapshots.empty() && position.value() < snapshots.front().log_position) {
         throw fatal_error(fmt::format(
             "the leader's log has other entries from position {} on, but this member has a "
             "snapshot at {}: the other members have lost committed entries. Restore their "
@@ -165,36 +168,34 @@ void Election::check_truncation(std::int64_t position) const {
             "the leader's log has other entries from position {} on, but this member knows that "
             "its own log is committed up to {}. The other members have lost committed entries, and "
             "nothing was truncated here. To keep this log, stop all members, run `tern "
-            "cluster-tool "
-            "{} recover --accept-loss`, and start the others with empty directories. To give it "
-            "up, "
-            "move this member's cluster and archive directories away",
+            "cluster-tool {} recover --accept-loss`, and start the others with empty directories. "
+            "To give it up, move this member's cluster and archive directories away",
             position, committed, core_.files.directory()));
     }
-    if (position < core_.commit_position) {
+    if (position < core_.commit_position()) {
         throw fatal_error(
             fmt::format("the leader's log has other entries from position {} on, which this member "
                         "has applied up to {}: restart the member",
-                        position, core_.commit_position));
+                        position, core_.commit_position()));
     }
 }
 
-void Election::begin_truncation(std::int64_t position) {
+void Election::begin_truncation(rules::Position position) {
     check_truncation(position);
     core_.errors.event(fmt::format(
         "Truncating Cluster Log - memberId={} this.logLeadershipTermId={} this.appendPosition={} "
         "newPosition={}",
-        core_.ctx.member_id, log_leadership_term_id_, append_position_, position));
+        core_.ctx.member_id, log_.term, log_.position, position));
     core_.events.tell(ClusterEvent::truncate_log_entry, [&] {
         return fmt::format(
             "state={} logLeadershipTermId={} leadershipTermId={} candidateTermId={} "
             "commitPosition={} logPosition={} appendPosition={} oldPosition={} newPosition={}",
-            to_string(state_), log_leadership_term_id_, term_id(), candidate_term_id(),
-            core_.commit_position, log_position_, append_position_, append_position_, position);
+            to_string(state_), log_.term, term(), core_.terms.candidate_term(),
+            core_.commit_position(), applied_, log_.position, log_.position, position);
     });
     begin_canvass();
-    truncation_position_ = position;
-    request_id_ = core_.archive->truncate_recording(core_.log_recording_id, position);
+    truncation_ = position;
+    request_id_ = core_.archive->truncate_recording(core_.log_recording_id(), position.value());
 }
 
 int Election::truncate() {
@@ -203,8 +204,8 @@ int Election::truncate() {
     request_id_ = -1;
     if (!outcome->ok()) throw archive_refusal("failed to truncate the log", *outcome);
     if (!planted(Fault::truncation_keeps_row))
-        core_.files.recording_log().cut(truncation_position_);
-    append_position_ = std::exchange(truncation_position_, kNullPosition);
+        core_.files.recording_log().cut(truncation_->value());
+    log_.position = *std::exchange(truncation_, std::nullopt);
     begin_canvass();
     next_due_ns_ = core_.now_ns();
     return 1;
@@ -214,31 +215,29 @@ int Election::truncate() {
 
 int Election::follower_log_replication() {
     if (following_->replication == nullptr) {
-        if (append_position_ >= following_->step.stop.value()) {
+        if (log_.position >= following_->step.stop) {
             end_replication();
             return 1;
         }
         following_->replication =
             std::make_unique<LogReplication>(core_, *following_->leader, following_->recording_id,
-                                             append_position_, following_->step.stop.value());
+                                             log_.position.value(), following_->step.stop.value());
         return 1;
     }
     const bool has_ended = following_->replication->poll();
-    if (following_->replication->position() != kNullPosition && core_.log_recording_id == -1) {
+    if (following_->replication->position() != kNullPosition && core_.log_recording_id() == -1) {
         // A log without a row is not found again: the row comes before anybody counts the log.
-        core_.log_recording_id = following_->replication->recording_id();
-        core_.files.recording_log().ensure_coherent(
-            core_.log_recording_id, initial_log_leadership_term_id_,
-            initial_term_base_log_position_, following_->step.term.value(),
-            following_->step.base.value_or(rules::Position(0)).value(), kNullPosition,
-            core_.cluster_time());
+        core_.set_log_recording_id(following_->replication->recording_id());
+        record_term({following_->step.term, following_->step.base.value_or(rules::Position(0)),
+                     std::nullopt},
+                    core_.cluster_time());
     }
-    if (following_->replication->position() > append_position_) {
-        append_position_ = following_->replication->position();
+    if (const rules::Position copied(following_->replication->position()); copied > log_.position) {
+        log_.position = copied;
         reported_ns_ = INT64_MIN;
     }
     const int reported = report_append_position();
-    if (has_ended && core_.notified_commit_position() >= append_position_) {
+    if (has_ended && core_.terms.notified_commit_position() >= log_.position) {
         end_replication();
         return 1;
     }
@@ -255,20 +254,17 @@ void Election::end_replication() {
         return fmt::format(
             "purpose=ELECTION channel={} srcRecordingId={} dstRecordingId={} position={} "
             "hasSynced={}",
-            following_->leader->endpoints.archive, following_->recording_id, core_.log_recording_id,
-            append_position_, append_position_ >= following_->step.stop.value());
+            following_->leader->endpoints.archive, following_->recording_id,
+            core_.log_recording_id(), log_.position, log_.position >= following_->step.stop);
     });
     following_->replication.reset();
-    const bool is_whole = append_position_ >= following_->step.stop.value();
-    const auto base =
-        following_->step.base ? following_->step.base->value() : initial_term_base_log_position_;
-    core_.files.recording_log().ensure_coherent(
-        core_.log_recording_id, initial_log_leadership_term_id_, initial_term_base_log_position_,
-        following_->step.term.value(), base,
-        is_whole ? following_->step.stop.value() : kNullPosition, core_.cluster_time());
-    log_leadership_term_id_ = std::max(log_leadership_term_id_, following_->step.term.value());
+    const auto& step = following_->step;
+    record_term({step.term, step.base.value_or(initial_term_base_),
+                 log_.position >= step.stop ? std::optional(step.stop) : std::nullopt},
+                core_.cluster_time());
+    log_.term = std::max(log_.term, step.term);
     // This member's first recording is not in the plan, which it needs should it come to lead.
-    if (!plan_.log && core_.log_recording_id != -1)
+    if (!plan_.log && core_.log_recording_id() != -1)
         return begin_anew("the first recording of the log was created");
     begin_canvass();
 }
@@ -277,7 +273,7 @@ void Election::end_replication() {
 
 /// When it has grown, and now and then.
 int Election::report_append_position() {
-    const bool is_busy = replay_ != nullptr || core_.state == ModuleState::snapshot;
+    const bool is_busy = replay_ != nullptr || core_.state() == ModuleState::snapshot;
     const std::uint8_t flags = is_busy ? append_flags::kBusy : 0;
     const auto now_ns = core_.now_ns();
     if (reported_ns_ != INT64_MIN &&
@@ -286,8 +282,8 @@ int Election::report_append_position() {
     }
     const bool is_sent = core_.send(
         *following_->leader,
-        msg::AppendPosition{.leadership_term_id = term_id(),
-                            .log_position = append_position_,
+        msg::AppendPosition{.leadership_term_id = term().value(),
+                            .log_position = log_.position.value(),
                             .follower_member_id = core_.ctx.member_id,
                             .flags = static_cast<std::uint8_t>(flags | append_flags::kNative)});
     if (is_sent) reported_ns_ = now_ns;
@@ -296,17 +292,16 @@ int Election::report_append_position() {
 
 int Election::follower_replay() {
     if (replay_ == nullptr) {
-        if (planted(Fault::follower_skips_replay)) log_position_ = append_position_;
-        if (log_position_ >= append_position_) {
-            set_state(following_->catchup_join_position == kNullPosition
-                          ? ElectionState::follower_log_init
-                          : ElectionState::follower_catchup_init);
+        if (planted(Fault::follower_skips_replay)) applied_ = log_.position;
+        if (applied_ >= log_.position) {
+            set_state(!following_->catchup_join_position ? ElectionState::follower_log_init
+                                                         : ElectionState::follower_catchup_init);
             return 1;
         }
         const auto limit = planted(Fault::replay_beyond_commit)
-                               ? append_position_
-                               : std::min(append_position_, core_.notified_commit_position());
-        if (limit <= log_position_) {  // what is beyond may still be cut
+                               ? log_.position
+                               : std::min(log_.position, core_.terms.notified_commit_position());
+        if (limit <= applied_) {  // what is beyond may still be cut
             if (is_leader_silent()) {
                 begin_canvass();
                 return 1;
@@ -314,13 +309,13 @@ int Election::follower_replay() {
             return report_append_position();
         }
         // The services' acks come first.
-        if (core_.state == ModuleState::snapshot) return report_append_position();
-        replay_ = std::make_unique<LogReplay>(core_, parts_.reader, log_position_, limit);
+        if (core_.state() == ModuleState::snapshot) return report_append_position();
+        replay_ = std::make_unique<LogReplay>(core_, parts_.reader, applied_, limit);
     }
     const auto position = replay_->position();
     const int reported = report_append_position();
     if (!replay_->poll()) return replay_->position() > position ? 1 : reported;
-    log_position_ = replay_->stop_position();
+    applied_ = replay_->committed_position();
     replay_.reset();
     return 1;
 }
@@ -334,7 +329,7 @@ void Election::begin_follower_log() {
 }
 
 int Election::follower_catchup_init() {
-    if (core_.state == ModuleState::snapshot) return report_append_position();
+    if (core_.state() == ModuleState::snapshot) return report_append_position();
     if (core_.follower_log == nullptr) {
         begin_follower_log();
         core_.follower_log->listen_for_catchup();
@@ -343,8 +338,8 @@ int Election::follower_catchup_init() {
     const auto endpoint = core_.follower_log->catchup_endpoint();
     const bool is_sent = core_.follower_log->is_catchup_ready() && !endpoint.empty() &&
                          core_.send(*following_->leader,
-                                    msg::CatchupPosition{.leadership_term_id = term_id(),
-                                                         .log_position = log_position_,
+                                    msg::CatchupPosition{.leadership_term_id = term().value(),
+                                                         .log_position = applied_.value(),
                                                          .follower_member_id = core_.ctx.member_id,
                                                          .catchup_endpoint = endpoint});
     if (!is_sent) {
@@ -377,24 +372,16 @@ bool Election::join_follower_log() {
     }
     if (!core_.recording) {
         if (image->join_position() >
-            log_position_) {  // the leader goes on with the others: catch up
+            applied_.value()) {  // the leader goes on with the others: catch up
             begin_anew("the live log has advanced");
             return false;
         }
-        if (image->join_position() < log_position_) {
+        if (image->join_position() < applied_.value()) {
             throw Error(fmt::format("{} - joinPosition={} is not logPosition={}", to_string(state_),
-                                    image->join_position(), log_position_),
+                                    image->join_position(), applied_),
                         kGenericError, Severity::warn);
         }
-        const auto* term = core_.files.recording_log().find_last_term();
-        core_.recording.emplace(*core_.aeron, *core_.archive);
-        core_.recording->begin(
-            {.channel = with_cluster_alias(log.channel(), core_.ctx.cluster_id),
-             .stream_id = core_.ctx.log_stream_id,
-             .session_id = log.session_id(),
-             .source = archive::SourceLocation::remote,
-             .recording_id = term == nullptr ? core_.log_recording_id : term->recording_id,
-             .position = log_position_});
+        begin_recording(log.channel(), log.session_id(), archive::SourceLocation::remote);
     }
     if (!is_joining_) {
         if (!core_.recording->poll()) {
@@ -402,21 +389,12 @@ bool Election::join_follower_log() {
             return false;
         }
         is_joining_ = true;
-        core_.log_recording_id = core_.recording->recording_id();
+        core_.set_log_recording_id(core_.recording->recording_id());
         if (!planted(Fault::catchup_without_row)) write_row();
-        core_.join.begin({.log_position = log_position_,
-                          .max_log_position = INT64_MAX,
-                          .member_id = core_.ctx.member_id,
-                          .log_session_id = log.session_id(),
-                          .log_stream_id = core_.ctx.log_stream_id,
-                          .is_startup = wire::boolean_type(following_->is_startup),
-                          .role = static_cast<std::int32_t>(Role::follower),
-                          .is_standby = wire::BooleanType::no,
-                          .log_channel = {}},
-                         log.channel());
+        begin_join(log.channel(), log.session_id(), following_->is_startup);
     }
     if (!core_.join.poll()) return false;
-    parts_.follower.begin();
+    parts_.follower.emplace(core_, parts_.reader);
     return true;
 }
 
@@ -427,11 +405,11 @@ int Election::follower_catchup_await() {
 }
 
 /// Of the log that was joined. Its recording ends with its image.
-std::int64_t Election::recorded_position() const {
+rules::Position Election::recorded_position() const {
     if (const auto position = core_.append_position()) return *position;
-    throw Error(
-        fmt::format("unexpected recording stop during catchup: position={}", core_.commit_position),
-        kGenericError, Severity::warn);
+    throw Error(fmt::format("unexpected recording stop during catchup: position={}",
+                            core_.commit_position()),
+                kGenericError, Severity::warn);
 }
 
 /// A leader that hears of a position near its own stops the replay, which ends an image that has no
@@ -440,26 +418,26 @@ int Election::follower_catchup() {
     if (restart_if_log_has_ended()) return 1;
     auto& log = *core_.follower_log;
     const auto append = recorded_position();
-    const auto target =
-        std::max(following_->catchup_join_position, core_.notified_commit_position());
-    const bool is_near = append >= target - near_live_window(log.image()->term_buffer_length());
+    const auto target = leader_position();
+    const bool is_near =
+        target.value() - append.value() <= near_live_window(log.image()->term_buffer_length());
     if (is_near) log.listen_live();
     log.poll(core_.now_ns(), core_.errors);
     const bool is_live = log.is_live() || planted(Fault::catchup_ends_before_live);
-    int work = parts_.follower.apply();
+    int work = parts_.follower->apply();
     if (is_live || !is_near) {
-        work += parts_.follower.report(term_id(), append,
-                                       append_flags::kCatchup | append_flags::kJoined);
+        work +=
+            parts_.follower->report(term(), append, append_flags::kCatchup | append_flags::kJoined);
     }
-    if (append > append_position_ || core_.state == ModuleState::snapshot) {
-        append_position_ = std::max(append, append_position_);
+    if (append > log_.position || core_.state() == ModuleState::snapshot) {
+        log_.position = std::max(append, log_.position);
         state_entry_ns_ = core_.now_ns();  // it gets on
     }
     check_deadline("progress of the catchup");
-    const bool is_there = core_.commit_position >= target && !log.is_catching_up() && is_live &&
-                          core_.state != ModuleState::snapshot;
+    const bool is_there = core_.commit_position() >= target && !log.is_catching_up() && is_live &&
+                          core_.state() != ModuleState::snapshot;
     if (!is_there) return work;
-    append_position_ = log_position_ = core_.commit_position;
+    log_.position = applied_ = core_.commit_position();
     set_state(ElectionState::follower_log_init);
     return 1;
 }
@@ -469,7 +447,7 @@ int Election::follower_log_init() {
         set_state(ElectionState::follower_ready);
         return 1;
     }
-    if (core_.state == ModuleState::snapshot) return report_append_position();
+    if (core_.state() == ModuleState::snapshot) return report_append_position();
     begin_follower_log();
     core_.follower_log->listen_live();
     set_state(ElectionState::follower_log_await);
@@ -484,17 +462,13 @@ int Election::follower_log_await() {
 
 int Election::follower_ready() {
     if (restart_if_log_has_ended()) return 1;
-    if (parts_.follower.report(term_id(), recorded_position(), append_flags::kJoined) == 0) {
+    if (parts_.follower->report(term(), recorded_position(), append_flags::kJoined) == 0) {
         check_deadline("the sending of AppendPosition to the leader");
         return 0;
     }
-    complete_as_follower();
-    return 1;
-}
-
-void Election::complete_as_follower() {
-    core_.time_of_last_log_update_ns = core_.now_ns();
+    parts_.follower->on_leader_heard();
     complete();
+    return 1;
 }
 
 }  // namespace tern::cluster

@@ -17,7 +17,7 @@ bool RecordingCleanup::poll() {
         const auto is_listed = [&](const RecordingLogEntry& entry) {
             return entry.recording_id == id && (entry.is_valid_term() || entry.is_valid_snapshot());
         };
-        if (id == core_.log_recording_id ||
+        if (id == core_.log_recording_id() ||
             std::ranges::any_of(core_.files.recording_log().entries(), is_listed)) {
             drop_first();
         } else if (core_.now_ns() >= retry_ns_) {

@@ -24,7 +24,7 @@ void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entrie
     }
     core.standing.set_disposable_recordings(std::move(ids));
     core.files.replace_recording_log(entries);
-    core.log_recording_id = -1;
+    core.set_log_recording_id(-1);
     core.standing.set_pending(PendingInstall::none);
 }
 

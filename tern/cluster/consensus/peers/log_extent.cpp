@@ -21,7 +21,7 @@ void LogExtent::poll() {
         if (!replica_.archive->take_outcome(request_id_)) return;
         request_id_ = -1;
     }
-    const auto recording_id = replica_.log_recording_id;
+    const auto recording_id = replica_.log_recording_id();
     const bool is_needed = is_wanted_ || extent_.recording_id != recording_id;
     if (!is_needed || recording_id == -1 || replica_.now_ns() < next_request_ns_) return;
     is_wanted_ = false;

@@ -21,8 +21,8 @@ class LogExtent {
     /// The earliest term in recording.log, or -1.
     [[nodiscard]] std::int64_t first_term_id() const;
     /// Whether this log has lost its beginning, and with it the end of that term.
-    [[nodiscard]] bool begins_after(std::int64_t term_id) const {
-        return extent_.start_position > 0 && term_id < first_term_id();
+    [[nodiscard]] bool begins_after(rules::Term term) const {
+        return extent_.start_position > 0 && term.value() < first_term_id();
     }
 
     void set(const LogRecordingExtent& extent) { extent_ = extent; }

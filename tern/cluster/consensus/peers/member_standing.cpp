@@ -96,7 +96,7 @@ MemberState MemberStanding::state_at_start() const {
 }
 
 bool MemberStanding::has_data() const {
-    return replica_.log_recording_id != -1 || state_.pending != PendingInstall::none ||
+    return replica_.log_recording_id() != -1 || state_.pending != PendingInstall::none ||
            !replica_.files.recording_log().entries().empty();
 }
 
@@ -125,7 +125,7 @@ std::uint8_t MemberStanding::status_flags_for(std::int64_t nonce) const {
         flag(state_.accepts_loss, status_flags::kAcceptsLoss) |
         flag(state_.is_sealed, status_flags::kSealed) |
         flag(peers_.hears_unstamped(view().fresh_since_ns), status_flags::kMixed) |
-        flag(replica_.role == Role::leader, status_flags::kElected) |
+        flag(replica_.role() == Role::leader, status_flags::kElected) |
         flag(is_founder, status_flags::kFounder) |
         flag(!is_voter() && !(admission_ && admission_->is_needed), status_flags::kAbstains));
 }
@@ -290,13 +290,14 @@ void MemberStanding::set_disposable_recordings(std::vector<std::int64_t> ids) {
     change([&](MemberState& state) { state.disposable_recordings = std::move(ids); });
 }
 
-std::int64_t MemberStanding::committed_position() const {
-    if (!file_ || planted(Fault::committed_position_forgotten)) return 0;
+rules::Position MemberStanding::committed_position() const {
+    if (!file_ || planted(Fault::committed_position_forgotten)) return {};
     const auto committed = file_->committed();
-    return committed.recording_id == replica_.log_recording_id ? committed.position : 0;
+    return rules::Position(
+        committed.recording_id == replica_.log_recording_id() ? committed.position : 0);
 }
 
-void MemberStanding::check_log_length(std::int64_t position) {
+void MemberStanding::check_log_length(rules::Position position) {
     const auto committed = committed_position();
     if (position >= committed) return;
     change([&](MemberState& state) {
@@ -304,15 +305,14 @@ void MemberStanding::check_log_length(std::int64_t position) {
     });
     replica_.errors.event(
         fmt::format("the log ends at position {}, although it was committed up to {}. This member "
-                    "will fetch the "
-                    "rest from the other members",
+                    "will fetch the rest from the other members",
                     position, committed));
-    file_->save(CommittedLog{replica_.log_recording_id, position});
+    file_->save(CommittedLog{replica_.log_recording_id(), position.value()});
 }
 
-void MemberStanding::on_committed(std::int64_t position) {
+void MemberStanding::on_committed(rules::Position position) {
     if (file_ && position > committed_position()) {
-        file_->save(CommittedLog{replica_.log_recording_id, position});
+        file_->save(CommittedLog{replica_.log_recording_id(), position.value()});
     }
 }
 

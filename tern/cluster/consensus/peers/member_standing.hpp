@@ -64,10 +64,10 @@ class MemberStanding {
     void set_disposable_recordings(std::vector<std::int64_t> ids);
 
     /// The log is known to be committed up to this position, from this run or an earlier one.
-    [[nodiscard]] std::int64_t committed_position() const;
+    [[nodiscard]] rules::Position committed_position() const;
     /// A log that ends before that position has lost entries, which makes the member recovering.
-    void check_log_length(std::int64_t position);
-    void on_committed(std::int64_t position);
+    void check_log_length(rules::Position position);
+    void on_committed(rules::Position position);
     /// The member stops gracefully.
     void close();
 

@@ -41,7 +41,7 @@ void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     core_.standing.on_query(member->id, stamp);
     if (query.is_looking != 0) core_.log_extent.refresh();
-    if (query.failed_fetch_position >= 0 && core_.role == Role::leader &&
+    if (query.failed_fetch_position >= 0 && core_.role() == Role::leader &&
         stamp == core_.standing.state().identity) {
         integrity_.scrubber().check_log_from(query.failed_fetch_position);
     }
@@ -109,7 +109,7 @@ void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp) {
 }
 
 bool StatusExchange::is_looking() const {
-    return core_.is_electing || core_.state == ModuleState::init;
+    return core_.is_electing() || core_.state() == ModuleState::init;
 }
 
 StatusQuery StatusExchange::query() const {

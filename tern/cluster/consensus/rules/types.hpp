@@ -5,6 +5,8 @@
 // no clock, so the consensus module and the model checker (sim/model) run the same code. They hold
 // no planted faults either: a test weakens a rule where the rule is called.
 
+#include <fmt/format.h>
+
 #include <compare>
 #include <cstddef>
 #include <cstdint>
@@ -48,3 +50,10 @@ struct LogEnd {
 }
 
 }  // namespace tern::cluster::rules
+
+template <typename Kind>
+struct fmt::formatter<tern::cluster::rules::Typed<Kind>> : fmt::formatter<std::int64_t> {
+    auto format(tern::cluster::rules::Typed<Kind> number, fmt::format_context& context) const {
+        return fmt::formatter<std::int64_t>::format(number.value(), context);
+    }
+};

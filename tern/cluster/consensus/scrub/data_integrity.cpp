@@ -18,7 +18,7 @@ constexpr std::int64_t kHeartbeatsBeforeRepair = 3;
 
 int DataIntegrity::poll() {
     if (core_.is_single_member() || damage_) return 0;
-    if (core_.is_electing || core_.termination) {  // A replay would prevent a truncation.
+    if (core_.is_electing() || termination_.is_pending()) {  // A replay would prevent a truncation.
         scrubber_.pause();
         return 0;
     }
@@ -67,13 +67,13 @@ void DataIntegrity::repair() {
         return is_voter(peer) && peer.status->testimony.office != rules::Office::none &&
                (!peer.status->has(status_flags::kDamaged) || peer.id > core_.ctx.member_id);
     };
-    if (core_.termination) return;
+    if (termination_.is_pending()) return;
     if (std::cmp_greater_equal(std::ranges::count_if(peers.all(), can_serve), peers.quorum())) {
         throw DamagedData(damage_->description);
     }
     // A follower may be waiting for the damaged part of the log, which another leader can supply.
     const bool has_successor = std::ranges::any_of(peers.all(), can_serve);
-    if (core_.role == Role::leader && !core_.is_electing && has_successor &&
+    if (core_.role() == Role::leader && !core_.is_electing() && has_successor &&
         !std::exchange(damage_->has_stepped_down, true)) {
         core_.stand_aside();
         core_.enter_election("the leader steps down, because its data is damaged");

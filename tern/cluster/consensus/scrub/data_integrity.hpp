@@ -14,12 +14,14 @@
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
 #include "tern/cluster/consensus/scrub/snapshot_comparison.hpp"
+#include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
 
 class DataIntegrity {
   public:
-    explicit DataIntegrity(ModuleCore& core) : core_(core), scrubber_(core) {}
+    DataIntegrity(ModuleCore& core, const TerminationDuty& termination)
+        : core_(core), termination_(termination), scrubber_(core) {}
 
     /// In every duty cycle of a running member.
     int poll();
@@ -41,6 +43,7 @@ class DataIntegrity {
     void compare();
 
     ModuleCore& core_;
+    const TerminationDuty& termination_;
     Scrubber scrubber_;
     std::optional<Damage> damage_;
     SnapshotComparison comparison_;

@@ -37,14 +37,15 @@ void Scrubber::plan_snapshot() {
 void Scrubber::plan_pass() {
     is_pass_complete_ = true;
     next_pass_ns_ = replica_.now_ns() + std::min(replica_.ctx.scrub_interval_ns, INT64_MAX / 2);
-    pass_.push_back({.recording_id = replica_.log_recording_id, .to = replica_.commit_position});
+    pass_.push_back(
+        {.recording_id = replica_.log_recording_id(), .to = replica_.commit_position().value()});
     for (const auto& entry : replica_.files.recording_log().entries()) {
         if (entry.is_valid_snapshot()) pass_.push_back({.recording_id = entry.recording_id});
     }
 }
 
 void Scrubber::check_log_from(std::int64_t position) {
-    if (!pass_.empty() || replica_.log_recording_id == -1 || replica_.now_ns() < next_check_ns_) {
+    if (!pass_.empty() || replica_.log_recording_id() == -1 || replica_.now_ns() < next_check_ns_) {
         return;
     }
     next_check_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_timeout_ns;
@@ -54,7 +55,7 @@ void Scrubber::check_log_from(std::int64_t position) {
             from = entry.term_base_log_position;
         }
     }
-    pass_.push_back({replica_.log_recording_id, from, replica_.commit_position});
+    pass_.push_back({replica_.log_recording_id(), from, replica_.commit_position().value()});
 }
 
 bool Scrubber::verify_latest_snapshot() {
@@ -65,8 +66,8 @@ bool Scrubber::verify_latest_snapshot() {
 
 int Scrubber::poll() {
     if (replica_.ctx.scrub_bytes_per_second == 0) return 0;
-    if (std::exchange(planned_snapshot_count_, replica_.snapshot_count) !=
-        replica_.snapshot_count) {
+    if (std::exchange(planned_snapshot_count_, replica_.snapshot_count()) !=
+        replica_.snapshot_count()) {
         plan_snapshot();
     }
     const auto now_ns = replica_.now_ns();
