@@ -197,7 +197,11 @@ def sim(tier: Tier) -> None:
     tier.build("debug", "sim_tests", "consensus_model", "consensus_model_of_five")
     chosen = WITHOUT_SANITIZER if "sanitizers" in tier.later else "*"  # none runs twice
     transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
+    of_five = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/five/*.txt"))
     with (
+        tier.step_beside(
+            "transcripts of five", "build/debug/bin/consensus_model_of_five", "transcript", *of_five
+        ),
         tier.step_beside("consensus model", "build/debug/bin/consensus_model"),
         tier.step_beside(
             "transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts

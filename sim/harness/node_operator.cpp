@@ -6,6 +6,7 @@
 #include <array>
 
 #include "tern/archive/archive_counters.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/archive_mark_file.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -74,6 +75,15 @@ std::optional<std::int64_t> NodeOperator::counter(std::int32_t type_id) const {
         if (!value && counters_->type_id(id) == type_id) value = counters_->value(id);
     });
     return value;
+}
+
+bool NodeOperator::request_transfer(std::int32_t member_id) {
+    bool done = false;
+    counters_->for_each([&](std::int32_t id) {
+        if (done || counters_->type_id(id) != cluster::kSuccessorTypeId) return;
+        done = memory::Counter(cnc_->counters_values(), id).compare_and_set(-1, member_id);
+    });
+    return done;
 }
 
 bool NodeOperator::request(cluster::ControlToggle toggle) {

@@ -34,6 +34,8 @@ class NodeOperator {
     /// As ClusterTool asks: NEUTRAL, or SUSPEND for RESUME, to `toggle`; false when the node does
     /// not take requests now.
     bool request(cluster::ControlToggle toggle);
+    /// Asks a leader to hand over to this member.
+    bool request_transfer(std::int32_t member_id);
 
     /// Looks at all counters that count errors. To be called often: they go with their owners.
     void watch_error_counters();

@@ -14,7 +14,7 @@ using Lines = std::vector<std::string>;
 
 constexpr std::string_view kOutputIndent = "    ";
 constexpr Options kTranscriptBounds{
-    .terms = kMostTerms, .entries = kMostEntries, .crashes = 100, .wipes = 100};
+    .terms = kMostTerms, .entries = kMostEntries, .crashes = 100, .wipes = 100, .late = 1};
 
 char letter(int member) { return static_cast<char>('A' + member); }
 
@@ -59,6 +59,7 @@ class Player {
         constexpr std::string_view kStart = "start ";
         constexpr std::string_view kIsolate = "isolate";
         constexpr std::string_view kNever = "never: ";
+        constexpr std::string_view kUnsafe = "unsafe: ";
         if (command.starts_with(kStart) && command.back() >= '0' && command.back() <= '4') {
             return changes(initial_world(command.back() - '0'), {}, true);
         }
@@ -66,6 +67,16 @@ class Player {
             isolated_ = command.substr(kIsolate.size());
             return Lines{};
         }
+        if (command.starts_with("delay")) {
+            delayed_ = command.substr(command.find(' ') + 1);
+            return Lines{};
+        }
+        if (command == "skip the wait") {
+            options_.wait_skipped = true;
+            return Lines{};
+        }
+        const bool is_unsafe = command.starts_with(kUnsafe);
+        if (is_unsafe) command.remove_prefix(kUnsafe.size());
         const bool is_denied = command.starts_with(kNever);
         if (is_denied) command.remove_prefix(kNever.size());
         std::optional<std::pair<World, Lines>> found;
@@ -75,18 +86,21 @@ class Player {
                 found.emplace(next, std::move(messages));
             }
         };
-        const Steps steps(kTranscriptBounds, world_, visit, true);
+        const Steps steps(options_, world_, visit, true);
         if (is_denied) return found ? std::nullopt : std::optional(Lines{});
-        if (!found || found->first.violations != 0) return std::nullopt;
+        if (!found || (found->first.violations != 0) != is_unsafe) return std::nullopt;
         return changes(found->first, std::move(found->second), false);
     }
 
   private:
-    /// A message is lost if, and only if, its sender or its receiver is isolated.
+    /// A message that is not delayed is lost if, and only if, its sender or receiver is isolated.
     [[nodiscard]] bool is_delivery_right(const Lines& messages) const {
         return std::ranges::all_of(messages, [&](const std::string& message) {
             const char receiver = message[message.rfind(" to ") + 4];
             const bool is_cut = isolated_.contains(message.front()) || isolated_.contains(receiver);
+            if (delayed_ == std::string{message.front(), ' ', receiver}) {
+                return !message.ends_with("is lost") && !message.ends_with("is read");
+            }
             return message.ends_with(is_cut ? "is lost" : "is read");
         });
     }
@@ -105,8 +119,10 @@ class Player {
         return output;
     }
 
+    Options options_ = kTranscriptBounds;
     World world_ = initial_world(0);
     std::string isolated_;
+    std::string delayed_;  // the sender and the receiver, such as "D C"
 };
 
 }  // namespace

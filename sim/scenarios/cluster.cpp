@@ -13,6 +13,7 @@
 #include "sim/harness/nemesis.hpp"
 #include "sim/harness/node_operator.hpp"
 #include "sim/scenarios/cluster_checks.hpp"
+#include "sim/scenarios/member_options.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/control_toggle.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -34,11 +35,6 @@ constexpr const char* kClientDirectory = "/dev/shm/aeron-client";
 constexpr std::int64_t kServedWithinNs = 60 * kNanosPerSecond;
 constexpr std::int64_t kEndsWithinNs = 40 * kNanosPerSecond;
 constexpr std::int64_t kTidyWithinNs = 40 * kNanosPerSecond;
-
-std::string ip_of(const Host& host) {
-    const std::string address = host.address().with_port(0).to_string();
-    return address.substr(0, address.rfind(':'));
-}
 
 NodeLayout layout_of(const Host& host) {
     const std::string ip = ip_of(host);

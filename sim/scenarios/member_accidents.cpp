@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "tern/archive/catalog.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/node_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
@@ -13,11 +14,12 @@
 namespace tern::sim {
 namespace {
 
-constexpr std::int64_t kMajorVersionOffset = 2;
 constexpr std::int64_t kRepairedWithinNs = 120 * kNanosPerSecond;
 constexpr std::uint32_t kAccidentIsWipePpm = 150'000;
 constexpr std::uint32_t kAccidentIsForeignPpm = 80'000;
-constexpr std::uint32_t kFlipIsInSegmentPpm = 600'000;
+constexpr std::uint32_t kOnlyArchiveIsWipedPpm = 300'000;
+constexpr std::uint32_t kFlipIsInSegmentPpm = 450'000;
+constexpr std::uint32_t kFlipIsInArchivePpm = 450'000;  // of the other flips
 /// The next accident comes so soon that the member is still repairing this one.
 constexpr std::uint32_t kQuickAccidentPpm = 400'000;
 
@@ -38,9 +40,13 @@ void MemberAccidents::step() {
         prng.chance(kQuickAccidentPpm) ? 300 * kNanosPerMilli : 5 * kNanosPerSecond;
     next_ns_ = run_.now_ns() + prng.between({0, most_ns});
     if (!stage_.can_spare(victim_)) return;
-    if (needs_wipe_ || prng.chance(kAccidentIsWipePpm)) {
-        needs_wipe_ = false;
-        return stage_.wipe(victim_);
+    if (victim_.is_foreign || prng.chance(kAccidentIsWipePpm)) {
+        if (victim_.is_foreign || !prng.chance(kOnlyArchiveIsWipedPpm)) return stage_.wipe(victim_);
+        run_.tell(victim_.host->name() + " loses its archive");
+        victim_.node->kill();
+        const auto& layout = victim_.node->layout();
+        if (!victim_.host->start("accident").platform().storage.exists(layout.directory)) return;
+        return victim_.host->disk().bring_back(layout.archive_directory(), {});
     }
     auto& process = victim_.host->start("accident");
     try {
@@ -57,19 +63,21 @@ void MemberAccidents::step() {
 std::string MemberAccidents::choose_file(platform::Storage& storage) {
     auto& prng = run_.prng();
     const auto& layout = victim_.node->layout();
-    auto directory = layout.cluster_directory();
-    std::vector names{std::string(cluster::kRecordingLogFileName),
-                      std::string(cluster::kNodeStateFileName),
-                      std::string(cluster::kMemberStateFileName)};
-    if (prng.chance(kFlipIsInSegmentPpm)) {
-        directory = layout.archive_directory();
-        names = storage.list(directory);
-        std::erase_if(names, [](const std::string& name) { return !name.ends_with(".rec"); });
-        if (names.empty()) throw Error("no segment files");
-    }
+    const bool is_segment = prng.chance(kFlipIsInSegmentPpm);
+    const auto directory = is_segment || prng.chance(kFlipIsInArchivePpm)
+                               ? layout.archive_directory()
+                               : layout.cluster_directory();
+    auto names = storage.list(directory);
+    std::erase_if(names, [&](const std::string& name) {
+        return name.ends_with(".rec") != is_segment || name.ends_with("-error.log");
+    });
+    if (names.empty()) throw Error("no files");
     const auto& name = names[static_cast<std::size_t>(prng.between({0, std::ssize(names) - 1}))];
-    // A running member has this file mapped, so a flip would be a fault of memory, not of the disk.
-    if (name == cluster::kNodeStateFileName) victim_.node->kill();
+    // A running member has these mapped, so a flip would be a fault of memory, not of the disk.
+    if (name == cluster::kNodeStateFileName || name == archive::kCatalogFileName ||
+        name.contains("-mark")) {
+        victim_.node->kill();
+    }
     return platform::join_path(directory, name);
 }
 
@@ -88,10 +96,6 @@ void MemberAccidents::flip_bit(platform::Storage& storage) {
     const auto file = storage.open(path, platform::Access::read_write);
     file->write_at(offset, {&flipped, 1});
     file->sync(false);
-    // This looks like a file of a later release, so the operator has to empty the directories.
-    if (path.ends_with(cluster::kNodeStateFileName) && offset == kMajorVersionOffset) {
-        needs_wipe_ = true;
-    }
 }
 
 /// Its data becomes that of a cluster which has seen more elections, so that it would win one.
@@ -103,7 +107,7 @@ void MemberAccidents::make_foreign(platform::Platform platform) {
                               cluster::RecordingLog::Open::create_or_read_write, 1);
     if (!file.state() || log.find_last_term() == nullptr) return;
     run_.tell(victim_.host->name() + " gets the directories of another cluster");
-    needs_wipe_ = true;
+    victim_.is_foreign = true;
     file.save(cluster::MemberState{.member_id = victim_.id,
                                    .identity = cluster::ClusterIdentity::generate(platform.random),
                                    .is_sealed = true});
@@ -113,7 +117,7 @@ void MemberAccidents::make_foreign(platform::Platform platform) {
 }
 
 void MemberAccidents::await_repair() {
-    if (needs_wipe_) stage_.wipe(victim_);
+    if (victim_.is_foreign) stage_.wipe(victim_);
     victim_.node->kill();  // Its small files are read only at a start.
     run_.await(victim_.host->name() + " to repair itself", kRepairedWithinNs, [&] {
         stage_.start_all();

@@ -1,6 +1,6 @@
 #pragma once
 // Accidents to the files of one member, at any time and however far it is with repairing the last:
-// flipped bits, a lost disk, and the directories of another cluster.
+// flipped bits, a lost disk or archive, and the directories of another cluster.
 //
 // Thread safety: none.
 
@@ -29,7 +29,6 @@ class MemberAccidents {
     MembersStage& stage_;
     MembersStage::Member& victim_;
     std::int64_t next_ns_ = 0;
-    bool needs_wipe_ = false;
 };
 
 }  // namespace tern::sim

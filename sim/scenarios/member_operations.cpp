@@ -76,7 +76,15 @@ void request_any_operation(Run& run, MembersStage& stage) {
         std::pair{ControlToggle::suspend, "suspend"}, std::pair{ControlToggle::resume, "resume"},
         std::pair{ControlToggle::resume, "resume"}, std::pair{ControlToggle::shutdown, "shutdown"},
         std::pair{ControlToggle::abort, "abort"}};
-    const auto choice = run.prng().between({0, std::ssize(kOperations) - 1});
+    const auto choice = run.prng().between({0, std::ssize(kOperations) + 1});
+    if (choice >= std::ssize(kOperations)) {
+        const auto id = run.prng().between({0, std::ssize(stage.members()) - 1});
+        auto* leader = stage.leader();
+        if (leader != nullptr && stage.request_transfer(*leader, static_cast<std::int32_t>(id))) {
+            run.tell(fmt::format("operator: transfer the leadership to member {}", id));
+        }
+        return;
+    }
     const auto [toggle, name] = kOperations[static_cast<std::size_t>(choice)];
     const bool is_accepted = request_of_leader(stage, toggle);
     run.tell(fmt::format("operator: {}{}", name, is_accepted ? "" : " is refused"));

@@ -25,6 +25,7 @@ constexpr std::uint32_t kFollowerLostPpm = 300'000;
 constexpr std::uint32_t kLostByDeathPpm = 600'000;
 constexpr std::uint32_t kAllOperationsPpm = 500'000;
 constexpr std::uint32_t kLargeDatagramsLostPpm = 300'000;
+constexpr std::uint32_t kRetentionPpm = 500'000;
 constexpr std::uint32_t kFinalShutdownPpm = 500'000;
 /// A disk is lost so soon that the cluster may still be founding, or a member still recovering.
 constexpr std::uint32_t kQuickLossPpm = 400'000;
@@ -41,6 +42,8 @@ class MembersScenario {
     void play(bool with_backup = false);
     /// Instead of any member losing its disk now and then, one of them has all kinds of accidents.
     void add_accidents();
+    /// In some runs, the members take snapshots by themselves and delete their old data.
+    void draw_retention();
 
   private:
     [[nodiscard]] MembersSpec draw_spec(int members);
@@ -84,7 +87,11 @@ MembersSpec MembersScenario::draw_spec(int members) {
 }
 
 void MembersScenario::play(bool with_backup) {
-    if (with_backup) add_backup();
+    if (with_backup) {
+        add_backup();
+    } else {
+        draw_retention();  // A backup cannot follow a log that has been purged past it.
+    }
     for (auto& member : stage_.members()) {
         nemesis_.add_host(*member.host, true);
         nemesis_.add_actor(*member.node, kProcessFaults);
@@ -126,6 +133,19 @@ void MembersScenario::play(bool with_backup) {
 void MembersScenario::add_accidents() {
     for (auto& member : stage_.members()) member.node->set("tern.cluster.scrub.interval", "3s");
     accidents_.emplace(run_, stage_);
+}
+
+void MembersScenario::draw_retention() {
+    auto& prng = run_.prng();
+    if (!prng.chance(kRetentionPpm)) return;
+    const auto length = prng.between({16, 128}) * 1024;
+    const auto count = prng.between({1, 3});
+    run_.note_option(fmt::format("a snapshot every {} bytes, {} kept", length, count));
+    for (auto& member : stage_.members()) {
+        member.node->set("tern.cluster.snapshot.log.length", std::to_string(length));
+        member.node->set("tern.cluster.retention.snapshots", std::to_string(count));
+        member.node->set("aeron.archive.segment.file.length", "64k");
+    }
 }
 
 /// Asks for a snapshot now and then.
@@ -175,16 +195,12 @@ void MembersScenario::add_backup() {
     for (const auto& member : stage_.members()) {
         consensus += (consensus.empty() ? "" : ",") + member.node->layout().host + ":9003";
     }
-    const std::string address = host.address().with_port(0).to_string();
-    const std::string ip = address.substr(0, address.rfind(':'));
+    const std::string ip = ip_of(host);
     const std::string_view sync_level = run_.faults().on.has(FaultKind::host_crash) ? "1" : "0";
     backup_ = std::make_unique<BackupActor>(
         run_, host,
         BackupActorOptions{
-            .layout = {.directory = "/tern",
-                       .aeron_directory = "/dev/shm/aeron-tern",
-                       .host = ip,
-                       .ingress_endpoint = ip + ":9002"},
+            .layout = member_layout(ip),
             .settings = {
                 {"aeron.cluster.members", ""},
                 {"aeron.cluster.consensus.endpoints", consensus},

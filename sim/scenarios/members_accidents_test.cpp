@@ -5,63 +5,18 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <bit>
 
 #include "sim/actors/hooked_service.hpp"
-#include "sim/scenarios/members_story.hpp"
+#include "sim/scenarios/trio.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
 #include "tern/cluster/whole_file.hpp"
+#include "tern/node/builtin_services.hpp"
 
 namespace tern::sim {
 namespace {
-
-using StagedMember = MembersStage::Member;
-
-/// A serving cluster of three, with its members named by their roles at the start.
-struct Trio : ServingCluster {
-    explicit Trio(Run& run, const MembersSpec& spec = {}) : ServingCluster(run, spec), run(run) {
-        await_all_active();
-        leader = &await_leader();
-        first = &members()[static_cast<std::size_t>((leader->id + 1) % 3)];
-        second = &members()[static_cast<std::size_t>((leader->id + 2) % 3)];
-    }
-
-    /// `second` stops, and the other two commit entries that it lacks.
-    void leave_second_behind() {
-        lose(*second, true);
-        for (int i = 0; i < 10; ++i) serve_again("without one follower");
-    }
-    void expect_no_leader(const char* when) {
-        for (int i = 0; i < 150; ++i) {  // longer than a restart after a kill, and every timeout
-            start_all();
-            pass(100 * kNanosPerMilli);
-            if (ServingCluster::leader() != nullptr)
-                run.violation(fmt::format("a leader {}", when));
-        }
-    }
-    void stop(StagedMember& member) {
-        member.node->ask_to_end();
-        run.await("it to stop", kStoryPatienceNs, [&] { return !member.node->is_running(); });
-    }
-    void await_voters() {
-        await_all_active();
-        run.await("all to be voters", kStoryPatienceNs, [&] {
-            return std::ranges::all_of(members(), [](auto& one) { return one.node->is_voter; });
-        });
-    }
-    void end() {
-        bring_back();
-        await_voters();
-        serve_again("by all");
-        finish();
-    }
-
-    Run& run;
-    StagedMember* leader;
-    StagedMember* first;
-    StagedMember* second;
-};
 
 /// Runs `action` as a tool on the member's host.
 auto on_host(StagedMember& member, auto&& action) {
@@ -91,36 +46,8 @@ void set_boot_id(StagedMember& member, std::string_view id) {
     });
 }
 
-bool has_line(const std::vector<std::string>& lines, std::string_view part) {
-    return std::ranges::any_of(lines, [&](const std::string& line) { return line.contains(part); });
-}
-
-void await_error(Run& run, StagedMember& member, const std::string& part) {
-    member.node->set_may_fail(true);
-    run.await("the error: " + part, kStoryPatienceNs, [&] {
-        if (has_line(member.node->findings(), part)) return true;
-        if (!member.node->is_running()) member.node->start();
-        return false;
-    });
-}
-
 std::int64_t snapshots_taken(StagedMember& member) {
     return member.node->node()->module()->status().snapshot_count;
-}
-
-/// The story must end badly with the fault planted, for one of the seeds with which it ends well.
-void expect_to_depend_on(Fault fault, void (*story)(Run& run)) {
-    expect_to_work(story);
-#ifdef TERN_PLANTED_FAULTS
-    const PlantedFault planted(fault);
-    bool is_found = false;
-    for (std::uint64_t seed = 1; seed <= 3 && !is_found; ++seed) {
-        is_found = !play({"", "", "", story}, {.seed = seed}).is_good();
-    }
-    EXPECT_TRUE(is_found) << to_string(fault);
-#else
-    (void)fault;
-#endif
 }
 
 // --- lost disks
@@ -370,13 +297,7 @@ TEST(AMemberBehindTheLeadersLog, RestartsCopiesASnapshotAndDeletesItsOldLog) {
         trio.pass(2 * kNanosPerSecond);
         EXPECT_TRUE(has_line(trio.second->node->notices, "copying the snapshot"));
         EXPECT_NE(trio.second->node->log_recording_id(), old_log);
-        on_host(*trio.second, [&](platform::Platform platform, const std::string&) {
-            const auto files =
-                platform.storage.list(trio.second->node->layout().archive_directory());
-            EXPECT_TRUE(std::ranges::none_of(files, [&](const std::string& name) {
-                return name.starts_with(fmt::format("{}-", old_log));
-            }));
-        });
+        EXPECT_FALSE(has_segments(*trio.second, old_log));
         trio.end();
     });
 }
@@ -387,12 +308,7 @@ TEST(ADamagedStateFile, MakesTheMemberReplaceItsData) {
         for (const bool has_snapshot : {false, true}) {
             if (has_snapshot) trio.snapshot(run);
             trio.stop(*trio.first);
-            on_host(*trio.first, [](platform::Platform platform, const std::string& directory) {
-                const auto path = platform::join_path(directory, cluster::kMemberStateFileName);
-                auto bytes = cluster::read_whole_file(platform.storage, path);
-                bytes[20] ^= std::byte{1};
-                cluster::replace_whole_file(platform.storage, directory, path, bytes);
-            });
+            flip(*trio.first, "cluster/tern-state.dat", 20);
             const auto old_log = trio.first->node->log_recording_id();
             trio.await_voters();
             EXPECT_NE(trio.first->node->log_recording_id(), old_log);
@@ -404,23 +320,131 @@ TEST(ADamagedStateFile, MakesTheMemberReplaceItsData) {
 TEST(ADamagedSmallFile, IsSetAsideAndTheMemberReplacesItsData) {
     expect_to_depend_on(Fault::damage_not_repaired, [](sim::Run& run) {
         Trio trio(run);
-        // The candidate term, and the base position of the first term.
-        for (const auto& flip :
-             {std::pair("node-state.dat", 28U), std::pair("recording.log", 17U)}) {
+        // The candidate term, the major version, and the base position of the first term.
+        for (const auto& [name, offset] :
+             {std::pair("node-state.dat", 28), {"node-state.dat", 2}, {"recording.log", 17}}) {
+            trio.pass(2 * kNanosPerSecond);
             trio.stop(*trio.first);
-            const auto path =
-                platform::join_path(trio.first->node->layout().cluster_directory(), flip.first);
-            on_host(*trio.first, [&](platform::Platform platform, const std::string& directory) {
-                auto bytes = cluster::read_whole_file(platform.storage, path);
-                bytes[flip.second] ^= std::byte{1};
-                cluster::replace_whole_file(platform.storage, directory, path, bytes);
-            });
+            flip(*trio.first, fmt::format("cluster/{}", name), offset);
+            const auto old_log = trio.first->node->log_recording_id();
             trio.await_voters();
-            if (!trio.first->host->start("tool").platform().storage.exists(path + ".damaged")) {
-                run.violation(path + " was not set aside");
-            }
+            run.await("its old log to be deleted", kStoryPatienceNs,
+                      [&] { return !has_segments(*trio.first, old_log); });
         }
         trio.end();
+    });
+}
+
+TEST(ADamagedEndOfATerm, IsTakenFromTheNextTerm) {
+    expect_to_depend_on(Fault::damaged_term_end_trusted, [](sim::Run& run) {
+        Trio trio(run);
+        trio.fail_over([&]() -> auto& { return *trio.leader; });
+        trio.stop(*trio.first);
+        flip(*trio.first, "cluster/recording.log", 28);
+        trio.end();
+    });
+}
+
+TEST(ADamagedCatalog, DoesNotShortenTheLog) {
+    expect_to_depend_on(Fault::catalog_record_trusted, [](sim::Run& run) {
+        Trio trio(run);
+        trio.leave_second_behind();
+        for (auto& client : trio.clients()) client->kill();
+        trio.stop(*trio.leader);
+        trio.stop(*trio.first);
+        const auto end = static_cast<std::uint64_t>(trio.first->node->commit_position());
+        const int bit = 63 - std::countl_zero(end);
+        constexpr int kFirstStopPosition = 32 + 80;
+        flip(*trio.first, "archive/archive.catalog", kFirstStopPosition + bit / 8, bit % 8);
+        trio.first->node->start();
+        trio.second->node->start();
+        trio.await_leader();  // Only `first` has the acknowledged entries.
+        trio.end();
+    });
+}
+
+TEST(ADamagedCatalogOrMarkFile, IsSetAsideAndReplaced) {
+    expect_to_depend_on(Fault::damage_not_repaired, [](sim::Run& run) {
+        Trio trio(run);
+        trio.snapshot(run);
+        // The state of a record, the major versions, and the kind of component.
+        for (const auto& [path, offset] : {std::pair("archive/archive.catalog", 37),
+                                           {"archive/archive.catalog", 2},
+                                           {"archive/archive-mark.dat", 10},
+                                           {"cluster/cluster-mark.dat", 10},
+                                           {"cluster/cluster-mark-service-0.dat", 12}}) {
+            trio.stop(*trio.first);
+            flip(*trio.first, path, offset);
+            trio.await_voters();
+        }
+        trio.end();
+    });
+}
+
+TEST(ALostArchive, IsCopiedFromTheOthersButNotGivenUpWhenAllAreMissing) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.snapshot(run);
+        trio.end_all(run);
+        std::vector<virtual_world::DiskCopy> archives;
+        for (auto& member : trio.members()) {
+            archives.push_back(member.host->disk().keep("/tern/archive"));
+            member.host->disk().bring_back("/tern/archive", {});
+            member.node->start();
+            member.node->set_may_fail(true);
+        }
+        await_error(run, *trio.first, "Nothing was changed. Check aeron.archive.dir");
+        trio.end_all(run);
+        for (auto* member : {trio.leader, trio.second}) {
+            member->host->disk().bring_back("/tern/archive",
+                                            archives[static_cast<std::size_t>(member->id)]);
+        }
+        trio.end();
+    });
+}
+
+TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
+    expect_to_depend_on(Fault::foreign_archive_accepted, [](sim::Run& run) {
+        Trio trio(run);
+        trio.end_all(run);
+        // The same machine has been a cluster of its own.
+        auto& disk = trio.first->host->disk();
+        const auto own = disk.keep("/tern");
+        disk.bring_back("/tern", {});
+        auto options = member_options({ip_of(*trio.first->host)}, 0);
+        options.make_service = [](const auto&) { return node::make_builtin_service("counter"); };
+        NodeActor stranger(run, *trio.first->host, std::move(options));
+        stranger.start();
+        run.await("the other cluster", kStoryPatienceNs, [&] { return stranger.is_serving(); });
+        stranger.ask_to_end();
+        run.await("it to stop", kStoryPatienceNs, [&] { return !stranger.is_running(); });
+        const auto foreign = disk.keep("/tern/archive");
+        disk.bring_back("/tern", own);
+        disk.bring_back("/tern/archive", foreign);
+
+        trio.start_all();
+        await_error(run, *trio.first, "the archive holds another cluster's log");
+        EXPECT_TRUE(has_segments(*trio.first, 0));
+        trio.wipe(*trio.first);
+        trio.end();
+    });
+}
+
+TEST(AMemberWhoseTimersDiffer, IsNamed) {
+    expect_to_depend_on(Fault::module_snapshot_not_compared, [](sim::Run& run) {
+        MembersSpec spec;
+        spec.wrap_service = [](std::int32_t id, auto kv) {
+            HookedService::Hooks hooks;
+            hooks.after_command = [id](cluster::Cluster& cluster, cluster::ClientSession&) {
+                if (id == 1) (void)cluster.schedule_timer(-7, INT64_MAX / 2);
+            };
+            return std::make_shared<HookedService>(std::move(kv), hooks);
+        };
+        Trio trio(run, spec);
+        trio.snapshot(run);
+        if (!has_line(trio.leader->node->findings(), "the snapshot of member 1 at position")) {
+            run.violation("the leader does not name member 1");
+        }
     });
 }
 

@@ -5,24 +5,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "sim/scenarios/member_options.hpp"
 #include "sim/scenarios/module_snapshots.hpp"
 #include "tern/cluster/cluster_member.hpp"
 
 namespace tern::sim {
 namespace {
 
-using virtual_world::Host;
-
 constexpr std::int64_t kMemberStepNs = 100'000;
 constexpr std::int64_t kBetweenStartsNs = 200 * kNanosPerMilli;
 constexpr const char* kMembersClientDirectory = "/dev/shm/aeron-client";
 constexpr std::int64_t kAllServedWithinNs = 90 * kNanosPerSecond;
 constexpr std::int64_t kAllEndWithinNs = 40 * kNanosPerSecond;
-
-std::string address_of(const Host& host) {
-    const std::string address = host.address().with_port(0).to_string();
-    return address.substr(0, address.rfind(':'));
-}
 
 }  // namespace
 
@@ -36,32 +30,23 @@ MembersStage::MembersStage(Run& run, const MembersSpec& spec)
 }
 
 void MembersStage::add_members(const MembersSpec& spec) {
-    std::string all;
+    std::vector<std::string> ips;
     for (std::int32_t id = 0; id < spec.members; ++id) {
         auto& host = world_.add_host(fmt::format("node-{}", id));
         members_.push_back({.id = id, .host = &host, .node = nullptr});
-        const auto ip = address_of(host);
-        all += fmt::format("{}{},{ip}:9002,{ip}:{},{ip}:{},{ip}:0,{ip}:8010", id == 0 ? "" : "|",
-                           id, kConsensusPort, kLogPort, fmt::arg("ip", ip));
+        const auto& ip = ips.emplace_back(ip_of(host));
         ingress_endpoints_ += fmt::format("{}{}={}:9002", id == 0 ? "" : ",", id, ip);
     }
-    for (std::int32_t id = 0; id < spec.members; ++id) add_member(id, spec, all);
+    for (std::int32_t id = 0; id < spec.members; ++id) add_member(id, spec, ips);
 }
 
-void MembersStage::add_member(std::int32_t id, const MembersSpec& spec, const std::string& all) {
+void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
+                              const std::vector<std::string>& ips) {
     auto& member = members_[static_cast<std::size_t>(id)];
     member.host->disk().options().crash.tear_page_ppm = 0;  // there are no checksums
-    const auto ip = address_of(*member.host);
     const auto heartbeat_ms = spec.heartbeat_timeout_ns / kNanosPerMilli;
-    NodeActorOptions options;
-    options.layout = {.directory = "/tern",
-                      .aeron_directory = "/dev/shm/aeron-tern",
-                      .host = ip,
-                      .ingress_endpoint = ip + ":9002"};
-    options.settings = {
-        {"aeron.cluster.members", all},
-        {"aeron.cluster.member.id", std::to_string(id)},
-        {"aeron.archive.control.channel", "aeron:udp?endpoint=" + ip + ":8010"},
+    auto options = member_options(ips, static_cast<std::size_t>(id));
+    const NodeSettings common{
         {"aeron.archive.file.sync.level", std::to_string(spec.sync_level)},
         {"aeron.archive.catalog.file.sync.level", std::to_string(spec.sync_level)},
         {"aeron.archive.catalog.capacity", "64k"},  // a simulated sync copies all of it
@@ -71,8 +56,8 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec, const st
         {"aeron.cluster.election.timeout", fmt::format("{}ms", heartbeat_ms / 2)},
         {"aeron.cluster.election.status.interval", fmt::format("{}ms", heartbeat_ms / 10)},
         {"aeron.cluster.session.timeout", "5s"},
-        {"aeron.cluster.snapshot.channel", "aeron:ipc?alias=snapshot|term-length=1m"},
-        {"aeron.dir.delete.on.shutdown", "true"}};
+        {"aeron.cluster.snapshot.channel", "aeron:ipc?alias=snapshot|term-length=1m"}};
+    options.settings.insert(options.settings.end(), common.begin(), common.end());
     options.settings.insert(options.settings.end(), spec.settings.begin(), spec.settings.end());
     options.make_service = [this, id,
                             wrap = spec.wrap_service](const virtual_world::Process& process) {
@@ -102,7 +87,7 @@ void MembersStage::add_clients(const MembersSpec& spec) {
         KvClientOptions options{
             .aeron_directory = kMembersClientDirectory,
             .ingress_endpoints = ingress_endpoints_,
-            .egress_channel = "aeron:udp?endpoint=" + address_of(*client_host_) + ":0"};
+            .egress_channel = "aeron:udp?endpoint=" + ip_of(*client_host_) + ":0"};
         options.new_leader_timeout_ns = 10 * kNanosPerSecond;
         options.max_unanswered = static_cast<std::size_t>(prng.between({1, 8}));
         if (spec.max_unanswered > 0) options.max_unanswered = spec.max_unanswered;
@@ -160,13 +145,25 @@ void MembersStage::await_all_active() {
     });
 }
 
-bool MembersStage::request(Member& member, cluster::ControlToggle toggle) {
+bool MembersStage::attach_operator(Member& member) {
     if (member.operator_process == nullptr || !member.operator_process->is_alive()) {
         member.operator_process = &member.host->start("operator");
         member.operator_ = std::make_unique<NodeOperator>(member.operator_process->platform(),
                                                           member.node->layout());
     }
-    return member.operator_->attach() && member.operator_->request(toggle);
+    return member.operator_->attach();
+}
+
+bool MembersStage::request(Member& member, cluster::ControlToggle toggle) {
+    return attach_operator(member) && member.operator_->request(toggle);
+}
+
+bool MembersStage::request_transfer(Member& leader, std::int32_t successor_id) {
+    return attach_operator(leader) && leader.operator_->request_transfer(successor_id);
+}
+
+std::optional<std::int64_t> MembersStage::counter(Member& member, std::int32_t type_id) {
+    return attach_operator(member) ? member.operator_->counter(type_id) : std::nullopt;
 }
 
 void MembersStage::pass(std::int64_t duration_ns) {
@@ -186,6 +183,7 @@ cluster::ConsensusModule* MembersStage::module_of(const Member& member) const {
 void MembersStage::watch_terms() {
     statuses_.clear();
     for (const auto& member : members_) {
+        if (member.is_foreign) continue;
         if (const auto term_id = member.node->term_while_closing(); term_id >= 0)
             terms_.has(member.id, term_id);
         const auto* module = module_of(member);
@@ -259,7 +257,7 @@ bool MembersStage::can_spare(const Member& member) const {
 void MembersStage::wipe(Member& member) {
     run_.tell(member.host->name() + " loses its disk");
     member.node->kill();
-    member.node->is_voter = false;
+    member.node->is_voter = member.is_foreign = false;
     member.host->disk().bring_back("/tern", {});
 }
 

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,6 +20,7 @@
 #include "sim/checkers/term_rows.hpp"
 #include "sim/harness/node_operator.hpp"
 #include "sim/scenarios/cluster_checks.hpp"
+#include "sim/scenarios/member_options.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/control_toggle.hpp"
 
@@ -42,8 +44,8 @@ struct MembersSpec {
 
 class MembersStage {
   public:
-    static constexpr std::uint16_t kConsensusPort = 9003;
-    static constexpr std::uint16_t kLogPort = 9004;
+    static constexpr std::uint16_t kConsensusPort = sim::kConsensusPort;
+    static constexpr std::uint16_t kLogPort = sim::kLogPort;
 
     struct Member {
         std::int32_t id;
@@ -52,6 +54,7 @@ class MembersStage {
         virtual_world::Process* operator_process = nullptr;
         std::unique_ptr<NodeOperator> operator_ = nullptr;
         std::int64_t next_start_ns = 0;  ///< not before
+        bool is_foreign = false;         ///< Its directories are another cluster's.
     };
 
     /// In the run's world. Nobody is started yet. Clients are drawn from the run's seed.
@@ -75,6 +78,9 @@ class MembersStage {
     [[nodiscard]] bool are_all_active() const;
     /// As ClusterTool asks. False when the member does not take it now.
     bool request(Member& member, cluster::ControlToggle toggle);
+    bool request_transfer(Member& leader, std::int32_t successor_id);
+    /// The value of one of its counters, if it is running.
+    [[nodiscard]] std::optional<std::int64_t> counter(Member& member, std::int32_t type_id);
     /// Time passes, and what has to be true at every moment is looked at.
     void pass(std::int64_t duration_ns);
 
@@ -96,9 +102,10 @@ class MembersStage {
 
   private:
     void add_members(const MembersSpec& spec);
-    void add_member(std::int32_t id, const MembersSpec& spec, const std::string& all);
+    void add_member(std::int32_t id, const MembersSpec& spec, const std::vector<std::string>& ips);
     void add_clients(const MembersSpec& spec);
     void start(Member& member);
+    [[nodiscard]] static bool attach_operator(Member& member);
     void watch_terms();
     void watch_followers(const cluster::ConsensusModuleStatus& leader);
     void end_clients();

@@ -76,6 +76,7 @@ Report play(const Scenario& scenario, const RunOptions& options) {
     report.hash = run.world().timeline().hash();
     report.event_count = run.world().timeline().event_count();
     report.virtual_ns = run.now_ns();
+    report.duration_ns = options.duration_ns;
     report.drawn_options = run.drawn_options();
     report.violations = run.violations();
     report.last_events = {run.last_events().begin(), run.last_events().end()};
@@ -88,10 +89,10 @@ std::string describe(const Scenario& scenario, const Report& report) {
     for (const auto& violation : report.violations) text += "  " + violation + "\n";
     text += "options chosen by the seed: " + report.drawn_options + "\nlast events (virtual ms):\n";
     for (const auto& event : report.last_events) text += "  " + event + "\n";
-    return text +
-           fmt::format(
-               "to reproduce with a full trace: tern sim --scenario {} --seed {} --trace -\n",
-               scenario.name, report.seed);
+    return text + fmt::format(
+                      "to reproduce with a full trace: tern sim --scenario {} --seed {} --minutes "
+                      "{} --trace -\n",
+                      scenario.name, report.seed, static_cast<double>(report.duration_ns) / 60e9);
 }
 
 }  // namespace tern::sim

@@ -33,6 +33,7 @@ struct Report {
     std::uint64_t hash = 0;  ///< of every event
     std::uint64_t event_count = 0;
     std::int64_t virtual_ns = 0;
+    std::int64_t duration_ns = 0;  ///< as in its options
     std::string drawn_options;
     std::vector<std::string> violations;
     std::vector<std::string> last_events;

@@ -73,24 +73,13 @@ class ScriptedCluster {
                     const NodeSettings& settings = {})
         : run_(in_fair_weather(run)), seen_(size) {
         std::vector<virtual_world::Host*> hosts;
-        std::string members;
+        std::vector<std::string> ips;
         for (std::size_t id = 0; id < size; ++id) {
             hosts.push_back(&run.world().add_host(fmt::format("node-{}", id)));
-            members += fmt::format("{0}{1},{2}:9002,{2}:9003,{2}:9004,{2}:0,{2}:8010",
-                                   id == 0 ? "" : "|", id, ip_of(*hosts.back()));
+            ips.push_back(ip_of(*hosts.back()));
         }
         for (std::size_t id = 0; id < size; ++id) {
-            const std::string ip = ip_of(*hosts[id]);
-            NodeActorOptions options;
-            options.layout = {.directory = "/tern",
-                              .aeron_directory = "/dev/shm/aeron-tern",
-                              .host = ip,
-                              .ingress_endpoint = ip + ":9002"};
-            options.settings = {
-                {"aeron.cluster.members", members},
-                {"aeron.cluster.member.id", std::to_string(id)},
-                {"aeron.archive.control.channel", "aeron:udp?endpoint=" + ip + ":8010"},
-                {"aeron.dir.delete.on.shutdown", "true"}};
+            auto options = member_options(ips, id);
             options.settings.insert(options.settings.end(), settings.begin(), settings.end());
             options.make_service = [this, id, script](const virtual_world::Process&) {
                 return std::make_shared<ScriptedService>(script, seen_[id]);
@@ -133,11 +122,6 @@ class ScriptedCluster {
 
   private:
     static constexpr std::int64_t kSettleNs = 2 * kNanosPerSecond;
-
-    static std::string ip_of(const virtual_world::Host& host) {
-        const std::string address = host.address().with_port(0).to_string();
-        return address.substr(0, address.rfind(':'));
-    }
 
     Run& run_;
     std::vector<std::shared_ptr<SeenByService>> seen_;

@@ -13,6 +13,7 @@
 #include "tern/base/atomic.hpp"
 #include "tern/base/math.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/base/replaceable_file.hpp"
 
 namespace tern::archive {
 namespace layout = catalog_layout;
@@ -119,7 +120,8 @@ void Catalog::map() {
 void Catalog::read_header() {
     const ConstBytes bytes = mapping_->bytes();
     if (std::ssize(bytes) < layout::kHeaderLength) {
-        throw CatalogError(fmt::format("catalog {} is shorter than its header", path_));
+        throw Replaceable<CatalogError>(
+            path_, fmt::format("catalog {} is shorter than its header", path_));
     }
     const auto version = load<std::int32_t>(bytes.data() + layout::kVersion);
     const auto alignment = load<std::int32_t>(bytes.data() + layout::kAlignment);
@@ -134,13 +136,17 @@ void Catalog::read_header() {
         return;
     }
     if ((version >> 16) != layout::kStorageVersionMajor) {
-        throw CatalogError(
+        const auto message =
             fmt::format("incompatible catalog file version {}.{}.{}, archive software is 3.1.0: {}",
-                        version >> 16, (version >> 8) & 0xFF, version & 0xFF, path_));
+                        version >> 16, (version >> 8) & 0xFF, version & 0xFF, path_);
+        // An archive that wrote checksum ranges has read this catalog, so its version is damaged.
+        if (!checksums_.is_empty()) throw Replaceable<CatalogError>(path_, message);
+        throw CatalogError(message);
     }
     if (!is_power_of_two(alignment) || alignment < 8 || alignment > layout::kMaxRecordAlignment) {
-        throw CatalogError(fmt::format("catalog {}: invalid alignment {} at offset {}", path_,
-                                       alignment, layout::kAlignment));
+        throw Replaceable<CatalogError>(
+            path_, fmt::format("catalog {}: invalid alignment {} at offset {}", path_, alignment,
+                               layout::kAlignment));
     }
     alignment_ = alignment;
     next_recording_id_ = load<std::int64_t>(bytes.data() + layout::kNextRecordingId);
@@ -170,13 +176,38 @@ void Catalog::find_orphans() {
     if (last_id < INT64_MAX) next_recording_id_ = std::max(next_recording_id_, last_id + 1);
 }
 
+/// A checksum that merely differs proves nothing, because Aeron changes records without renewing
+/// it. One that a single flipped bit explains does.
+void Catalog::correct_record(std::int64_t offset) {
+    if (!options_.frame_checksums || planted(Fault::catalog_record_trusted)) return;
+    std::byte* at = mapping_->bytes().data() + offset;
+    const auto corrected = without_flipped_bit(at, record_checksum_kind());
+    if (!corrected) return;
+    // A purge of segments can change the start position by one bit, too.
+    const auto before = record_summary(corrected->data());
+    if (before.start_position < record_summary(at).start_position &&
+        check_geometry(before).empty()) {
+        const auto first = before.geometry().segment_base(before.start_position);
+        const auto name = segment_file_name(before.recording_id, first);
+        if (!platform_.storage.exists(platform::join_path(options_.archive_directory, name)))
+            return;
+    }
+    std::ranges::copy(*corrected, at);
+    sync();
+    notes_.push_back(
+        fmt::format("WARNING: catalog {}: corrected a flipped bit in the record of recording {}. "
+                    "Check the disk",
+                    path_, before.recording_id));
+}
+
 void Catalog::build_index() {
     const ConstBytes bytes = mapping_->bytes();
     const std::int64_t capacity = std::ssize(bytes);
     std::int64_t offset = layout::kHeaderLength;
     std::vector<std::int64_t> not_purged;
     const auto refuse = [&](std::string_view field) {
-        throw CatalogError(
+        throw Replaceable<CatalogError>(
+            path_,
             fmt::format("catalog {}: record at offset {}: bad {}; nothing was changed: restore the "
                         "file from a copy",
                         path_, offset, field));
@@ -186,6 +217,7 @@ void Catalog::build_index() {
         if (load<std::int32_t>(at + layout::kRecordLength) <= 0) break;
         const std::int64_t length = stored_record_length(at, alignment_);
         if (length < layout::kMinRecordLength || offset + length > capacity) refuse("length");
+        correct_record(offset);
         const auto state = load<std::int32_t>(at + layout::kRecordState);
         if (state < 0 || state > 2) refuse("state");
         const RecordingSummary summary = record_summary(at);
@@ -377,12 +409,15 @@ void Catalog::sync() {
     if (options_.file_sync_level > 0 && !planted(Fault::catalog_not_synced)) mapping_->sync();
 }
 
+Checksum Catalog::record_checksum_kind() const noexcept {
+    const bool is_whole = recording_mode().checksum == FrameChecksum::whole_frame;
+    return is_whole ? Checksum::crc32c : options_.record_checksum;
+}
+
 void Catalog::update_checksum(std::byte* at) {
     const auto length = static_cast<std::size_t>(load<std::int32_t>(at + layout::kRecordLength));
-    const bool is_whole = recording_mode().checksum == FrameChecksum::whole_frame;
     store(at + layout::kRecordChecksum,
-          compute_checksum(is_whole ? Checksum::crc32c : options_.record_checksum,
-                           {at + layout::kRecordHeaderLength, length}));
+          compute_checksum(record_checksum_kind(), {at + layout::kRecordHeaderLength, length}));
 }
 
 void Catalog::update_checksum_ranges(const std::byte* at, const ChecksumRange& change) {

@@ -154,6 +154,7 @@ class Catalog {
     void open_file();
     void create_file(std::int64_t capacity);
     void read_header();
+    void correct_record(std::int64_t offset);
     void build_index();
     void find_orphans();
     void refresh_checksum_ranges();
@@ -166,6 +167,7 @@ class Catalog {
     [[nodiscard]] std::byte* record(std::int64_t recording_id);
     [[nodiscard]] const std::byte* record(std::int64_t recording_id) const;
     [[nodiscard]] std::optional<std::size_t> index_of(std::int64_t recording_id) const noexcept;
+    [[nodiscard]] Checksum record_checksum_kind() const noexcept;
     void update_checksum(std::byte* record);
     /// After a change of the record: applies `change` to its ranges, and stamps and saves them.
     void update_checksum_ranges(const std::byte* record, const ChecksumRange& change = {});

@@ -61,6 +61,27 @@ bool has_record_checksum(const std::byte* record) {
     return load<std::int32_t>(record + layout::kRecordChecksum) != 0;
 }
 
+std::optional<std::vector<std::byte>> without_flipped_bit(const std::byte* record, Checksum kind) {
+    constexpr std::int32_t kMaxSearchedLength = 2048;  // The search takes quadratic time.
+    const auto length = load<std::int32_t>(record + layout::kRecordLength);
+    const auto expected = load<std::int32_t>(record + layout::kRecordChecksum);
+    if (expected == 0 || length > kMaxSearchedLength ||
+        length < layout::kMinRecordLength - layout::kRecordHeaderLength) {
+        return std::nullopt;
+    }
+    std::vector copy(record, record + layout::kRecordHeaderLength + length);
+    const auto body = Bytes(copy).subspan(layout::kRecordHeaderLength);
+    if (compute_checksum(kind, body) == expected) return std::nullopt;
+    for (auto& byte : body) {
+        for (int bit = 0; bit < 8; ++bit) {
+            byte ^= std::byte{1} << bit;
+            if (compute_checksum(kind, body) == expected) return copy;
+            byte ^= std::byte{1} << bit;
+        }
+    }
+    return std::nullopt;
+}
+
 std::string_view check_strings(const std::byte* record, std::int64_t length) {
     std::int64_t at = layout::kStrings;
     for (int i = 0; i < 3; ++i) {

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 #include <string_view>
+#include <vector>
 
 #include "tern/archive/catalog.hpp"
 #include "tern/base/bytes.hpp"
@@ -24,6 +25,11 @@ namespace tern::archive {
 [[nodiscard]] std::int32_t record_stamp(const std::byte* record);
 /// Whether an archive that records checksums was the last one to give the record its own checksum.
 [[nodiscard]] bool has_record_checksum(const std::byte* record);
+
+/// If the record differs from its checksum by exactly one bit: a copy with that bit restored. The
+/// record's length must have been checked.
+[[nodiscard]] std::optional<std::vector<std::byte>> without_flipped_bit(const std::byte* record,
+                                                                        Checksum kind);
 
 /// Why the strings do not fit into a record of that length; empty when they do.
 [[nodiscard]] std::string_view check_strings(const std::byte* record, std::int64_t length);

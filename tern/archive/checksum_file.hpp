@@ -30,6 +30,7 @@ class ChecksumFile {
 
     /// A sentence that says why the file could not be used, or an empty string.
     [[nodiscard]] const std::string& damage() const noexcept { return damage_; }
+    [[nodiscard]] bool is_empty() const noexcept { return table_.empty(); }
     [[nodiscard]] bool contains(std::int64_t recording_id) const noexcept {
         return table_.contains(recording_id);
     }

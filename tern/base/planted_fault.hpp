@@ -219,7 +219,15 @@
     X(snapshot_not_installed, "cluster", "an empty member starts without the others' snapshot")    \
     X(overrun_follower_waits, "cluster", "an overrun follower waits for its image to time out")    \
     X(snapshot_difference_ignored, "cluster", "members whose snapshots differ say nothing")        \
-    X(damage_not_repaired, "cluster", "a member with damaged data only exits")
+    X(damage_not_repaired, "cluster", "a member with damaged data only exits")                     \
+    X(damaged_term_end_trusted, "cluster", "a flipped bit moves the end of a term")                \
+    X(catalog_record_trusted, "archive", "a flipped bit in the catalog shortens a recording")      \
+    X(foreign_archive_accepted, "cluster", "a member applies the log of another cluster")          \
+    X(module_snapshot_not_compared, "cluster", "members whose timers differ say nothing")          \
+    /* Retention and leadership transfer. */                                                       \
+    X(log_purged_beyond_snapshot, "cluster", "the log that follows the snapshots is purged")       \
+    X(unverified_snapshot_relied_on, "cluster", "a damaged snapshot replaces the intact ones")     \
+    X(successor_ignored, "cluster", "another member than the chosen one takes over")
 
 namespace tern {
 

@@ -21,6 +21,13 @@ namespace tern::cluster {
             outcome.relevant_id == archive::error_code::kUnknownSubscription);
 }
 
+[[nodiscard]] inline bool is_unknown_recording(const archive::Outcome& outcome) {
+    using Status = archive::Outcome::Status;
+    return outcome.status == Status::unknown ||
+           (outcome.status == Status::error &&
+            outcome.relevant_id == archive::error_code::kUnknownRecording);
+}
+
 [[nodiscard]] inline Error archive_refusal(std::string_view what, const archive::Outcome& outcome) {
     const bool is_full = outcome.status == archive::Outcome::Status::error &&
                          outcome.relevant_id == archive::error_code::kStorageSpace;

@@ -39,8 +39,9 @@ static_assert(sizeof(StatePage) == 4096);
 /// It has a page of its own, so that a torn write cannot damage the state.
 struct CommittedSlot {
     std::int32_t checksum;  // of the rest of the slot
-    std::int32_t reserved;
-    CommittedLog log;
+    std::int32_t initial_term_id;
+    std::int64_t recording_id;
+    std::int64_t position;
 };
 
 struct StateFileImage {
@@ -56,7 +57,7 @@ std::int32_t record_checksum(const Record& record) {
 }
 
 CommittedSlot committed_slot(CommittedLog committed) {
-    CommittedSlot slot{.checksum = 0, .reserved = 0, .log = committed};
+    CommittedSlot slot{0, committed.initial_term_id, committed.recording_id, committed.position};
     slot.checksum = record_checksum(slot);
     return slot;
 }
@@ -130,7 +131,9 @@ MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directo
         state_ = read_state_page(image.page);
     }
     is_damaged_ = !state_;
-    if (state_ && image.slot.checksum == record_checksum(image.slot)) committed_ = image.slot.log;
+    if (state_ && image.slot.checksum == record_checksum(image.slot)) {
+        committed_ = {image.slot.recording_id, image.slot.position, image.slot.initial_term_id};
+    }
 }
 
 void MemberStateFile::save(const MemberState& state) {

@@ -65,6 +65,8 @@ struct MemberState {
 struct CommittedLog {
     std::int64_t recording_id = -1;
     std::int64_t position = 0;
+    /// Of the log's stream, which its first leader chose at random; 0 if it is not known.
+    std::int32_t initial_term_id = 0;
 
     bool operator==(const CommittedLog&) const = default;
 };

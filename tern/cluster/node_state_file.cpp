@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstddef>
 
 #include "tern/base/atomic.hpp"
@@ -117,6 +118,12 @@ void NodeStateFile::locate_candidate_term() {
     }
     const auto version = load_acquire<std::int32_t>(bytes.data());
     if (version_major(version) != version_major(kFileVersion)) {
+        // A release that keeps the copy has read this file, and later ones avoid such versions.
+        if (std::has_single_bit(static_cast<unsigned>(version_major(version))) &&
+            size == kNodeStateFileLength &&
+            load<std::uint64_t>(bytes.data() + kTermCopyOffset) == kTermCopyMagic) {
+            refuse(mapping_->path(), "a bit of its major version has flipped");
+        }
         throw Error(fmt::format("{}: mark file major version {} does not match software: {}; {}",
                                 mapping_->path(), version_major(version),
                                 version_major(kFileVersion), kNodeStateRemedy));

@@ -19,6 +19,8 @@ namespace tern::cluster {
 
 inline constexpr std::string_view kNodeStateFileName = "node-state.dat";
 inline constexpr std::int64_t kNodeStateFileLength = 1024 * 1024;
+/// Far beyond any real term, and low enough that counting on from it cannot overflow.
+inline constexpr std::int64_t kMaxTermId = INT64_MAX / 2;
 
 class NodeStateFile {
   public:

@@ -435,6 +435,17 @@ bool RecordingLog::invalidate_latest_snapshot() {
     return true;
 }
 
+void RecordingLog::remove_snapshots_before(std::int64_t log_position) {
+    const auto is_removed = [&](const RecordingLogEntry& entry) {
+        return entry.type == Type::snapshot && !entry.is_valid && entry.log_position < log_position;
+    };
+    for (const auto& entry : entries_) {
+        if (!is_removed(entry)) continue;
+        write_field(entry.file_offset + kEntryTypeOffset, std::as_bytes(std::span(&kRemoved, 1)));
+    }
+    std::erase_if(entries_, is_removed);
+}
+
 void RecordingLog::invalidate_snapshots(std::span<const std::int64_t> recording_ids) {
     for (auto& entry : entries_) {
         const bool is_named =

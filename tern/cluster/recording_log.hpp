@@ -110,6 +110,8 @@ class RecordingLog {
     bool invalidate_latest_snapshot();
     /// Marks the rows of this member's snapshots invalid that name one of these recordings.
     void invalidate_snapshots(std::span<const std::int64_t> recording_ids);
+    /// Removes the invalid snapshot entries before this position. Their slots stay in the file.
+    void remove_snapshots_before(std::int64_t log_position);
 
     /// Makes the terms up to `leadership_term_id` contiguous (CON-6.18) and forces the file.
     /// `term_base_log_position` of the term; `log_position` its end or -1. No-op for

@@ -4,6 +4,8 @@
 
 #include <utility>
 
+#include "tern/base/replaceable_file.hpp"
+
 namespace tern::memory {
 
 namespace {
@@ -68,10 +70,16 @@ ClusterMarkFile ClusterMarkFile::acquire(platform::Storage& storage, ClusterComp
         storage.file_size(acquisition.path) >= kMarkHeaderLength) {
         const ClusterMarkFile previous = open(storage, acquisition.path);
         if (!may_follow(component, previous.component())) {
-            throw Error(fmt::format(
+            const auto message = fmt::format(
                 "existing Mark file type {} not same as required type {}: {}; if "
                 "nothing runs in this directory, delete the file",
-                to_string(previous.component()), to_string(component), acquisition.path));
+                to_string(previous.component()), to_string(component), acquisition.path);
+            if (previous.component() == ClusterComponent::standby ||
+                acquisition.system == nullptr ||
+                is_owner_seen(*acquisition.system, previous.pid())) {
+                throw Error(message);
+            }
+            throw Replaceable<Error>(acquisition.path, message);
         }
         candidate_term_id = previous.candidate_term_id();
     }

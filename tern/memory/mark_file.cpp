@@ -10,6 +10,7 @@
 
 #include "tern/base/atomic.hpp"
 #include "tern/base/math.hpp"
+#include "tern/base/replaceable_file.hpp"
 #include "tern/base/version.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 
@@ -215,11 +216,15 @@ void MarkFile::take_over_existing(const MarkFileAcquisition& acquisition) {
                                pid());
     }
     if (!version_fits && !(abandoned && unready)) {
-        throw Error(
-            fmt::format("mark file ({}) major version {} does not match software: {}; if nothing "
-                        "is running in this directory, the file is damaged or comes from another "
-                        "release. It holds no state, so you can delete it",
-                        path(), version_major(found_version), version_major(format_.version)));
+        const auto message = fmt::format(
+            "mark file ({}) major version {} does not match software: {}; if nothing "
+            "is running in this directory, the file is damaged or comes from another "
+            "release. It holds no state, so you can delete it",
+            path(), version_major(found_version), version_major(format_.version));
+        if (acquisition.system == nullptr || is_owner_seen(*acquisition.system, pid())) {
+            throw Error(message);
+        }
+        throw Replaceable<Error>(path(), message);
     }
     const std::int64_t activity = activity_timestamp_ms();
     // In a new file, whoever is starting has shown none yet. Upstream takes that for an old file.

@@ -9,6 +9,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/node/damaged_files.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
@@ -272,7 +273,9 @@ void ClusteredNode::start() {
     share_event_log(context_.module.event_log, "CLUSTER", context_.driver, driver_);
     driver_ = driver::MediaDriver::launch(context_.driver, platform_);
     context_.archive.frame_checksums = context_.archive.frame_checksums.value_or(true);
-    archive_ = archive::Archive::launch(context_.archive, platform_);
+    archive_ = start_despite_damage(context_.module, platform_.storage, [this] {
+        return archive::Archive::launch(context_.archive, platform_);
+    });
     give_module_client();
     start_cluster();
     if (context_.threading == NodeThreading::single && !context_.is_owner_driven) {
@@ -287,12 +290,16 @@ void ClusteredNode::start() {
 }
 
 void ClusteredNode::start_cluster() {
-    module_ = std::make_unique<cluster::ConsensusModule>(context_.module, platform_);
+    module_ = start_despite_damage(context_.module, platform_.storage, [this] {
+        return std::make_unique<cluster::ConsensusModule>(context_.module, platform_);
+    });
     module_part_ = std::make_unique<Part>(*this, *module_, [this] {
         if (module_client_) module_client_->close();
     });
     if (context_.container) {
-        container_ = std::make_unique<cluster::ServiceContainer>(*context_.container, platform_);
+        container_ = start_despite_damage(context_.module, platform_.storage, [this] {
+            return std::make_unique<cluster::ServiceContainer>(*context_.container, platform_);
+        });
         container_part_ = std::make_unique<Part>(*this, *container_);
         container_part_->set_leaving_first();  // the module then has the end of the term to note
     }

@@ -97,6 +97,8 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kSuspend); }},
         Command{"resume", "Let a suspended cluster accept commands again.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kResume); }},
+        Command{"transfer-leadership", "Make another member the leader. Takes its id.",
+                [](ClusterTool& tool, Arguments a) { return tool.transfer_leadership(a); }},
         Command{"shutdown", "Take a snapshot, then stop every member. See --wait.",
                 [](ClusterTool& tool, Arguments) { return tool.toggle(kShutdown); }},
         Command{"abort", "Stop every member now; the next start replays the log.",

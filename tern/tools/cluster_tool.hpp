@@ -75,6 +75,7 @@ class ClusterTool {
     int mark_recovering();
     // On the running node.
     int bootstrap();
+    int transfer_leadership(std::span<const std::string> arguments);
     int list_members();
     int is_leader();
     int recovery_plan(std::span<const std::string> arguments);

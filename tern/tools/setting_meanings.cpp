@@ -550,10 +550,18 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.recovering.member.votes",
      "If true, a member that has lost its data votes at once, as in Aeron. The cluster then stays "
      "available while another member is down, but can lose acknowledged commands."},
+    {"tern.cluster.snapshot.log.length",
+     "The leader takes a snapshot when the log has grown by this many bytes since the last one. 0 "
+     "turns that off."},
+    {"tern.cluster.snapshot.interval",
+     "The leader takes a snapshot when the last one is this old and the log has grown. 0 turns "
+     "that off."},
+    {"tern.cluster.retention.snapshots",
+     "Sets how many snapshots a member keeps. It deletes older ones, and the log before the oldest "
+     "that it keeps. 0 keeps everything."},
     {"tern.cluster.scrub.interval",
      "Sets how often a member reads its whole log and all its snapshots to look for damage. The "
-     "first "
-     "pass begins an hour after the start, unless this is shorter."},
+     "first pass begins an hour after the start, unless this is shorter."},
     {"tern.cluster.scrub.rate",
      "Limits the bytes per second at which a running member reads its data back. 0 turns off the "
      "scrub, and with it the comparison of new snapshots."},

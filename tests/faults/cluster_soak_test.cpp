@@ -158,7 +158,8 @@ class SoakedCluster {
             return output.contains("found no damage") && rig_.is_in_office(id) &&
                    rig_.member(id).files.counter(cluster::kRecoveryStageTypeId) == 0;
         });
-        return flip + (output.contains("will replace") ? ", repaired" : ", harmless");
+        const bool is_repaired = output.contains("will replace") || output.contains("corrected");
+        return flip + (is_repaired ? ", repaired" : ", harmless");
     }
 
     /// After each round.
@@ -178,7 +179,7 @@ class SoakedCluster {
         if (cut == Cut::at_random) return prng_.chance(kHalfPpm);
         return (is_from_it && cut != Cut::to_it) || (is_to_it && cut != Cut::from_it);
     }
-    /// Between the first and the last byte in use. A damaged catalog needs an operator.
+    /// Between the first and the last byte in use, of any file that the member reads.
     std::string flip_bit(const MemberFiles& files) {
         auto& storage = rig_.platform().storage;
         std::vector<std::string> paths;
@@ -191,8 +192,8 @@ class SoakedCluster {
             const bool is_listed = std::ranges::any_of(log.entries(), [&](const auto& entry) {
                 return entry.is_valid && name.starts_with(fmt::format("{}-", entry.recording_id));
             });
-            const bool is_read = is_listed || name.ends_with("state.dat") ||
-                                 name == "recording.log" || name == "archive.catalog.checksums" ||
+            const bool is_read = is_listed || name.ends_with(".dat") || name == "recording.log" ||
+                                 name == "archive.catalog" || name == "archive.catalog.checksums" ||
                                  name == "archive.zeros";
             if (is_read) paths.push_back(path);
         }
@@ -206,7 +207,6 @@ class SoakedCluster {
             const auto offset =
                 prng_.between({static_cast<std::int64_t>(first),
                                static_cast<std::int64_t>(text.find_last_not_of('\0'))});
-            if (path.ends_with("node-state.dat") && offset == 2) continue;  // its major version
             const auto bit = prng_.between({0, 7});
             const auto byte =
                 bytes[static_cast<std::size_t>(offset)] ^ static_cast<std::byte>(1 << bit);

@@ -19,6 +19,7 @@
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/node_requests.hpp"
 #include "tern/cluster/consensus/peers/status_exchange.hpp"
+#include "tern/cluster/consensus/retention/retention.hpp"
 #include "tern/cluster/consensus/service_messages.hpp"
 #include "tern/cluster/consensus/snapshotting.hpp"
 
@@ -84,6 +85,7 @@ class ConsensusModule::Impl {
     MemberMessages member_messages_{core_, catchups_, termination_, election_, follower_};
     DataIntegrity integrity_{core_, termination_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
+    Retention retention_{core_, integrity_.scrubber()};
     BackupSessions backups_{core_};
     NodeRequests requests_{core_};
     ConsensusInvariants invariants_;
@@ -220,6 +222,7 @@ int ConsensusModule::Impl::run() {
         work += ticked;
     }
     if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
+    exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
     work += exchange_.poll() + integrity_.poll();
     work += begin_election();
     work += service_messages_.poll(connection_.control());
@@ -267,6 +270,9 @@ int ConsensusModule::Impl::slow_tick() {
     const bool is_serving = election_ == nullptr && core_.state() == ModuleState::active;
     work += backups_.process(now, is_serving);
     if (is_serving) work += requests_.poll();
+    if (election_ == nullptr && core_.standing.is_voter() && !integrity_.has_damage()) {
+        work += retention_.poll();
+    }
     if (election_ == nullptr) {
         if (leader_) {
             work += leader_->slow_tick(now);
@@ -334,8 +340,9 @@ int ConsensusModule::Impl::begin_election() {
     core_.tell_of_election(cause->reason);
     save_committed_position();
     termination_.cancel();
-    leader_.reset();
+    retention_.cancel();
     start_election(std::nullopt, cause->closed_leader_id);
+    leader_.reset();  // Only now, so that a tool that awaits a transfer sees the election.
     return 1;
 }
 
@@ -362,6 +369,7 @@ void ConsensusModule::Impl::quiesce() {
     closing_.start_timeout();
     if (core_.aeron == nullptr || core_.aeron->is_closed()) return;
     closing_.attempt("counter handler", [&] { connection_.stop_watching_services(); });
+    closing_.attempt("member state", [&] { save_committed_position(); });
     // Those in other processes then end as they should, and not because the module is gone.
     const bool are_services_told =
         core_.state() == ModuleState::closed || termination_.are_services_told();
@@ -391,6 +399,7 @@ void ConsensusModule::Impl::leave_log() {
         startup_.reset();
         integrity_.scrubber().pause();
         cleanup_.cancel();
+        retention_.cancel();
         core_.log_extent.cancel();
         requests_.cancel();
         snapshotting_.cancel();
@@ -413,6 +422,7 @@ void ConsensusModule::Impl::close() {
         closing_.attempt("state", [&] { core_.set_state(ModuleState::closed); });
     }
     // What belongs to the client is given up in any case, and before the client.
+    leader_.reset();
     election_.reset();
     startup_.reset();
     integrity_.scrubber().pause();

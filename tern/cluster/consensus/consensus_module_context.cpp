@@ -78,6 +78,8 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
     ctx.does_recovering_member_vote = p.get_bool("tern.cluster.recovering.member.votes", false);
     ctx.scrub_bytes_per_second =
         p.get_size("tern.cluster.scrub.rate", ctx.scrub_bytes_per_second, 0, INT64_MAX);
+    ctx.snapshot_log_length = p.get_size("tern.cluster.snapshot.log.length", 0, 0, INT64_MAX);
+    ctx.retained_snapshots = get_i32(p, "tern.cluster.retention.snapshots", 0, 0);
     ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 0, 0);
     ctx.time_unit =
         time_unit_of(p.get("aeron.cluster.clock", "io.aeron.cluster.MillisecondClusterClock"));
@@ -163,6 +165,7 @@ void read_limits(ConsensusModuleContext& ctx, const Properties& p) {
     duration("aeron.cluster.total.snapshot.threshold", ctx.total_snapshot_threshold_ns);
     duration("aeron.cluster.wheel.tick.resolution", ctx.wheel_tick_resolution_ns);
     duration("tern.cluster.scrub.interval", ctx.scrub_interval_ns);
+    duration("tern.cluster.snapshot.interval", ctx.snapshot_interval_ns);
     duration("tern.cluster.close.timeout", ctx.close_timeout_ns);
     ctx.is_standby_snapshot_accepted = p.get_bool("aeron.cluster.accept.standby.snapshots", false);
     duration("aeron.cluster.standby.snapshot.notification.processing.delay",
@@ -252,6 +255,9 @@ void ConsensusModuleContext::validate() const {
     require(!replication_channel.empty(), "replicationChannel must be set");
     require(service_count > 0,
             "zero services are only supported when ConsensusModuleExtension is enabled");
+    require(retained_snapshots <= 0 || scrub_bytes_per_second > 0,
+            "tern.cluster.retention.snapshots needs a tern.cluster.scrub.rate above 0, because a "
+            "snapshot replaces older data only after it has been read back");
 }
 
 std::string ConsensusModuleContext::name() const {

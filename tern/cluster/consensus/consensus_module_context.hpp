@@ -160,6 +160,12 @@ struct ConsensusModuleContext {
     /// How fast and how often a member of several reads its data back. A rate of 0 turns that off.
     std::int64_t scrub_bytes_per_second = 16 * 1024 * 1024;
     std::int64_t scrub_interval_ns = 7 * 24 * 3'600'000'000'000;
+    /// The leader takes a snapshot when the log has grown by this many bytes since the last one, or
+    /// has grown at all and this much time has passed. 0 turns either off.
+    std::int64_t snapshot_log_length = 0;
+    std::int64_t snapshot_interval_ns = 0;
+    /// The member keeps this many snapshots, and the log from the oldest of them. 0 keeps all.
+    std::int32_t retained_snapshots = 0;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -9,7 +9,9 @@
 #include <optional>
 
 #include "tern/cluster/consensus/ingress.hpp"
+#include "tern/cluster/consensus/leadership_transfer.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/retention/snapshot_schedule.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
 
@@ -26,6 +28,8 @@ class Leader {
 
     int work();
     int slow_tick(const ClusterNow& now);
+    /// The member that this leader is about to hand over to, or -1.
+    [[nodiscard]] std::int32_t successor_id() const { return transfer_.announced_id(); }
 
   private:
     int append();
@@ -35,6 +39,7 @@ class Leader {
                                                        std::int64_t timestamp);
     void check_quorum(std::int64_t now_ns);
     void check_ingress(std::int64_t now_ns);
+    void check_schedule(const ClusterNow& now);
     int check_control_toggle();
     bool append_action(wire::cluster::ClusterAction action, std::int32_t flags);
 
@@ -42,6 +47,9 @@ class Leader {
     Ingress& ingress_;
     TerminationDuty& termination_;
     StallDetector stall_;
+    SnapshotSchedule schedule_{core_.ctx.snapshot_log_length, core_.ctx.snapshot_interval_ns};
+    bool was_in_snapshot_ = false;  // at the last slow tick
+    LeadershipTransfer transfer_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
     std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription

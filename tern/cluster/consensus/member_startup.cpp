@@ -25,20 +25,70 @@ MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubb
         log_end_ = kEmptyLog;
         step_ = Step::await_admission;
     } else {
-        recovery_.emplace(core_);
+        begin_plan();
     }
 }
 
 bool MemberStartup::poll() {
-    if (step_ == Step::plan) read_plan();
-    if (step_ == Step::await_admission) await_admission();
-    if (step_ == Step::install) install();
-    if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::load;
+    try {
+        if (step_ == Step::plan) read_plan();
+        if (step_ == Step::await_admission) await_admission();
+        if (step_ == Step::install) install();
+        if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::load;
+    } catch (const MissingRecording& missing) {
+        const auto& state = core_.standing.state();
+        if (!state.identity.is_set() || state.accepts_loss || planted(Fault::damage_not_repaired)) {
+            throw;
+        }
+        on_missing(missing);
+    }
+    if (step_ == Step::await_copy) await_copy();
     return step_ == Step::load && recovery_->poll();
 }
 
 void MemberStartup::on_signal(const archive::RecordingSignal& signal) {
     if (installation_) installation_->on_signal(signal);
+}
+
+void MemberStartup::begin_plan() {
+    recovery_.emplace(core_, [this](const auto& log) { core_.standing.check_is_own(log); });
+    step_ = Step::plan;
+}
+
+/// The member stops answering the others, who must not take it for a source.
+void MemberStartup::on_missing(const MissingRecording& missing) {
+    is_log_missing_ = step_ == Step::plan;
+    missing_ = fmt::format("the archive lacks the {} that recording.log lists ({})",
+                           is_log_missing_ ? "log" : "snapshot", missing.what());
+    scrubber_.pause();
+    log_end_.reset();
+    step_ = Step::await_copy;
+    core_.notify(missing_ + ". This member is asking the others whether they have a copy");
+}
+
+/// All members may have been given the wrong archive directory, so a voter gives up nothing before
+/// it knows that the others have their data.
+void MemberStartup::await_copy() {
+    auto& standing = core_.standing;
+    const auto& peers = standing.peers();
+    const auto copies = peers.count([&](const PeerStatus& peer) {
+        return peer.identity == standing.state().identity && peer.testimony.has_data &&
+               peer.testimony.standing != rules::Standing::lost;
+    });
+    if (copies >= std::min(peers.quorum(), peers.all().size()) || !standing.is_voter()) {
+        standing.set_pending(PendingInstall::everything);
+        if (is_log_missing_) {  // The archive may be somebody else's, so nothing in it is deleted.
+            standing.set_disposable_recordings({});
+            standing.forget_log();
+            core_.files.replace_recording_log({});
+        }
+        throw DamagedData(missing_);
+    }
+    if (core_.now_ns() < begin_ns_ + core_.ctx.startup_canvass_timeout_ns) return;
+    throw fatal_error(missing_ +
+                      ", and too few other members have a copy. Nothing was changed. Check "
+                      "aeron.archive.dir, and "
+                      "start the other members");
 }
 
 void MemberStartup::read_plan() {
@@ -116,8 +166,7 @@ void MemberStartup::plan_again() {
     installation_.reset();
     has_installed_ = true;
     log_end_.reset();
-    recovery_.emplace(core_);
-    step_ = Step::plan;
+    begin_plan();
 }
 
 std::string MemberStartup::reason_to_wait() const {

@@ -36,9 +36,12 @@ class MemberStartup {
     [[nodiscard]] const Recovery& recovery() const { return *recovery_; }
 
   private:
-    enum class Step : std::uint8_t { plan, await_admission, install, verify, load };
+    enum class Step : std::uint8_t { plan, await_admission, install, verify, load, await_copy };
 
+    void begin_plan();
     void read_plan();
+    void on_missing(const MissingRecording& missing);
+    void await_copy();
     void await_admission();
     void install();
     void choose_source();
@@ -61,6 +64,8 @@ class MemberStartup {
     std::int64_t begin_ns_;
     std::int64_t next_explanation_ns_;
     std::string explanation_;
+    std::string missing_;  // what the archive lacks, in the step await_copy
+    bool is_log_missing_ = false;
 };
 
 }  // namespace tern::cluster

@@ -51,6 +51,8 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {differing_member, kDifferingMemberTypeId, "Cluster member whose snapshot differs"},
         {leader_commit_position, kLeaderCommitPositionTypeId, "Cluster leader commit position"},
         {commands, kCommandCountTypeId, "Cluster commands appended"},
+        {retention, kRetentionTypeId, "Cluster retention state"},
+        {successor, kSuccessorTypeId, "Cluster leadership transfer target"},
     }};
 }
 

@@ -33,6 +33,11 @@ inline constexpr std::int32_t kDifferingMemberTypeId = 295;
 /// A clause for people. `member_id` is -1 if no quorum agrees.
 [[nodiscard]] std::string describe_difference(std::int64_t member_id, std::int64_t position);
 
+/// Whether a member's disk use is bounded. The values are those of a counter.
+enum class RetentionState : std::uint8_t { off, bounded, growing };
+inline constexpr std::int32_t kRetentionTypeId = 296;
+inline constexpr std::int32_t kSuccessorTypeId = 297;
+
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
     errors,
@@ -56,8 +61,10 @@ enum class ModuleCounter : std::uint8_t {
     differing_member,
     leader_commit_position,  ///< Tern's own: as announced to a follower; on a leader, its own
     commands,                ///< Tern's own
+    retention,               ///< Tern's own: a RetentionState
+    successor,               ///< Tern's own: the member that an operator wants to lead, or -1
 };
-inline constexpr std::size_t kModuleCounterCount = 21;
+inline constexpr std::size_t kModuleCounterCount = 23;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

@@ -24,6 +24,13 @@ class DamagedData : public Error {
     explicit DamagedData(const std::string& what) : Error(what, kGenericError, Severity::fatal) {}
 };
 
+/// The archive does not have a recording that recording.log lists.
+class MissingRecording : public Error {
+  public:
+    explicit MissingRecording(std::int64_t recording_id)
+        : Error("unknown recording id: " + std::to_string(recording_id)) {}
+};
+
 class ModuleErrors {
   public:
     using Record = std::function<void(const std::exception&)>;

@@ -5,6 +5,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/context.hpp"
 #include "tern/cluster/damaged_file.hpp"
+#include "tern/cluster/entry_checksum.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/memory/component_files.hpp"
@@ -72,7 +73,7 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     if (!has_peers_) return;
     node_state_->keep_copy();
     recording_log_->add_checksums();
-    recording_log_->repair_term_ends();
+    if (!planted(Fault::damaged_term_end_trusted)) recording_log_->repair_term_ends();
 }
 
 void ModuleFiles::open_or_set_aside(std::string_view name, const std::function<void()>& open) {
@@ -96,9 +97,27 @@ void ModuleFiles::open_or_set_aside(std::string_view name, const std::function<v
 /// CLF-10.6: older members kept their vote in the mark file.
 void ModuleFiles::migrate_candidate_term() {
     const auto legacy = mark_file_->candidate_term_id();
-    if (node_state_->candidate_term_id() == -1 && legacy != -1) {
+    if (node_state_->candidate_term_id() == -1 && legacy >= 0 && legacy <= kMaxTermId) {
         node_state_->update(legacy, kNullPosition, platform_.clock.epoch_ms());
     }
+}
+
+std::vector<std::int64_t> ModuleFiles::listed_recordings() const {
+    std::vector<std::int64_t> ids;
+    for (const auto& entry : recording_log_->entries()) {
+        if (entry.is_valid_term() || entry.is_valid_snapshot()) ids.push_back(entry.recording_id);
+    }
+    const auto damaged = platform::join_path(directory_, kRecordingLogFileName) + ".damaged";
+    if (!recording_log_->entries().empty() || !platform_.storage.exists(damaged)) return ids;
+    const auto bytes = read_whole_file(platform_.storage, damaged);
+    constexpr auto kSlot = RecordingLog::kSlotLength;
+    for (std::int64_t offset = 0; offset + kSlot <= std::ssize(bytes); offset += kSlot) {
+        const auto slot = ConstBytes(bytes).subspan(static_cast<std::size_t>(offset), kSlot);
+        if (check_entry(slot, offset) == EntryCheck::right) {
+            ids.push_back(load<std::int64_t>(slot.data()));
+        }
+    }
+    return ids;
 }
 
 void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entries) {
@@ -124,6 +143,8 @@ void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entri
     next.close();
     if (!recording_log_->entries().empty()) {
         replace_whole_file(storage, directory_, path + ".replaced", read_whole_file(storage, path));
+    } else if (storage.exists(path + ".damaged")) {
+        storage.rename(path + ".damaged", path + ".replaced");
     }
     storage.rename(platform::join_path(staging, kRecordingLogFileName), path);
     storage.sync_directory(directory_);

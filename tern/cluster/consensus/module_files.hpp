@@ -39,6 +39,9 @@ class ModuleFiles {
     [[nodiscard]] RecordingLog& recording_log() { return *recording_log_; }
     [[nodiscard]] const RecordingLog& recording_log() const { return *recording_log_; }
 
+    /// The recordings that recording.log names, with repeats. If that file was set aside, its
+    /// intact entries still count.
+    [[nodiscard]] std::vector<std::int64_t> listed_recordings() const;
     /// Makes these terms and snapshots the only ones, durably and in one step. The previous file is
     /// kept as recording.log.replaced.
     void replace_recording_log(std::span<const RecordingLogEntry> entries);

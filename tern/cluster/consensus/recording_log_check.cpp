@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "tern/archive/error_codes.hpp"
+#include "tern/cluster/archive_refusal.hpp"
 
 namespace tern::cluster {
 
@@ -41,11 +41,7 @@ void RecordingLogCheck::cancel() noexcept {
 
 /// An archive that does not answer says nothing of the recording.
 void RecordingLogCheck::take(const archive::Outcome& outcome) {
-    using Status = archive::Outcome::Status;
-    const bool is_missing = outcome.status == Status::unknown ||
-                            (outcome.status == Status::error &&
-                             outcome.relevant_id == archive::error_code::kUnknownRecording);
-    if (is_missing) missing_.push_back(unchecked_.back());
+    if (is_unknown_recording(outcome)) missing_.push_back(unchecked_.back());
     unchecked_.pop_back();
 }
 

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -16,7 +18,8 @@ namespace {
 constexpr std::int32_t kMaxLogRecordings = 1 << 16;
 }  // namespace
 
-Recovery::Recovery(ReplicaState& core) : core_(core) {
+Recovery::Recovery(ReplicaState& core, LogCheck check_log)
+    : core_(core), check_log_(std::move(check_log)) {
     if (const auto* term = core_.files.recording_log().find_last_term()) {
         request_id_ = core_.archive->stop_recording_by_identity(term->recording_id);
     } else if (!core_.ctx.is_new_log_allowed && !core_.ctx.delete_directory_on_start &&
@@ -76,7 +79,9 @@ void Recovery::stop_stale_recording() {
         const auto outcome = core_.archive->take_outcome(request_id_);
         if (!outcome) return;
         request_id_ = -1;
-        if (!outcome->ok()) throw Error("failed to stop a stale recording: " + outcome->message);
+        if (!outcome->ok() && !is_unknown_recording(*outcome)) {
+            throw Error("failed to stop a stale recording: " + outcome->message);
+        }
     }
     begin_plan();
 }
@@ -122,7 +127,7 @@ void Recovery::look_for_lost_log() {
 
 void Recovery::begin_plan() {
     query_.emplace(*core_.archive, core_.files.recording_log(), core_.ctx.service_count, -1,
-                   core_.now_ns() + core_.ctx.leader_heartbeat_timeout_ns);
+                   core_.now_ns() + core_.ctx.leader_heartbeat_timeout_ns, check_log_);
     state_ = State::plan;
 }
 

@@ -31,7 +31,7 @@ namespace tern::cluster {
 
 class Recovery {
   public:
-    explicit Recovery(ReplicaState& core);
+    Recovery(ReplicaState& core, LogCheck check_log);
     ~Recovery();
     Recovery(const Recovery&) = delete;
     Recovery& operator=(const Recovery&) = delete;
@@ -73,6 +73,7 @@ class Recovery {
     void check_services_are_there() const;
 
     ReplicaState& core_;
+    LogCheck check_log_;
     State state_ = State::stop_stale_recording;
     std::int64_t request_id_ = -1;
     std::optional<archive::RecordingDescriptor> lost_log_;

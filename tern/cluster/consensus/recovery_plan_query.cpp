@@ -2,8 +2,11 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/module_errors.hpp"
 
 namespace tern::cluster {
 
@@ -19,12 +22,14 @@ LogRecordingExtent extent_of(const archive::RecordingDescriptor& descriptor) {
 
 RecoveryPlanQuery::RecoveryPlanQuery(archive::AsyncArchiveClient& archive,
                                      RecordingLog& recording_log, std::int32_t service_count,
-                                     std::int64_t recording_id, std::int64_t deadline_ns)
+                                     std::int64_t recording_id, std::int64_t deadline_ns,
+                                     LogCheck check)
     : archive_(archive),
       recording_log_(recording_log),
       service_count_(service_count),
       recording_id_(recording_id),
-      deadline_ns_(deadline_ns) {
+      deadline_ns_(deadline_ns),
+      check_(std::move(check)) {
     if (recording_id_ == -1) {
         if (const auto* term = recording_log_.find_last_term()) recording_id_ = term->recording_id;
     }
@@ -50,12 +55,13 @@ bool RecoveryPlanQuery::poll(std::int64_t now_ns) {
         request_id_ = -1;
         using Status = archive::Outcome::Status;
         if (outcome->status == Status::unknown || (outcome->ok() && !extent_)) {
-            throw Error(fmt::format("unknown recording id: {}", recording_id_));
+            throw MissingRecording(recording_id_);
         }
         if (!outcome->ok()) {
             throw Error(fmt::format("failed to describe recording {}: {}", recording_id_,
                                     outcome->message));
         }
+        if (check_) check_(*extent_);
         if (extent_->stop_position == kNullPosition) {
             if (now_ns >= deadline_ns_) {
                 throw TimeoutError(

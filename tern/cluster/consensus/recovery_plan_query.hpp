@@ -7,6 +7,7 @@
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 
 #include "tern/archive/client/async_archive_client.hpp"
@@ -16,13 +17,16 @@ namespace tern::cluster {
 
 [[nodiscard]] LogRecordingExtent extent_of(const archive::RecordingDescriptor& descriptor);
 
+/// Sees the recording of the log before anything is concluded from it, and may throw.
+using LogCheck = std::function<void(const LogRecordingExtent&)>;
+
 class RecoveryPlanQuery {
   public:
     /// `recording_id` of the log, or -1 for that of the last term row. Throws TimeoutError out of
     /// poll() when the recording is still live at `deadline_ns`.
     RecoveryPlanQuery(archive::AsyncArchiveClient& archive, RecordingLog& recording_log,
                       std::int32_t service_count, std::int64_t recording_id,
-                      std::int64_t deadline_ns);
+                      std::int64_t deadline_ns, LogCheck check = {});
     ~RecoveryPlanQuery();
     RecoveryPlanQuery(const RecoveryPlanQuery&) = delete;
     RecoveryPlanQuery& operator=(const RecoveryPlanQuery&) = delete;
@@ -41,6 +45,7 @@ class RecoveryPlanQuery {
     std::int32_t service_count_;
     std::int64_t recording_id_;
     std::int64_t deadline_ns_;
+    LogCheck check_;
     std::int64_t request_id_ = -1;
     std::optional<LogRecordingExtent> extent_;
     RecoveryPlan plan_;

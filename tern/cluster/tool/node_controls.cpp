@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -113,6 +114,14 @@ void NodeControls::withdraw(NodeControlToggle request) {
     (void)memory::Counter(cnc_.counters_values(), id)
         .compare_and_set(static_cast<std::int64_t>(request),
                          static_cast<std::int64_t>(NodeControlToggle::neutral));
+}
+
+std::optional<std::int64_t> NodeControls::successor() const { return value(kSuccessorTypeId); }
+
+bool NodeControls::try_transfer(std::int32_t member_id) {
+    const auto id = find(kSuccessorTypeId);
+    return id != memory::kNullCounterId &&
+           memory::Counter(cnc_.counters_values(), id).compare_and_set(-1, member_id);
 }
 
 std::string_view to_string(NodeControlToggle toggle) noexcept {

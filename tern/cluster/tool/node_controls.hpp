@@ -42,6 +42,11 @@ class NodeControls {
     /// Takes the request back, unless the module has already reset the toggle.
     void withdraw(NodeControlToggle request);
 
+    /// The member that this leader is asked to hand over to, or -1.
+    [[nodiscard]] std::optional<std::int64_t> successor() const;
+    /// False if another transfer is in progress, or the module has no such counter.
+    [[nodiscard]] bool try_transfer(std::int32_t member_id);
+
   private:
     [[nodiscard]] std::int32_t find(std::int32_t type_id) const;
     [[nodiscard]] std::optional<std::int64_t> value(std::int32_t type_id) const;

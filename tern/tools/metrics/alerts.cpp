@@ -67,6 +67,13 @@ groups:
     annotations:
       summary: "{{ $labels.instance }}: a member of cluster {{ $labels.cluster_id }} is still recovering"
       description: "The cluster tolerates one failure less. Run `tern health` to see what the member is waiting for."
+  - alert: AeronRetentionStalled
+    expr: aeron_cluster_retention_state == 2
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }}: a member of cluster {{ $labels.cluster_id }} cannot delete its old data"
+      description: "Its disk use is growing without bound. The member's log gives the reason."
   - alert: AeronTwoLeaders
     expr: count by (job, cluster_id) (aeron_cluster_node_role == 2) > 1
     for: 15s

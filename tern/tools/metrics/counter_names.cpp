@@ -512,6 +512,14 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_snapshot_differing_member", MetricType::gauge,
       "Id of a member whose snapshot differs from those of a quorum, or -1"},
      LabelSource::cluster},
+    {cluster::kRetentionTypeId,
+     {"aeron_cluster_retention_state", MetricType::gauge,
+      "0 if the member keeps all its data, 1 if it deletes old data as configured, 2 if it cannot"},
+     LabelSource::cluster},
+    {cluster::kSuccessorTypeId,
+     {"aeron_cluster_leadership_transfer_target", MetricType::gauge,
+      "Id of the member that this leader is asked to hand over to, or -1"},
+     LabelSource::cluster},
 });
 
 /// The rows, with what the counters are in each help text.

@@ -65,7 +65,10 @@ bool Election::may_nominate() const {
     const auto now_ns = core_.now_ns();
     if (core_.elections.is_standing_aside(core_.now_ns()) || !core_.standing.is_voter())
         return false;
+    const auto successor_id = core_.elections.successor_id(now_ns);
+    if (successor_id != -1 && successor_id != ctx.member_id) return false;
     const auto& own = core_.own_member();
+    if (successor_id != -1 && is_quorum_candidate(core_.members, own)) return true;
     if (is_unanimous_candidate(core_.members, own, closed_leader_id_)) return true;
     const auto waiting_ns = core_.standing.waiting_since_ns().value_or(state_entry_ns_);
     const bool is_time = is_canvass_extended_
@@ -78,6 +81,7 @@ bool Election::may_nominate() const {
 /// No other member that was heard has a longer log, or the same and a lower id.
 bool Election::is_first_choice() const {
     const auto& own = core_.own_member();
+    if (core_.elections.successor_id(core_.now_ns()) == own.id) return true;
     return std::ranges::none_of(core_.members, [&](const ClusterMember& other) {
         if (other.id == own.id || other.log_position == kNullPosition || other.abstains)
             return false;

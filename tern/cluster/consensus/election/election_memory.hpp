@@ -17,6 +17,7 @@ class ElectionMemory {
   public:
     ElectionMemory(const ConsensusModuleContext& context, bool is_single_member)
         : heartbeat_timeout_ns_(context.leader_heartbeat_timeout_ns),
+          election_timeout_ns_(context.election_timeout_ns),
           delay_(
               context.election_status_interval_ns,
               std::max(context.election_status_interval_ns,
@@ -50,16 +51,29 @@ class ElectionMemory {
         return now_ns < no_nomination_before_ns_;
     }
 
+    /// The leader is about to hand over to this member, or to nobody if the id is -1.
+    void on_successor(std::int32_t id, std::int64_t now_ns) {
+        successor_id_ = id;
+        successor_until_ns_ = now_ns + election_timeout_ns_;
+    }
+    /// The member that has the first turn as a candidate, or -1.
+    [[nodiscard]] std::int32_t successor_id(std::int64_t now_ns) const {
+        return now_ns < successor_until_ns_ ? successor_id_ : -1;
+    }
+
   private:
     static constexpr std::int64_t kMaxSingleMemberDelayNs = 5 * kNanosPerSecond;
     static constexpr std::int64_t kTimeoutsToStandAside = 4;
 
     std::int64_t heartbeat_timeout_ns_;
+    std::int64_t election_timeout_ns_;
     RetryDelay delay_;
     rules::Term voted_term_{-1};
     std::int32_t voted_id_ = -1;
     std::optional<std::int64_t> leader_heard_ns_;
     std::int64_t no_nomination_before_ns_ = INT64_MIN;
+    std::int32_t successor_id_ = -1;
+    std::int64_t successor_until_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::cluster

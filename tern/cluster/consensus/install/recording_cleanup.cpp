@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tern/archive/error_codes.hpp"
+#include "tern/cluster/archive_refusal.hpp"
 
 namespace tern::cluster {
 
@@ -28,8 +28,7 @@ bool RecordingCleanup::poll() {
     const auto outcome = core_.archive->take_outcome(request_id_);
     if (!outcome) return false;
     request_id_ = -1;
-    const bool is_gone = outcome->ok() || outcome->status == archive::Outcome::Status::unknown ||
-                         outcome->relevant_id == archive::error_code::kUnknownRecording;
+    const bool is_gone = outcome->ok() || is_unknown_recording(*outcome);
     if (!is_gone && ++attempts_ < kMaxAttempts) {  // It may still be recorded or replayed.
         retry_ns_ = core_.now_ns() + core_.ctx.election_timeout_ns;
         return false;

@@ -19,9 +19,8 @@ void add_once(std::vector<std::int64_t>& ids, std::int64_t id) {
 
 void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entries) {
     auto ids = core.standing.state().disposable_recordings;
-    for (const auto& entry : core.files.recording_log().entries()) {
-        if (entry.is_valid_term() || entry.is_valid_snapshot()) add_once(ids, entry.recording_id);
-    }
+    for (const auto id : core.files.listed_recordings()) add_once(ids, id);
+    add_once(ids, core.standing.committed_recording_id());
     core.standing.set_disposable_recordings(std::move(ids));
     core.files.replace_recording_log(entries);
     core.set_log_recording_id(-1);

@@ -103,6 +103,7 @@ int ModuleConnection::await_resources() {
     core_.services.connect(*service_publication_.get());
     core_.set_state(ModuleState::init);
     core_.set_role(Role::follower);
+    core_.counters.set(ModuleCounter::successor, -1);
     core_.files.signal_ready();
     if (!core_.is_single_member() && core_.ctx.file_sync_level == 0) {
         core_.notify(

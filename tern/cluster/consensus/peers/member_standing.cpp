@@ -307,13 +307,36 @@ void MemberStanding::check_log_length(rules::Position position) {
         fmt::format("the log ends at position {}, although it was committed up to {}. This member "
                     "will fetch the rest from the other members",
                     position, committed));
-    file_->save(CommittedLog{replica_.log_recording_id(), position.value()});
+    file_->save(CommittedLog{replica_.log_recording_id(), position.value(),
+                             file_->committed().initial_term_id});
 }
 
-void MemberStanding::on_committed(rules::Position position) {
-    if (file_ && position > committed_position()) {
-        file_->save(CommittedLog{replica_.log_recording_id(), position.value()});
+void MemberStanding::on_committed(rules::Position position,
+                                  std::optional<std::int32_t> initial_term_id) {
+    if (!file_ || position <= committed_position()) return;
+    const auto id = replica_.log_recording_id();
+    const auto known = id == committed_recording_id() ? file_->committed().initial_term_id : 0;
+    file_->save(CommittedLog{id, position.value(), initial_term_id.value_or(known)});
+}
+
+void MemberStanding::check_is_own(const LogRecordingExtent& log) const {
+    if (!file_ || planted(Fault::foreign_archive_accepted)) return;
+    const auto own = file_->committed();
+    if (own.recording_id != log.recording_id || own.initial_term_id == 0 ||
+        own.initial_term_id == log.initial_term_id) {
+        return;
     }
+    throw fatal_error(fmt::format(
+        "the archive holds another cluster's log: its recording {} has the initial term id {}, but "
+        "the log that belongs to {} has {}. Nothing was changed. Check aeron.archive.dir, and that "
+        "the right volume is mounted. To join with no data, move this member's cluster and archive "
+        "directories away",
+        log.recording_id, log.initial_term_id, replica_.files.directory(), own.initial_term_id));
+}
+
+/// The position stays, because it shows that the member has had a log.
+void MemberStanding::forget_log() {
+    file_->save(CommittedLog{.position = file_->committed().position});
 }
 
 void MemberStanding::close() {

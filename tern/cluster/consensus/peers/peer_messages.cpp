@@ -3,11 +3,11 @@
 #include <bit>
 #include <utility>
 
+#include "tern/cluster/node_state_file.hpp"
+
 namespace tern::cluster {
 namespace {
 
-/// Far beyond any real term, and low enough that counting on from it cannot overflow.
-constexpr std::int64_t kMaxTermId = INT64_MAX / 2;
 constexpr std::int64_t kLogFrameAlignment = 32;
 
 bool is_term_id(std::int64_t id) { return id >= -1 && id <= kMaxTermId; }

@@ -31,8 +31,9 @@ struct StatusQuery {
     /// The sender has just failed to fetch its leader's log from here on; otherwise -1.
     std::int64_t failed_fetch_position = kNullPosition;
     std::int32_t member_id = -1;
-    std::int32_t revision = 0;    ///< changes when the sender's identity or standing does
-    std::uint8_t is_looking = 0;  ///< The sender has no leader, and may need a snapshot.
+    std::int32_t revision = 0;       ///< changes when the sender's identity or standing does
+    std::uint8_t is_looking = 0;     ///< The sender has no leader, and may need a snapshot.
+    std::int32_t successor_id = -1;  ///< The sender leads, and is handing over to this member.
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("nonce", m.nonce);
@@ -41,6 +42,7 @@ struct StatusQuery {
         visit("memberId", m.member_id);
         visit("revision", m.revision);
         visit("isLooking", m.is_looking);
+        visit("successorId", m.successor_id);
     }
 };
 

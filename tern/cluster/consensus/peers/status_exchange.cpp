@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
 
@@ -44,6 +45,11 @@ void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
     if (query.failed_fetch_position >= 0 && core_.role() == Role::leader &&
         stamp == core_.standing.state().identity) {
         integrity_.scrubber().check_log_from(query.failed_fetch_position);
+    }
+    // The leader's own election, which names nobody, must not cancel what it has announced.
+    if (member->id == core_.leader_id() && stamp == core_.standing.state().identity &&
+        query.is_looking == 0 && !planted(Fault::successor_ignored)) {
+        core_.elections.on_successor(query.successor_id, core_.now_ns());
     }
     if (const auto own = own_log_()) answer(*member, query, *own);
     const std::pair version(query.nonce, query.revision);
@@ -118,7 +124,8 @@ StatusQuery StatusExchange::query() const {
             .failed_fetch_position = failed_fetch_position_,
             .member_id = core_.ctx.member_id,
             .revision = core_.standing.revision(),
-            .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0)};
+            .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0),
+            .successor_id = successor_id_};
 }
 
 /// A member that has just started asks more often, because its streams are still connecting.

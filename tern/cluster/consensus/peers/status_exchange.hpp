@@ -28,6 +28,10 @@ class StatusExchange {
     bool on_message(ConstBytes message);
     /// The next queries ask the leader to check its log from this position on.
     void on_failed_fetch(std::int64_t position) { failed_fetch_position_ = position; }
+    /// The queries name this member, or nobody if the id is -1. A change is sent at once.
+    void set_successor(std::int32_t id) {
+        if (std::exchange(successor_id_, id) != id) next_query_ns_ = INT64_MIN;
+    }
     /// Makes the next poll() review the member's standing, although no reply has arrived.
     void review() { has_news_ = true; }
     /// Sends the queries that are due, and lets the member's standing follow the replies.
@@ -49,6 +53,7 @@ class StatusExchange {
     std::int64_t next_query_ns_ = INT64_MIN;
     std::int64_t failed_fetch_position_ = kNullPosition;
     std::int32_t announced_revision_ = 0;
+    std::int32_t successor_id_ = -1;
     bool has_news_ = false;
     /// The nonce and the revision in the latest query of each member.
     std::map<std::int32_t, std::pair<std::int64_t, std::int32_t>> versions_;

@@ -17,7 +17,8 @@ constexpr std::int64_t kHeartbeatsBeforeRepair = 3;
 }  // namespace
 
 int DataIntegrity::poll() {
-    if (core_.is_single_member() || damage_) return 0;
+    // Alone, a member can repair nothing. It reads data back only before it deletes older data.
+    if (damage_ || (core_.is_single_member() && core_.ctx.retained_snapshots <= 0)) return 0;
     if (core_.is_electing() || termination_.is_pending()) {  // A replay would prevent a truncation.
         scrubber_.pause();
         return 0;
@@ -45,9 +46,12 @@ void DataIntegrity::on_damage(const std::string& description) {
     scrubber_.pause();
     damage_ = {description, core_.now_ns()};
     core_.errors.event(
-        fmt::format("this member's data is damaged: {}. The member will replace it as "
-                    "soon as a quorum of the other members is serving",
-                    description),
+        fmt::format(
+            "this member's data is damaged: {}. {}", description,
+            core_.is_single_member()
+                ? "It deletes no older data until it is restarted. Take a new snapshot first"
+                : "The member will replace it as soon as a quorum of the other members is "
+                  "serving"),
         Severity::error);
 }
 

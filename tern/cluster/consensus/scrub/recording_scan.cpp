@@ -3,9 +3,12 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "tern/archive/checksum.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/archive_refusal.hpp"
+#include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_snapshot_messages.hpp"
 
 namespace tern::cluster {
@@ -39,7 +42,10 @@ void RecordingScan::begin_replay() {
     const auto outcome = replica_.archive->take_outcome(request_id_);
     if (!outcome) return;
     request_id_ = -1;
-    if (!outcome->ok() || outcome->relevant_id != 1) {
+    if (is_unknown_recording(*outcome) || (outcome->ok() && outcome->relevant_id != 1)) {
+        throw MissingRecording(spec_.recording_id);
+    }
+    if (!outcome->ok()) {
         throw archive_refusal(fmt::format("cannot find recording {}", spec_.recording_id),
                               *outcome);
     }
@@ -66,7 +72,8 @@ std::int64_t RecordingScan::poll() {
         const auto before = image.position();
         image.bounded_poll(
             [this](ConstBytes payload, const client::Header& header) {
-                if (spec_.is_service_snapshot) add_to_digest(payload, header);
+                if (spec_.digest == Digest::service) digest_service(payload, header);
+                if (spec_.digest == Digest::module) digest_module(payload, header);
             },
             before + kScanBytesPerPoll, kScanFragmentLimit);
         bytes = image.position() - before;
@@ -82,13 +89,32 @@ std::int64_t RecordingScan::poll() {
 }
 
 /// The container's own messages, up to its END marker, differ between members.
-void RecordingScan::add_to_digest(ConstBytes payload, const client::Header& header) {
+void RecordingScan::digest_service(ConstBytes payload, const client::Header& header) {
     if (is_past_markers_) {
         digest_ = archive::extend_digest(digest_, payload);
     } else if ((header.flags() & wire::data_flags::kBegin) != 0) {
         const auto marker = wire::decode<wire::cluster::SnapshotMarker>(payload);
         is_past_markers_ = marker && marker->mark == wire::cluster::SnapshotMark::end;
     }
+}
+
+/// What the services have asked of the module: their timers, in any order, and their messages that
+/// are not yet in the log, without the headers, which hold local times.
+void RecordingScan::digest_module(ConstBytes payload, const client::Header& header) {
+    if (planted(Fault::module_snapshot_not_compared)) return;
+    if ((header.flags() & wire::data_flags::kBegin) != 0) {
+        message_digest_.reset();
+        if (const auto timer = wire::decode<wire::cluster::Timer>(payload)) {
+            const std::array fields{timer->correlation_id, timer->deadline};
+            digest_ += archive::extend_digest(0, std::as_bytes(std::span(fields)));
+        } else if (is_session_message(payload)) {
+            message_digest_ = 0;
+            payload = payload.subspan(kSessionHeaderLength);
+        }
+    }
+    if (!message_digest_) return;
+    message_digest_ = archive::extend_digest(*message_digest_, payload);
+    if ((header.flags() & wire::data_flags::kEnd) != 0) digest_ += *message_digest_;
 }
 
 }  // namespace tern::cluster

@@ -1,6 +1,6 @@
 #pragma once
 // Reads a part of one recording through the archive, which verifies every frame as it replays it
-// (CON-21.1). The payloads of a service's snapshot are added to a digest on the way.
+// (CON-21.1). The parts of a snapshot that all members share are added to a digest on the way.
 //
 // A state machine. Damage is thrown as DamagedData, and other failures as Error.
 // Thread safety: the module's thread.
@@ -15,11 +15,12 @@ namespace tern::cluster {
 
 class RecordingScan {
   public:
+    enum class Digest : std::uint8_t { none, module, service };
     struct Spec {
         std::int64_t recording_id = -1;
         std::int64_t from = 0;        ///< raised to the start of the recording
         std::int64_t to = INT64_MAX;  ///< lowered to its stop position, if it has one
-        bool is_service_snapshot = false;
+        Digest digest = Digest::none;
     };
     /// `digest` is that of the recordings before this one in the snapshot.
     RecordingScan(ReplicaState& replica, const Spec& spec, std::uint64_t digest);
@@ -35,7 +36,8 @@ class RecordingScan {
   private:
     void describe();
     void begin_replay();
-    void add_to_digest(ConstBytes payload, const client::Header& header);
+    void digest_service(ConstBytes payload, const client::Header& header);
+    void digest_module(ConstBytes payload, const client::Header& header);
 
     ReplicaState& replica_;
     Spec spec_;
@@ -43,6 +45,7 @@ class RecordingScan {
     std::int64_t request_id_ = -1;
     std::optional<ArchiveReplay> replay_;
     std::int64_t progress_ns_;
+    std::optional<std::uint64_t> message_digest_;  // of the module's message that is being read
     bool is_past_markers_ = false;
     bool is_done_ = false;
 };

@@ -29,7 +29,9 @@ void Scrubber::plan_snapshot() {
     snapshot_.clear();
     for (const auto& entry : entries) {
         snapshot_.push_back({.recording_id = entry.recording_id,
-                             .is_service_snapshot = entry.service_id != kConsensusModuleServiceId});
+                             .digest = entry.service_id == kConsensusModuleServiceId
+                                           ? RecordingScan::Digest::module
+                                           : RecordingScan::Digest::service});
     }
     next_digest_ = {.position = entries.front().log_position};
 }
@@ -60,25 +62,26 @@ void Scrubber::check_log_from(std::int64_t position) {
 
 bool Scrubber::verify_latest_snapshot() {
     if (snapshot_.empty()) plan_snapshot();
-    if (!snapshot_.empty()) last_bytes_ = scan();
+    if (!snapshot_.empty()) last_bytes_ = scan(/*is_needed=*/true);
     return snapshot_.empty();
 }
 
 int Scrubber::poll() {
     if (replica_.ctx.scrub_bytes_per_second == 0) return 0;
-    if (std::exchange(planned_snapshot_count_, replica_.snapshot_count()) !=
-        replica_.snapshot_count()) {
+    // One snapshot is finished first, or none would be if they came faster than they are read.
+    if (snapshot_.empty() && std::exchange(planned_snapshot_count_, replica_.snapshot_count()) !=
+                                 replica_.snapshot_count()) {
         plan_snapshot();
     }
     const auto now_ns = replica_.now_ns();
     if (pass_.empty() && now_ns >= next_pass_ns_) plan_pass();
     if ((snapshot_.empty() && pass_.empty()) || now_ns < next_read_ns_) return 0;
-    const auto bytes = scan();
+    const auto bytes = scan(/*is_needed=*/false);
     next_read_ns_ = now_ns + bytes * kNanosPerSecond / replica_.ctx.scrub_bytes_per_second;
     return bytes > 0 ? 1 : 0;
 }
 
-std::int64_t Scrubber::scan() {
+std::int64_t Scrubber::scan(bool is_needed) {
     const bool is_snapshot = !snapshot_.empty();
     auto& queue = is_snapshot ? snapshot_ : pass_;
     std::int64_t bytes = 0;
@@ -90,6 +93,7 @@ std::int64_t Scrubber::scan() {
     } catch (const DamagedData&) {
         throw;
     } catch (const Error& failure) {
+        if (is_needed && dynamic_cast<const MissingRecording*>(&failure) != nullptr) throw;
         replica_.errors.event(fmt::format("recording {} was not checked for damage: {}",
                                           queue.front().recording_id, failure.what()));
         if (is_snapshot) next_digest_.reset();
@@ -100,7 +104,7 @@ std::int64_t Scrubber::scan() {
     if (queue.empty() && is_snapshot) digest_ = next_digest_.value_or(digest_);
     if (queue.empty() && !is_snapshot && std::exchange(is_pass_complete_, false)) {
         ++passes_;
-        replica_.notify("the scrub has read all stored data, and found no damage");
+        replica_.notify("the scrub has read the log and the snapshots, and found no damage");
     }
     return bytes;
 }

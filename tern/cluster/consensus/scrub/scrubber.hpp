@@ -19,6 +19,7 @@ class Scrubber {
     explicit Scrubber(ReplicaState& replica);
 
     /// Reads the latest snapshot as fast as it can, before it is loaded. Returns true when done.
+    /// Throws MissingRecording, too.
     [[nodiscard]] bool verify_latest_snapshot();
     /// Goes on in the background, at the configured rate.
     int poll();
@@ -28,6 +29,9 @@ class Scrubber {
     void pause() { scan_.reset(); }
 
     [[nodiscard]] bool has_just_read() const { return scan_ && last_bytes_ > 0; }
+    /// Whether it is reading, or is about to read, more than the newest snapshots.
+    [[nodiscard]] bool is_in_pass() const { return !pass_.empty(); }
+    /// Of the newest snapshot that has been read back.
     [[nodiscard]] SnapshotDigest digest() const { return digest_; }
     /// The number of times that everything has been read.
     [[nodiscard]] std::int64_t passes() const { return passes_; }
@@ -35,7 +39,7 @@ class Scrubber {
   private:
     void plan_snapshot();
     void plan_pass();
-    std::int64_t scan();
+    std::int64_t scan(bool is_needed);
 
     ReplicaState& replica_;
     std::optional<RecordingScan> scan_;  // of the first in `snapshot_`, or else in `pass_`
@@ -44,7 +48,7 @@ class Scrubber {
     std::optional<SnapshotDigest> next_digest_;  // empty if a part could not be read
     SnapshotDigest digest_;
     std::int64_t planned_recording_id_ = -1;  // the module's part of the last snapshot planned
-    std::int64_t planned_snapshot_count_ = 0;
+    std::int64_t planned_snapshot_count_ = -1;
     std::int64_t next_pass_ns_;
     std::int64_t next_read_ns_ = INT64_MIN;
     std::int64_t next_check_ns_ = INT64_MIN;

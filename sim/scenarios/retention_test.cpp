@@ -1,0 +1,133 @@
+// Members that take snapshots by themselves, and delete what those make unnecessary.
+
+#include <gtest/gtest.h>
+
+#include <utility>
+
+#include "sim/scenarios/trio.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/recording_log.hpp"
+
+namespace tern::sim::retention {
+namespace {
+
+using cluster::RetentionState;
+
+MembersSpec keeping(const char* count, const char* log_length = "64k", int members = 3) {
+    return {.members = members,
+            .max_unanswered = 8,
+            .settings = {{"tern.cluster.snapshot.log.length", log_length},
+                         {"tern.cluster.retention.snapshots", count},
+                         {"aeron.archive.segment.file.length", "64k"}}};
+}
+
+void write_log(Run& run, MembersStage& stage, std::int64_t length) {
+    const auto end = stage.checks().history().end_position() + length;
+    for (auto& client : stage.clients()) client->set_max_value_length(4000);
+    run.await("a longer log", kStoryPatienceNs,
+              [&] { return stage.checks().history().end_position() >= end; });
+}
+
+std::int64_t taken_by(StagedMember& member) {
+    return member.node->node()->module()->status().snapshot_count;
+}
+
+TEST(Retention, BoundsTheFilesAndLetsAnAbsentMemberReturn) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, keeping("2"));
+        trio.lose(*trio.second, true);
+        write_log(run, trio, 1500 * 1024);
+        EXPECT_GE(taken_by(*trio.leader), 10);
+        EXPECT_FALSE(std::ranges::count(segment_files(*trio.leader), "0-0.rec"));
+        EXPECT_LT(segment_files(*trio.leader).size(), 20U);
+        EXPECT_EQ(trio.counter(*trio.leader, cluster::kRetentionTypeId),
+                  std::to_underlying(RetentionState::bounded));
+        trio.bring_back();
+        trio.await_voters();
+        EXPECT_TRUE(has_line(trio.second->node->notices, "copying the snapshot"));
+        trio.end();
+    });
+}
+
+TEST(Retention, KeepsWhatARestartNeeds) {
+    expect_to_depend_on(Fault::log_purged_beyond_snapshot, [](sim::Run& run) {
+        ServingCluster cluster(run, keeping("2", "200k", 1));
+        write_log(run, cluster, 900 * 1024);
+        cluster.end_all(run);
+        auto& member = cluster.members().front();
+        with_storage(member, [&](platform::Storage& storage) {
+            return cluster::RecordingLog(storage, member.node->layout().cluster_directory(),
+                                         cluster::RecordingLog::Open::create_or_read_write, 1)
+                .invalidate_latest_snapshot();
+        });
+        cluster.serve_again("from the older snapshot");
+        cluster.finish();
+    });
+}
+
+TEST(Retention, DeletesNothingForASnapshotThatIsDamaged) {
+    expect_to_depend_on(Fault::unverified_snapshot_relied_on, [](sim::Run& run) {
+        auto spec = keeping("1", "0", 1);
+        spec.settings.emplace_back("tern.cluster.scrub.rate", "200");  // The damage comes first.
+        ServingCluster cluster(run, spec);
+        auto& member = cluster.members().front();
+        cluster.snapshot(run);
+        cluster.pass(20 * kNanosPerSecond);
+        cluster.snapshot(run);
+        flip(member, "archive/3-0.rec", 40);  // the service's part of the second snapshot
+        run.await("the damage to be found", kStoryPatienceNs,
+                  [&] { return has_line(member.node->findings(), "data is damaged"); });
+        cluster.pass(kNanosPerSecond);
+        if (!has_segments(member, 1)) run.violation("the only intact snapshot was deleted");
+    });
+}
+
+TEST(Retention, DeletesSnapshotsThatACrashHasInterrupted) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, keeping("1", "0", 1));
+        auto& member = cluster.members().front();
+        ASSERT_TRUE(cluster.request(member, cluster::ControlToggle::snapshot));
+        while (!has_segments(member, 1)) cluster.pass(20'000);
+        member.node->kill();
+        cluster.serve_again("after the crash");
+        cluster.snapshot(run);
+        EXPECT_FALSE(has_segments(member, 1));
+        cluster.finish();
+    });
+}
+
+TEST(Retention, WaitsAndReportsWhileAMemberMayRunAeron) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, keeping("1"));
+        trio.end_all(run);
+        for (auto& member : trio.members()) {  // They are as before an upgrade.
+            with_storage(member, [](auto& storage) {
+                return storage.remove("/tern/cluster/tern-state.dat");
+            });
+        }
+        trio.lose(*trio.second, true);
+        trio.serve_again("by two members");
+        write_log(run, trio, 600 * 1024);
+        EXPECT_TRUE(std::ranges::count(segment_files(*trio.first), "0-0.rec"));
+        EXPECT_EQ(trio.counter(*trio.first, cluster::kRetentionTypeId),
+                  std::to_underlying(RetentionState::growing));
+        EXPECT_TRUE(has_line(trio.first->node->notices, "may be running Aeron"));
+        trio.end();
+    });
+}
+
+TEST(AutomaticSnapshots, ComeByTimeOnlyWhileTheLogGrows) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, {.settings = {{"tern.cluster.snapshot.interval", "2s"}}});
+        trio.pass(7 * kNanosPerSecond);
+        EXPECT_EQ(taken_by(*trio.first), 3);
+        trio.finish();
+        trio.pass(3 * kNanosPerSecond);
+        const auto when_idle = taken_by(*trio.first);
+        trio.pass(7 * kNanosPerSecond);
+        EXPECT_EQ(taken_by(*trio.first), when_idle);
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim::retention

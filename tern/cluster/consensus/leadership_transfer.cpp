@@ -1,0 +1,83 @@
+#include "tern/cluster/consensus/leadership_transfer.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tern::cluster {
+
+void LeadershipTransfer::poll() {
+    if (step_ == Step::idle) {
+        const auto id = core_.counters.at(ModuleCounter::successor).get();
+        if (id != -1) begin(id);
+        if (step_ == Step::idle) return;
+    }
+    const auto elapsed_ns = core_.now_ns() - step_begin_ns_;
+    if (step_ == Step::await_target) {
+        if (is_target_ready()) return enter(Step::hand_over);
+        if (elapsed_ns < core_.ctx.leader_heartbeat_timeout_ns) return;
+        return give_up(core_.state() == ModuleState::active
+                           ? "it is not a voter that keeps up with the log, or it runs Aeron or an "
+                             "earlier release"
+                           : "the cluster is suspended, taking a snapshot or stopping");
+    }
+    if (can_close_log()) {
+        core_.elections.on_successor(target_->id, core_.now_ns());
+        const auto reason = fmt::format("handing the leadership over to member {}", target_->id);
+        core_.notify(reason);
+        core_.enter_election(reason, core_.ctx.member_id);
+    } else if (elapsed_ns >= core_.ctx.election_timeout_ns) {
+        give_up("it did not confirm the end of the log within the election timeout");
+    }
+}
+
+void LeadershipTransfer::begin(std::int64_t id) {
+    const auto found = std::ranges::find(core_.members, id, &ClusterMember::id);
+    if (found == core_.members.end() || id == core_.ctx.member_id) return reset();
+    target_ = &*found;
+    if (core_.ctx.appointed_leader_id != -1) {
+        return give_up("aeron.cluster.appointed.leader.id is set");
+    }
+    enter(Step::await_target);
+}
+
+bool LeadershipTransfer::is_target_ready() const {
+    const auto& status = core_.standing.peers().find(target_->id)->status;
+    const auto lag = core_.published_position().value() - target_->progress.match().value();
+    return core_.state() == ModuleState::active && status && status->asked_ns >= step_begin_ns_ &&
+           status->testimony.standing == rules::Standing::voter &&
+           status->testimony.office == rules::Office::follower &&
+           !status->has(status_flags::kDamaged) && !target_->is_busy &&
+           lag <= near_live_window(core_.leader_log->publication()->term_buffer_length());
+}
+
+/// A reply to a later query shows that its sender has heard the successor's name. A member that has
+/// not replied for two heartbeat intervals is not waited for.
+bool LeadershipTransfer::can_close_log() const {
+    const auto end = core_.published_position();
+    const auto fresh_ns = core_.now_ns() - 2 * core_.ctx.leader_heartbeat_interval_ns;
+    const auto is_uninformed = [&](const Peer& peer) {
+        return peer.status && peer.status->asked_ns < step_begin_ns_ &&
+               (peer.id == target_->id || peer.status->asked_ns >= fresh_ns);
+    };
+    return core_.commit_position() >= end && target_->progress.match() >= end &&
+           std::ranges::none_of(core_.standing.peers().all(), is_uninformed);
+}
+
+void LeadershipTransfer::enter(Step step) {
+    step_ = step;
+    step_begin_ns_ = core_.now_ns();
+}
+
+void LeadershipTransfer::give_up(const std::string& reason) {
+    core_.errors.event(fmt::format("the leadership was not transferred to member {}, because {}",
+                                   target_->id, reason));
+    reset();
+}
+
+void LeadershipTransfer::reset() {
+    step_ = Step::idle;
+    if (core_.counters.is_ready()) core_.counters.set(ModuleCounter::successor, -1);
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,46 @@
+#pragma once
+// A leader's part in handing over to the member that an operator has named (CON-23). It waits until
+// that member is nearly up to date, stops appending, names it to the others, and closes its log
+// when the successor has all of it. The name only decides who becomes a candidate first, so the
+// election is as safe as any other.
+//
+// The request is the value of a counter, which is reset when the request is refused or done.
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <string>
+
+#include "tern/cluster/consensus/module_core.hpp"
+
+namespace tern::cluster {
+
+class LeadershipTransfer {
+  public:
+    /// A request that was made before this leadership began is dropped.
+    explicit LeadershipTransfer(ModuleCore& core) : core_(core) { reset(); }
+    ~LeadershipTransfer() { reset(); }
+    LeadershipTransfer(const LeadershipTransfer&) = delete;
+    LeadershipTransfer& operator=(const LeadershipTransfer&) = delete;
+
+    void poll();
+    /// The leader appends nothing in this time.
+    [[nodiscard]] bool is_handing_over() const { return step_ == Step::hand_over; }
+    [[nodiscard]] std::int32_t announced_id() const { return is_handing_over() ? target_->id : -1; }
+
+  private:
+    enum class Step : std::uint8_t { idle, await_target, hand_over };
+
+    void begin(std::int64_t id);
+    [[nodiscard]] bool is_target_ready() const;
+    [[nodiscard]] bool can_close_log() const;
+    void enter(Step step);
+    void give_up(const std::string& reason);
+    void reset();
+
+    ModuleCore& core_;
+    Step step_ = Step::idle;
+    const ClusterMember* target_ = nullptr;
+    std::int64_t step_begin_ns_ = 0;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,61 @@
+#include "tern/cluster/consensus/retention/retention_plan.hpp"
+
+#include <algorithm>
+#include <set>
+
+namespace tern::cluster {
+
+std::vector<std::int64_t> snapshot_positions(const RecordingLog& log, std::int32_t service_count) {
+    std::vector<std::int64_t> positions;
+    for (std::int64_t limit = INT64_MAX;; limit = positions.back() - 1) {
+        const auto set = log.snapshots_before(limit, service_count);
+        if (set.empty() || set.front().log_position > limit) return positions;
+        positions.push_back(set.front().log_position);
+    }
+}
+
+std::optional<std::int64_t> oldest_to_keep(std::span<const std::int64_t> positions,
+                                           const RetentionNeeds& needs) {
+    for (auto kept = needs.count; kept <= positions.size(); ++kept) {
+        const auto position = positions[kept - 1];
+        const bool is_awaited = needs.slowest_peer_position < position && kept < 2 * needs.count;
+        if (position <= needs.verified_position && !is_awaited) return position;
+    }
+    return std::nullopt;
+}
+
+std::vector<std::int64_t> obsolete_recordings(
+    std::span<const RecordingLogEntry> entries,
+    std::span<const archive::RecordingDescriptor> recordings,
+    const archive::RecordingDescriptor& log, std::int64_t keep_from) {
+    std::set<std::int64_t> old;
+    std::set<std::int64_t> kept{log.recording_id};
+    std::int64_t oldest_kept_id = INT64_MAX;
+    for (const auto& entry : entries) {
+        if (entry.type != RecordingLogEntry::Type::snapshot) continue;
+        const bool is_kept = entry.log_position >= keep_from;
+        (is_kept ? kept : old).insert(entry.recording_id);
+        if (is_kept) oldest_kept_id = std::min(oldest_kept_id, entry.recording_id);
+    }
+    std::set<std::int32_t> streams{};
+    for (const auto& recording : recordings) {
+        const auto id = recording.recording_id;
+        if (id != log.recording_id && kept.contains(id)) streams.insert(recording.stream_id);
+    }
+    // Nothing says which cluster an unlisted snapshot belongs to, but another would record a log.
+    const bool is_shared = std::ranges::any_of(recordings, [&](const auto& other) {
+        return other.recording_id != log.recording_id && !streams.contains(other.stream_id) &&
+               (other.stop_position == kNullPosition ||
+                other.stop_timestamp_ms > log.start_timestamp_ms);
+    });
+    std::vector<std::int64_t> obsolete;
+    for (const auto& recording : recordings) {
+        const auto id = recording.recording_id;
+        const bool is_abandoned = !is_shared && streams.contains(recording.stream_id) &&
+                                  id > log.recording_id && id < oldest_kept_id;
+        if (!kept.contains(id) && (old.contains(id) || is_abandoned)) obsolete.push_back(id);
+    }
+    return obsolete;
+}
+
+}  // namespace tern::cluster
