@@ -66,18 +66,8 @@ class MixedCluster : public ::testing::Test {
         }
     }
 
-    /// The others: one is dead, the other lacks what was answered while it was away.
     void make_leader(std::int32_t id) {
-        const std::int32_t leader = rig_.await_all_in_office();
-        if (leader == id) return;
-        const std::int32_t other = 3 - leader - id;
-        rig_.kill(other);
-        count();
-        rig_.kill(leader);
-        start(other);
-        rig_.await_leader_after(leader);
-        start(leader);
-        ASSERT_EQ(rig_.await_all_in_office(), id);
+        rig_.make_leader(id, [this](std::int32_t other) { start(other); });
     }
 
     void play_death_of_leader(std::int32_t id) {
@@ -134,6 +124,31 @@ TEST_F(MixedCluster, upstreams_cluster_moves_to_tern_member_by_member_and_one_mo
     for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) move(id, MemberKind::tern);
     rig_.expect_same_snapshots();
     move(0, MemberKind::java);
+    rig_.expect_same_snapshots();
+    end();
+}
+
+// Tern has written all of this member's files, with its default checksums, and its log starts at
+// the installed snapshot.
+TEST_F(MixedCluster, a_member_that_installed_a_snapshot_moves_to_upstream_and_leads) {
+    start_all({MemberKind::tern, MemberKind::tern, MemberKind::tern});
+    rig_.expect_same_snapshots();
+    count();
+    const std::int32_t id = (rig_.await_all_in_office() + 1) % ClusterRig::kMembers;
+    rig_.terminate(id);
+    rig_.delete_directories(id);
+    start(id);
+    rig_.await_output(id, "is a voter");
+    EXPECT_TRUE(rig_.output(id).contains("copying the snapshot at position"));
+    count();
+    rig_.terminate(id);
+    EXPECT_TRUE(rig_.platform().storage.exists(rig_.member(id).files.archive_directory() +
+                                               "/archive.catalog.checksums"));
+
+    kinds_.at(static_cast<std::size_t>(id)) = MemberKind::java;
+    start(id);
+    make_leader(id);
+    count();
     rig_.expect_same_snapshots();
     end();
 }

@@ -10,6 +10,7 @@
 #include <deque>
 #include <filesystem>
 #include <fstream>
+#include <sstream>
 #include <utility>
 
 #include "tern/archive/tool/catalog_file.hpp"
@@ -123,10 +124,14 @@ std::vector<std::string> messages_of(platform::Storage& storage, const std::stri
 }  // namespace
 
 ClusterRig::Processes ClusterRig::launch_tern(const RigMember& member) {
+    return launch_node(TERN_BINARY, "counter", member);
+}
+
+ClusterRig::Processes ClusterRig::launch_node(const std::string& binary, const std::string& service,
+                                              const RigMember& member) {
     platform::posix::ProcessOptions options;
     options.arguments = as_defines(member.files.settings());
-    options.arguments.insert(options.arguments.begin(),
-                             {TERN_BINARY, "node", "--service", "counter"});
+    options.arguments.insert(options.arguments.begin(), {binary, "node", "--service", service});
     options.output = platform::posix::Output::file;
     options.output_path = member.output_path;
     Processes processes;
@@ -206,6 +211,21 @@ void ClusterRig::delete_directories(std::int32_t id) {
     }
 }
 
+void ClusterRig::make_leader(std::int32_t id, const std::function<void(std::int32_t)>& restart) {
+    const std::int32_t former = await_all_in_office();
+    if (former == id) return;
+    const std::int32_t other = kMembers - former - id;
+    kill(other);
+    count(100);
+    kill(former);
+    restart(other);
+    await_leader_after(former);
+    restart(former);
+    if (await_all_in_office() != id) {
+        throw Error(fmt::format("member {} did not become the leader\n{}", id, describe()));
+    }
+}
+
 const RigMember& ClusterRig::member(std::int32_t id) const {
     return members_.at(static_cast<std::size_t>(id));
 }
@@ -266,6 +286,12 @@ std::string ClusterRig::error_logs() const {
     return text;
 }
 
+std::string ClusterRig::output(std::int32_t id) const {
+    std::ostringstream text;
+    text << std::ifstream(member(id).output_path).rdbuf();
+    return text.str();
+}
+
 std::string ClusterRig::warnings(std::int32_t id) const {
     std::string text = member(id).files.error_logs();
     for (const auto& line : warnings_in(member(id).output_path)) text += line + "\n";
@@ -306,6 +332,10 @@ void ClusterRig::await(std::string_view what, const std::function<bool()>& condi
         }
         idle->idle(work);
     }
+}
+
+void ClusterRig::await_output(std::int32_t id, std::string_view text) {
+    await(fmt::format("'{}' from member {}", text, id), [&] { return output(id).contains(text); });
 }
 
 std::int32_t ClusterRig::await_all_in_office() {

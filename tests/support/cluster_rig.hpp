@@ -47,6 +47,9 @@ class ClusterRig {
     using Launch = std::function<Processes(const RigMember&)>;
     /// `tern node --service counter`.
     [[nodiscard]] static Processes launch_tern(const RigMember& member);
+    /// `BINARY node --service SERVICE`.
+    [[nodiscard]] static Processes launch_node(const std::string& binary,
+                                               const std::string& service, const RigMember& member);
 
     /// On loopback; or each member on its host of a network, which outlives the rig.
     explicit ClusterRig(std::int64_t heartbeat_timeout_ns, const PrivateNetwork* network = nullptr);
@@ -71,6 +74,9 @@ class ClusterRig {
     void begin_shutdown(std::int32_t asked);
     /// Archive and cluster directory of a member that does not run.
     void delete_directories(std::int32_t id);
+    /// Kills the other two members and restarts them with `restart`, in an order that leaves this
+    /// one with the longest log. The client must have a session.
+    void make_leader(std::int32_t id, const std::function<void(std::int32_t)>& restart);
 
     // What is seen of them.
     [[nodiscard]] const RigMember& member(std::int32_t id) const;
@@ -82,6 +88,8 @@ class ClusterRig {
     [[nodiscard]] std::int32_t leader() const;
     [[nodiscard]] std::string describe() const;
     [[nodiscard]] std::string error_logs() const;
+    /// What the member has printed since its last start.
+    [[nodiscard]] std::string output(std::int32_t id) const;
     /// What an operator would take for a warning: in the output of the last life, and in error
     /// logs.
     [[nodiscard]] std::string warnings(std::int32_t id) const;
@@ -89,6 +97,8 @@ class ClusterRig {
     // Waiting.
     void await(std::string_view what, const std::function<bool()>& condition,
                std::int64_t timeout_ns = kPatienceNs);
+    /// Until output() contains the text.
+    void await_output(std::int32_t id, std::string_view text);
     /// Until all that run are in office, under one leader, whom it returns.
     std::int32_t await_all_in_office();
     /// Until somebody else than `former` leads, whom it returns.
