@@ -14,7 +14,9 @@ void add_bench_command(Command& tern) {
     Command command = tern.add_command("bench", "Benchmark Tern against Aeron (run ./dev bench)");
     command.require_command();
     bench::add_archive_bench(command);
+    bench::add_checksums_bench(command);
     bench::add_cluster_bench(command);
+    bench::add_join_bench(command);
     bench::add_metrics_bench(command);
     bench::add_network_bench(command);
     bench::add_node_bench(command);

@@ -13,6 +13,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/archive_process.hpp"
+#include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/recording.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
@@ -61,28 +62,6 @@ constexpr std::size_t kDiskWithLog = 3;  // of throughputs only
 
 /// The values of each column, one a round.
 using ArchiveFigures = std::array<std::array<std::vector<double>, kColumns.size()>, kRowCount>;
-
-/// A directory of this measurement's own below the one that was asked for.
-class BenchDirectory {
-  public:
-    BenchDirectory(const std::string& parent, platform::Platform platform)
-        : platform_(platform),
-          path_(platform::join_path(
-              parent, fmt::format("tern-bench-archive-{:016x}", platform.random.next_u64()))) {
-        platform_.storage.create_directories(path_, platform::Visibility::owner_only);
-    }
-    ~BenchDirectory() { platform_.storage.remove_all(path_); }
-    BenchDirectory(const BenchDirectory&) = delete;
-    BenchDirectory& operator=(const BenchDirectory&) = delete;
-    [[nodiscard]] std::string file(std::string_view name) const {
-        return platform::join_path(path_, name);
-    }
-    [[nodiscard]] const std::string& path() const noexcept { return path_; }
-
-  private:
-    platform::Platform platform_;
-    std::string path_;
-};
 
 double million_per_second(std::int64_t count, std::int64_t duration_ns) {
     return static_cast<double>(count) * 1e3 / static_cast<double>(duration_ns);
@@ -280,10 +259,7 @@ void add_archive_bench(Command& bench) {
     command
         .add_option("--dir", options->directory,
                     "Parent directory for the archives; each gets a new subdirectory")
-        .check([](const std::string& path) {
-            const bool is_there = platform::posix::make_platform().storage.is_directory(path);
-            return is_there ? std::string() : "no such directory: " + path;
-        })
+        .check(BenchDirectory::error_of_parent)
         .show_default();
     command
         .add_option("--threading", options->threading, "Threading mode of the drivers and archives")

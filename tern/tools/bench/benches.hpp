@@ -9,7 +9,9 @@
 namespace tern::tools::bench {
 
 void add_archive_bench(Command& bench);
+void add_checksums_bench(Command& bench);
 void add_cluster_bench(Command& bench);
+void add_join_bench(Command& bench);
 void add_metrics_bench(Command& bench);
 void add_network_bench(Command& bench);
 void add_node_bench(Command& bench);

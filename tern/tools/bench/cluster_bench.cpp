@@ -10,10 +10,9 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
-#include "tern/driver/configuration.hpp"
-#include "tern/driver/media_driver.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/benches.hpp"
+#include "tern/tools/bench/client_driver.hpp"
 #include "tern/tools/bench/cluster_processes.hpp"
 #include "tern/tools/bench/echo.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
@@ -68,30 +67,6 @@ constexpr std::array kClusterRows{
     ClusterRow{"kill", "leader killed, ms", &ClusterFigures::kill_ms, "<= 1"},
 };
 
-/// A client as on another machine: its media driver outlives any member. It runs on the client's
-/// thread.
-class ClientDriver {
-  public:
-    ClientDriver(const std::string& directory, const platform::Platform& platform) {
-        Properties properties;
-        properties.set("aeron.dir", directory);
-        properties.set("aeron.threading.mode", "INVOKER");
-        driver_ = driver::MediaDriver::launch(driver::driver_context_from(properties, platform),
-                                              platform);
-    }
-    [[nodiscard]] EchoClient::Place place(const ClusterProcesses& cluster) const {
-        return {.aeron_directory = driver_->aeron_directory(),
-                .ingress_endpoints = cluster.ingress_endpoints(),
-                .term_length = "1m",
-                .beside = [driver = driver_.get()] { return driver->invoke(); },
-                // Leaves the CPUs to the members, as on a machine of its own.
-                .idle_strategy = "backoff"};
-    }
-
-  private:
-    std::unique_ptr<driver::MediaDriver> driver_;
-};
-
 /// One cluster, from its start to its end.
 class ClusterRound {
   public:
@@ -99,7 +74,7 @@ class ClusterRound {
                  const ClusterBenchOptions& options, const platform::Platform& platform)
         : options_(options),
           clock_(platform.clock),
-          cluster_(kind, java, platform),
+          cluster_({.kind = kind, .java = java}, platform),
           driver_(cluster_.member(0).directory() + "/client", platform),
           client_(driver_.place(cluster_), platform) {}
 

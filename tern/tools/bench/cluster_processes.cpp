@@ -31,10 +31,14 @@ std::string_view to_string(ClusterKind kind) noexcept {
     return kind == ClusterKind::upstream ? "upstream" : "tern";
 }
 
-ClusterProcesses::ClusterProcesses(ClusterKind kind, std::vector<std::string> java,
-                                   platform::Platform platform)
-    : kind_(kind),
-      java_(std::move(java)),
+std::vector<std::string> production_settings(int sync_level) {
+    return {"aeron.cluster.leader.heartbeat.timeout=10s",
+            fmt::format("aeron.archive.file.sync.level={}", sync_level),
+            fmt::format("aeron.archive.catalog.file.sync.level={}", sync_level)};
+}
+
+ClusterProcesses::ClusterProcesses(ClusterSetup setup, platform::Platform platform)
+    : setup_(std::move(setup)),
       platform_(platform),
       endpoints_(free_endpoints(platform.network, kSize * kEndpointsOfOne)) {
     for (std::int32_t id = 0; id < kSize; ++id) {
@@ -42,7 +46,10 @@ ClusterProcesses::ClusterProcesses(ClusterKind kind, std::vector<std::string> ja
         members_text_ += fmt::format("{}{},{}", id == 0 ? "" : "|", id,
                                      fmt::join(own, own + kEndpointsOfOne, ","));
         members_.push_back(std::make_unique<ScratchProcess>(
-            fmt::format("{} member {}", to_string(kind), id), platform));
+            fmt::format("{} member {}", to_string(setup_.kind), id), platform));
+        data_directories_.push_back(setup_.data_directory.empty()
+                                        ? member(id).directory()
+                                        : fmt::format("{}/member-{}", setup_.data_directory, id));
     }
     for (std::int32_t id = 0; id < kSize; ++id) start(id);
     for (std::int32_t id = 0; id < kSize; ++id) await_in_office(id);
@@ -52,28 +59,45 @@ std::string ClusterProcesses::aeron_directory(std::int32_t id) {
     return member(id).directory() + "/aeron";
 }
 
+void ClusterProcesses::set_data_directory(std::int32_t id, std::string directory) {
+    data_directories_.at(static_cast<std::size_t>(id)) = std::move(directory);
+}
+
+std::string ClusterProcesses::archive_directory(std::int32_t id) const {
+    return data_directories_.at(static_cast<std::size_t>(id)) + "/archive";
+}
+
+std::string ClusterProcesses::cluster_directory(std::int32_t id) const {
+    return data_directories_.at(static_cast<std::size_t>(id)) + "/cluster";
+}
+
+std::string ClusterProcesses::archive_channel(std::int32_t id) const {
+    return "aeron:udp?endpoint=" +
+           endpoints_.at((static_cast<std::size_t>(id) + 1) * kEndpointsOfOne - 1);
+}
+
 std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
     const std::string& directory = member(id).directory();
     std::vector<std::string> arguments =
-        kind_ == ClusterKind::upstream
-            ? java_
-            : std::vector<std::string>{"/proc/self/exe", "node", "--service", "echo"};
+        setup_.kind == ClusterKind::upstream
+            ? setup_.java
+            : std::vector<std::string>{"/proc/self/exe", "node", "--service", setup_.service};
     arguments.insert(arguments.end(), kCommonSettings.begin(), kCommonSettings.end());
     std::vector<std::string> own;
-    if (kind_ == ClusterKind::upstream) {
+    if (setup_.kind == ClusterKind::upstream) {
         own = {"UpstreamNode", aeron_directory(id), directory,
                members_text_,  std::to_string(id),  "echo"};
     } else {
-        const auto& archive = endpoints_[(static_cast<std::size_t>(id) + 1) * kEndpointsOfOne - 1];
         own = {"-Daeron.dir=" + aeron_directory(id),
-               "-Daeron.archive.dir=" + directory + "/archive",
-               "-Daeron.archive.control.channel=aeron:udp?endpoint=" + archive,
+               "-Daeron.archive.dir=" + archive_directory(id),
+               "-Daeron.archive.control.channel=" + archive_channel(id),
                "-Daeron.archive.replication.channel=aeron:udp?endpoint=localhost:0",
-               "-Daeron.cluster.dir=" + directory + "/cluster",
+               "-Daeron.cluster.dir=" + cluster_directory(id),
                fmt::format("-Daeron.cluster.member.id={}", id),
                "-Daeron.cluster.members=" + members_text_,
                "-Daeron.cluster.ingress.channel=aeron:udp?term-length=64k",
                "-Daeron.cluster.replication.channel=aeron:udp?endpoint=localhost:0"};
+        for (const std::string& setting : setup_.settings) own.push_back("-D" + setting);
     }
     arguments.insert(arguments.end(), own.begin(), own.end());
     return arguments;
@@ -84,28 +108,25 @@ void ClusterProcesses::start(std::int32_t id) { member(id).start(command(id)); }
 void ClusterProcesses::await_in_office(std::int32_t id, const std::function<void()>& beside) {
     const auto is_there = [&] {
         if (beside) beside();
-        return is_in_office(id);
+        return counter(id, memory::counter_type::kClusterElectionState) ==
+               static_cast<std::int64_t>(cluster::ElectionState::closed);
     };
     member(id).await(is_there, "it to finish its election");
 }
 
 /// Mapped anew each time: what a former process has left may still be there.
-bool ClusterProcesses::is_in_office(std::int32_t id) {
-    bool is_elected = false;
+std::optional<std::int64_t> ClusterProcesses::counter(std::int32_t id, std::int32_t type_id) {
+    std::optional<std::int64_t> value;
     try {
         const auto driver = client::CncReader::map_existing(platform_, aeron_directory(id), 0);
-        if (driver.file().pid() != member(id).pid()) return false;
+        if (driver.file().pid() != member(id).pid()) return std::nullopt;
         const memory::CountersReader& counters = driver.counters();
         counters.for_each([&](std::int32_t counter) {
-            is_elected =
-                is_elected ||
-                (counters.type_id(counter) == memory::counter_type::kClusterElectionState &&
-                 counters.value(counter) ==
-                     static_cast<std::int64_t>(cluster::ElectionState::closed));
+            if (counters.type_id(counter) == type_id) value = counters.value(counter);
         });
     } catch (const TimeoutError&) {  // there is no driver yet
     }
-    return is_elected;
+    return value;
 }
 
 std::string ClusterProcesses::ingress_endpoints() const {

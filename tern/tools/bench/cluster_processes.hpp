@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,13 +23,28 @@ enum class ClusterKind : std::uint8_t {
 };
 [[nodiscard]] std::string_view to_string(ClusterKind kind) noexcept;
 
+struct ClusterSetup {
+    ClusterKind kind = ClusterKind::tern;
+    std::vector<std::string> java{};  ///< UpstreamFiles::java(), for Aeron's members
+
+    // Only for Tern's members:
+    std::string service = "echo";
+    std::vector<std::string> settings{};  ///< "name=value"; these override the benchmark's own
+    std::string data_directory{};         ///< the parent of the members' data; empty: /dev/shm
+};
+
+/// The default heartbeat timeout, which survives a slow disk, and the given sync level.
+[[nodiscard]] std::vector<std::string> production_settings(int sync_level);
+
 class ClusterProcesses {
   public:
     static constexpr std::int32_t kSize = 3;
 
-    /// Starts all, and waits until they are in office. `java`: UpstreamFiles::java().
-    ClusterProcesses(ClusterKind kind, std::vector<std::string> java, platform::Platform platform);
+    /// Starts all, and waits until they are in office.
+    ClusterProcesses(ClusterSetup setup, platform::Platform platform);
 
+    /// Moves the member's archive and cluster directories, from its next start on.
+    void set_data_directory(std::int32_t id, std::string directory);
     void start(std::int32_t id);
     /// Waits until it leads, or follows and has applied all that it had. `beside` is called
     /// meanwhile; may be empty.
@@ -38,6 +54,11 @@ class ClusterProcesses {
     }
 
     [[nodiscard]] std::string ingress_endpoints() const;
+    [[nodiscard]] std::string archive_channel(std::int32_t id) const;
+    [[nodiscard]] std::string archive_directory(std::int32_t id) const;
+    [[nodiscard]] std::string cluster_directory(std::int32_t id) const;
+    /// The value of the member's counter of this type, if its present process has one.
+    [[nodiscard]] std::optional<std::int64_t> counter(std::int32_t id, std::int32_t type_id);
     /// Of the process that has most.
     [[nodiscard]] std::int64_t resident_bytes();
     /// Of all that run, since their start.
@@ -46,14 +67,13 @@ class ClusterProcesses {
   private:
     [[nodiscard]] std::vector<std::string> command(std::int32_t id);
     [[nodiscard]] std::string aeron_directory(std::int32_t id);
-    [[nodiscard]] bool is_in_office(std::int32_t id);
 
-    ClusterKind kind_;
-    std::vector<std::string> java_;
+    ClusterSetup setup_;
     platform::Platform platform_;
     std::vector<std::string> endpoints_;  // kEndpoints of each
     std::string members_text_;
     std::vector<std::unique_ptr<ScratchProcess>> members_;
+    std::vector<std::string> data_directories_;
 };
 
 }  // namespace tern::tools::bench

@@ -21,6 +21,7 @@ constexpr std::int64_t kAttemptIntervalNs = 1'000'000;
 EchoClient::EchoClient(const Place& place, platform::Platform platform)
     : platform_(platform),
       beside_(place.beside),
+      check_reply_(place.check_reply),
       idle_(platform::make_idle_strategy(place.idle_strategy)) {
     cluster::ClusterClientContext context;
     context.ingress_channel = "aeron:udp?term-length=" + place.term_length;
@@ -53,6 +54,11 @@ void EchoClient::idle(int work) {
 
 void EchoClient::on_answer(const cluster::EgressMessage& answer) {
     const ConstBytes payload = answer.payload;
+    if (check_reply_) {
+        check_reply_(payload);
+        ++answered_;
+        return;
+    }
     if (payload.size() < sizeof answered_) throw Error("the echo is shorter than what was sent");
     const auto number = load<std::int64_t>(payload.data());
     const bool is_next = is_loss_fine_ ? number > answered_ : number == answered_ + 1;
@@ -106,6 +112,15 @@ double EchoClient::messages_per_second(std::size_t length, std::int64_t duration
     cluster_->poll_until([&] { return answered_ == sent_; }, "the last echo");
     return static_cast<double>(answered_ - first) * 1e9 /
            static_cast<double>(platform_.clock.nano_time() - begin_ns);
+}
+
+void EchoClient::send(ConstBytes command) {
+    cluster_->send(command);
+    ++sent_;
+}
+
+void EchoClient::await_replies(std::int64_t in_flight) {
+    cluster_->poll_until([&] { return sent_ - answered_ <= in_flight; }, "a reply");
 }
 
 void EchoClient::await_new_leader() {

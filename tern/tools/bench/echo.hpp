@@ -34,6 +34,8 @@ class EchoClient {
         std::function<int()> beside{};
         /// The default looks for the answer all the time, but lets others run where cores are few.
         std::string idle_strategy = "yield";
+        /// For a service that does not echo: gets each reply, and throws if it is wrong.
+        std::function<void(ConstBytes)> check_reply{};
     };
     EchoClient(const Place& place, platform::Platform platform);
     ~EchoClient();
@@ -50,6 +52,10 @@ class EchoClient {
     /// Returns how many were answered in a second.
     double messages_per_second(std::size_t length, std::int64_t duration_ns,
                                std::int64_t count = INT64_MAX);
+    /// Sends a command to a service that does not echo, and does not wait for its one reply.
+    void send(ConstBytes command);
+    /// Waits until at most this many commands lack their reply.
+    void await_replies(std::int64_t in_flight);
     /// Sends, over again, until a later leader than the present one answers.
     void await_new_leader();
     /// For who has other things to do for seconds: keeps the session, and its leader.
@@ -66,6 +72,7 @@ class EchoClient {
 
     platform::Platform platform_;
     std::function<int()> beside_;
+    std::function<void(ConstBytes)> check_reply_;
     std::unique_ptr<platform::IdleStrategy> idle_;
     std::size_t length_ = 32;             // of a message
     std::int64_t sent_ = 0;               // number of the last message

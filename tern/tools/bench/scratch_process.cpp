@@ -85,15 +85,16 @@ void ScratchProcess::start(std::vector<std::string> arguments) {
     process_ = std::make_unique<platform::posix::Process>(options);
 }
 
-void ScratchProcess::await(const std::function<bool()>& is_so, const char* what) {
-    const auto deadline_ns = platform_.clock.nano_time() + kPatienceNs;
+void ScratchProcess::await(const std::function<bool()>& is_so, const char* what,
+                           std::int64_t timeout_s) {
+    const auto deadline_ns = platform_.clock.nano_time() + timeout_s * kNanosPerSecond;
     const auto idle = platform::make_idle_strategy("backoff");
     while (!is_so()) {
         check_interruption();
         if (!process_->is_running())
             fail(fmt::format("exited while the benchmark was waiting for {}", what));
         if (platform_.clock.nano_time() > deadline_ns)
-            fail(fmt::format("timed out after 60 s waiting for {}", what));
+            fail(fmt::format("timed out after {} s waiting for {}", timeout_s, what));
         idle->idle(0);
     }
 }

@@ -46,8 +46,8 @@ class ScratchProcess {
 
     /// Again, too, when the one before has ended.
     void start(std::vector<std::string> arguments);
-    /// Looks until it is so, for 60 s at most, as long as the process runs.
-    void await(const std::function<bool()>& is_so, const char* what);
+    /// Looks until it is so, for `timeout_s` at most, as long as the process runs.
+    void await(const std::function<bool()>& is_so, const char* what, std::int64_t timeout_s = 60);
     /// Waits for the end that the process comes to by itself, and for a good exit code.
     void await_end();
     void terminate() { process_->terminate(); }  ///< SIGTERM; nobody waits

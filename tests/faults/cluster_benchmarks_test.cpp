@@ -1,0 +1,63 @@
+// Runs the checksum and join benchmarks at their smallest sizes. Speeds are not checked.
+
+#include <gtest/gtest.h>
+
+#include <array>
+#include <filesystem>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/ratio_estimate.hpp"
+#include "tests/support/tern_process.hpp"
+
+namespace tern::support {
+namespace {
+
+class ClusterBenchmarks : public ::testing::Test {
+  protected:
+    /// Returns the result, which follows the progress lines.
+    nlohmann::json run(std::vector<std::string> words) {
+        words.insert(words.end(), {"--json", "--dir", scratch_.path()});
+        const std::string output = expect_exit(*start_tern(words), 0);
+        EXPECT_TRUE(std::filesystem::is_empty(scratch_.path()));
+        return nlohmann::json::parse(output.substr(output.find("\n{") + 1));
+    }
+
+    ScratchDirectory scratch_{platform::posix::make_platform()};
+};
+
+TEST_F(ClusterBenchmarks, ChecksumsReportsARatioWithItsIntervalForEachMessageLength) {
+    const auto result = run({"bench", "checksums", "--only", "synced", "--rounds", "2", "--pairs",
+                             "2", "--seconds", "0.05", "--warm-up", "100"});
+    ASSERT_EQ(result.at("cases").size(), 2U);
+    for (const auto& each : result.at("cases")) {
+        for (const char* name : {"messages_per_second", "cpu_us_per_message"}) {
+            const auto& values = each.at(name);
+            EXPECT_EQ(values.at("with").size(), 2U);
+            EXPECT_EQ(values.at("without").size(), 2U);
+            EXPECT_LE(values.at("ratio_low").get<double>(), values.at("ratio").get<double>());
+            EXPECT_GE(values.at("ratio_high").get<double>(), values.at("ratio").get<double>());
+        }
+    }
+}
+
+TEST_F(ClusterBenchmarks, JoinComparesAnInstallationWithACopyAndALoad) {
+    const auto result = run({"bench", "join", "--state", "2m", "--rounds", "1"});
+    const auto value = [&](const char* name) { return result.at(name).at(0).get<double>(); };
+    EXPECT_NEAR(value("ratio"), value("join_ms") / (value("copy_ms") + value("load_ms")), 1e-6);
+    EXPECT_GT(value("longest_wait_in_join_ms"), 0);
+    EXPECT_GT(value("longest_wait_without_join_ms"), 0);
+}
+
+TEST(RatioEstimate, IsTheGeometricMeanWithStudentsInterval) {
+    // The logarithms to base 2 are 1, 1, 1, -1, -1, -1: their standard error is 1 / sqrt(5).
+    const auto estimate = tools::bench::estimate_ratio(std::array{2.0, 2.0, 2.0, 0.5, 0.5, 0.5});
+    EXPECT_NEAR(estimate.mean, 1, 1e-9);
+    EXPECT_NEAR(estimate.high, 2.219, 0.01);  // 2 ^ (2.571 / sqrt(5))
+    EXPECT_NEAR(estimate.low, 1 / 2.219, 0.01);
+}
+
+}  // namespace
+}  // namespace tern::support
