@@ -123,11 +123,13 @@ std::string_view recovery_activity(cluster::RecoveryStage stage) {
 }
 
 /// The member goes on serving in both cases, and equal states can be written differently.
-std::string warning_of_module(const MemberCounters& counters) {
+std::string warning_of_module(const MemberCounters& counters, std::int32_t member_id) {
     if (counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId) ==
         cluster::RecoveryStage::damaged) {
-        return "its stored data is damaged, and will be replaced when a quorum of the other "
-               "members is serving";
+        return fmt::format(
+            "the stored data of member {} is damaged, and will be replaced when a quorum of the "
+            "other members is serving",
+            member_id);
     }
     if (counters.get<cluster::ComparisonResult>(cluster::kSnapshotComparisonTypeId) !=
         cluster::ComparisonResult::different) {
@@ -166,7 +168,7 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
                                       cluster::to_string(*role), cluster::to_string(*state));
     if (*state == ModuleState::suspended)
         meaning += ": it accepts no commands until `cluster-tool resume`";
-    auto warning = warning_of_module(counters);
+    auto warning = warning_of_module(counters, member_id);
     if (!warning.empty()) meaning += "; warning: " + warning;
     return {true, std::move(meaning), false, std::move(warning)};
 }

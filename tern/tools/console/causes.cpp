@@ -20,6 +20,7 @@ std::string advice_for(const RosterEntry& member) {
             return fmt::format("Check that the other members can reach {} over UDP.",
                                member.endpoint);
         case Condition::not_ready:
+        case Condition::recovering:
             return member.report->problem.empty() ? "" : capitalised(member.report->problem) + ".";
         default:
             return {};
@@ -99,6 +100,12 @@ void add_cluster_causes(std::vector<Cause>& causes, std::vector<Finding>& findin
 }
 
 std::string with_origin(const Finding& finding, bool names_cluster) {
+    if (finding.kind == FindingKind::warning) {  // The member that reports it may not be at fault.
+        return capitalised(
+            names_cluster && finding.member
+                ? fmt::format("cluster {}: {}", finding.member->cluster_id, finding.text)
+                : finding.text);
+    }
     std::string origin;
     if (finding.member) origin = fmt::format("member {}", finding.member->member_id);
     if (finding.member && names_cluster) {
@@ -135,6 +142,9 @@ std::vector<Cause> causes_of(std::span<const AssessedCluster> clusters,
                 {false, "Several streams have no subscriber.",
                  "This is normal for a few seconds after a client has disconnected."});
     for (Finding& finding : findings) {
+        const bool is_repeated = finding.kind == FindingKind::warning &&
+                                 std::ranges::count(causes, finding.text, &Cause::text) > 0;
+        if (is_repeated) continue;
         const bool is_peer = finding.kind == FindingKind::peer;
         causes.push_back({finding.is_bad, std::move(finding.text),
                           is_peer ? "This does not mean that its nodes are down. Check that "

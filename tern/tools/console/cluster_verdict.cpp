@@ -77,7 +77,7 @@ class VerdictRules {
     }
 
     [[nodiscard]] std::string faults() const {
-        return sentences_on({down, no_contact, cut_off, not_ready, unknown});
+        return sentences_on({down, no_contact, cut_off, not_ready, recovering, unknown});
     }
 
     [[nodiscard]] std::string quorum_rule() const {
@@ -126,20 +126,30 @@ class VerdictRules {
     }
 
     [[nodiscard]] ClusterVerdict no_quorum() const {
-        const std::size_t missing = quorum_ - running_;
         return {Availability::not_serving, name_ + " is not serving: it has no quorum.",
-                joined_sentences({sentences_on({down, no_contact, unknown}), quorum_rule()}),
-                fmt::format("Restart {} with the data directories unchanged. The cluster then "
-                            "elects a leader and resumes by itself.",
-                            size_ == 1 ? "the member"
-                                       : fmt::format("or reconnect at least {} of the missing "
-                                                     "members,",
-                                                     missing))};
+                joined_sentences(
+                    {sentences_on({down, no_contact, recovering, unknown}), quorum_rule()}),
+                advice_without_quorum()};
+    }
+
+    [[nodiscard]] std::string advice_without_quorum() const {
+        const std::size_t missing = quorum_ - running_;
+        if (roster_.count({down, no_contact, unknown}) < missing) {
+            return "Start any members that are down. The log of each recovering member says what "
+                   "it is waiting for.";
+        }
+        return fmt::format(
+            "Restart {} with the data directories unchanged. The cluster then "
+            "elects a leader and resumes by itself.",
+            size_ == 1 ? "the member"
+                       : fmt::format("or reconnect at least {} of the missing "
+                                     "members,",
+                                     missing));
     }
 
     [[nodiscard]] ClusterVerdict no_leader() const {
         return {Availability::not_serving, name_ + " is not serving: it has no leader.",
-                joined_sentences({sentences_on({down, no_contact, cut_off}),
+                joined_sentences({sentences_on({down, no_contact, cut_off, recovering}),
                                   "Enough members are running to elect one."}),
                 "Wait for the election, which can take aeron.cluster.leader.heartbeat.timeout to "
                 "begin. If it does not finish, check that the members can reach each other's "

@@ -17,8 +17,8 @@ namespace {
 constexpr std::size_t kMaxUnheard = 5;            // that are told one by one
 constexpr std::int64_t kLittleSpace = 256 << 20;  // two of an archive's segments
 /// In the order of FindingKind.
-constexpr std::array<std::string_view, 5> kFindingKindNames{"other", "component", "errors",
-                                                            "no_subscriber", "peer"};
+constexpr std::array<std::string_view, 6> kFindingKindNames{
+    "other", "component", "errors", "no_subscriber", "peer", "warning"};
 
 std::string command_for(std::string_view command, const std::string& directory) {
     return fmt::format("tern {} {}", command, shell_word(directory));
@@ -140,7 +140,7 @@ std::vector<Finding> findings_of(const std::vector<ComponentHealth>& components,
         if (!part.warning.empty() &&
             std::ranges::count(findings, part.warning, &Finding::text) == 0) {
             findings.push_back({true, part.warning, command_for("errors", part.directory),
-                                FindingKind::other, ownership.member_of(part.directory)});
+                                FindingKind::warning, ownership.member_of(part.directory)});
         }
         if (part.errors > 0) {
             findings.push_back(

@@ -20,6 +20,7 @@ enum class FindingKind : std::uint8_t {
     errors,         ///< a component has logged errors
     no_subscriber,  ///< a publication is not connected
     peer,           ///< another console does not respond
+    warning,        ///< a problem of a working member, which the text names
 };
 [[nodiscard]] std::string_view finding_kind_name(FindingKind kind);
 /// Returns `other` for an unknown name.

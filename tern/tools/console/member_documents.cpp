@@ -28,6 +28,14 @@ ordered_json state_json(const OwnCounters<std::int32_t>& counters, std::int32_t 
                             : ordered_json(cluster::to_string(static_cast<State>(found->value)));
 }
 
+/// A member with damaged data goes on voting until it replaces that data.
+bool is_recovering(const OwnCounters<std::int32_t>& counters) {
+    using cluster::RecoveryStage;
+    const CounterSample* const stage = counters.find(cluster::kRecoveryStageTypeId);
+    return stage != nullptr && stage->value != static_cast<std::int64_t>(RecoveryStage::voter) &&
+           stage->value != static_cast<std::int64_t>(RecoveryStage::damaged);
+}
+
 ordered_json links_json(const memory::ClusterMarkFile& mark, const DriverFiles& driver,
                         const std::vector<CounterSample>& counters, bool is_alive,
                         std::int64_t now_ms) {
@@ -73,6 +81,7 @@ ordered_json member_json(const std::string& directory, const memory::ClusterMark
             {"role", state_json<cluster::Role>(own, type::kClusterNodeRole)},
             {"state", state_json<cluster::ModuleState>(own, type::kConsensusModuleState)},
             {"election", state_json<cluster::ElectionState>(own, type::kClusterElectionState)},
+            {"recovering", is_recovering(own)},
             {"elections", value_json(own, type::kClusterElectionCount)},
             {"leadership_term_id", value_json(own, type::kClusterLeadershipTermId)},
             {"commit_position", value_json(own, type::kClusterCommitPosition)},

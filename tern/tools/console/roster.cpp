@@ -16,9 +16,10 @@ struct ConditionWords {
 };
 
 /// In the order of Condition.
-constexpr std::array<ConditionWords, 7> kConditionWords{{
+constexpr std::array<ConditionWords, 8> kConditionWords{{
     {"up", "up"},
     {"not_ready", "not ready"},
+    {"recovering", "recovering and cannot vote yet"},
     {"cut_off", "running, but cut off from the network"},
     {"down", "down"},
     {"in_contact", "responding to the cluster"},
@@ -70,6 +71,7 @@ Condition condition_of(const MemberReport& report, std::optional<bool> contact) 
     if (!report.is_current) return condition_of_unseen(contact);
     if (!report.is_alive) return Condition::down;
     if (report.links && !contact.value_or(true)) return Condition::cut_off;
+    if (report.is_recovering) return Condition::recovering;
     return report.problem.empty() && report.election == "CLOSED" ? Condition::up
                                                                  : Condition::not_ready;
 }

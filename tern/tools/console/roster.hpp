@@ -29,6 +29,7 @@ struct MemberReport {
     /// If false, that console has stopped answering. Only the member's identity is still valid.
     bool is_current = true;
     bool is_alive = false;
+    bool is_recovering = false;
     std::string problem = {};  ///< why one of its components is unhealthy
     std::string role = {};     ///< these three as cluster::to_string() spells them
     std::string election = {};
@@ -40,8 +41,9 @@ struct MemberReport {
 enum class Condition : std::uint8_t {
     // The console observes the member's files:
     up,
-    not_ready,  ///< running, but in an election or unhealthy
-    cut_off,    ///< running, but it does not respond to the other members
+    not_ready,   ///< running, but in an election or unhealthy
+    recovering,  ///< running, but new or without its data, and not a voter yet
+    cut_off,     ///< running, but it does not respond to the other members
     down,
     // The console knows of the member only through others:
     in_contact,

@@ -261,6 +261,30 @@ TEST_F(ClusterStatus, ReportsAPeerThatSendsOtherJson) {
     EXPECT_EQ(cluster()["serving"], true);
 }
 
+TEST_F(ClusterStatus, ShowsAWarningOnceAndDoesNotBlameTheMembersThatReportIt) {
+    const auto warning_from = [](int id) {
+        return finding_on(id, "warning", "the snapshot of member 2 differs");
+    };
+    observe({running_member(0, "LEADER", 3)}, {warning_from(0)});
+    set("peers", R"(["beta:10041"])");
+    observe({running_member(1, "FOLLOWER", 3)}, {warning_from(1)}, {}, "peers/0/");
+    EXPECT_THAT(causes(), ElementsAre("The snapshot of member 2 differs"));
+}
+
+TEST_F(ClusterStatus, DoesNotCountARecoveringMemberTowardsAQuorum) {
+    const auto recovering = [](int id) {
+        return changed(running_member(id, "FOLLOWER", 3),
+                       {{"election", "INIT"}, {"recovering", true}});
+    };
+    observe({recovering(0), electing_member(1, 3), dead_member(2, 3)});
+    EXPECT_EQ(headline(), "The cluster is not serving: it has no quorum.");
+    EXPECT_THAT(causes(),
+                ElementsAre("Member 0 is recovering and cannot vote yet.", "Member 2 is down."));
+    EXPECT_THAT(text_of("advice"), HasSubstr("at least 1 of the missing members"));
+    observe({recovering(0), electing_member(1, 3), recovering(2)});
+    EXPECT_THAT(text_of("advice"), HasSubstr("The log of each recovering member"));
+}
+
 TEST_F(ClusterStatus, KeepsClustersApart) {
     const ordered_json member = running_member(0, "LEADER", 1);
     observe({member, member});

@@ -5,6 +5,7 @@
 const kConditions = {
   up: ['up', 'good'],
   not_ready: ['not ready', 'notice'],
+  recovering: ['recovering', 'notice'],
   cut_off: ['cut off', 'bad'],
   down: ['down', 'bad'],
   in_contact: ['responding', ''],
