@@ -40,6 +40,7 @@ WITHOUT_SANITIZER = "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
 # come first; one that mostly waits runs in shards.
 LONG_INTEROP_SUITES = {
     "MixedCluster": 1,
+    "JavaServicesInCluster": 1,
     "Archives/ArchiveClientCloses": 4,
     "Driver/Streams": 1,
     "Archives/Replication": 1,
@@ -233,6 +234,9 @@ def interop(tier: Tier) -> None:
         "build/debug/bin/tern",
         "build/prometheus",
         *upstream,
+    )
+    tier.step(
+        "divergence", "tests/metrics/divergence_test.py", "build/debug/bin/tern", "build/prometheus"
     )
 
 

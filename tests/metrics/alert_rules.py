@@ -67,6 +67,31 @@ def scenario(name: str, members: list[Member], firing: dict[str, int]) -> dict[s
     }
 
 
+def divergence(member: int, summary: str) -> dict[str, object]:
+    """A position above 2^32 must be printed in full."""
+    labels = {"job": "aeron", "cluster_id": "0", "instance": "1"}
+    selector = ",".join(f'{name}="{value}"' for name, value in labels.items())
+    values = {"comparison": 2, "comparison_position_bytes": 2**40, "differing_member": member}
+    description = (
+        "The services may have diverged, or may write equal states differently (docs/cluster.md)."
+    )
+    alert = {
+        "exp_labels": {**labels, "severity": "critical"},
+        "exp_annotations": {"summary": f"Cluster 0: {summary}", "description": description},
+    }
+    return {
+        "name": summary,
+        "interval": f"{SCRAPE_S}s",
+        "input_series": [
+            {"series": f"aeron_cluster_snapshot_{name}{{{selector}}}", "values": f"{value}+0x8"}
+            for name, value in values.items()
+        ],
+        "alert_rule_test": [
+            {"eval_time": "1m", "alertname": "AeronSnapshotsDiffer", "exp_alerts": [alert]}
+        ],
+    }
+
+
 def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: str) -> None:
     idle, ahead = constant(4096), constant(8192)
     scenarios = [
@@ -95,6 +120,8 @@ def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: st
             [leader(busy(), 0), follower(busy(90), None)],
             {"AeronMemberBehind": 1},
         ),
+        divergence(2, f"the snapshot of member 2 at position {2**40} differs"),
+        divergence(-1, f"the snapshots at position {2**40} differ, and no quorum agrees"),
     ]
     (directory / "alerts.yml").write_text(rules)
     tests = {"rule_files": ["alerts.yml"], "evaluation_interval": "15s", "tests": scenarios}

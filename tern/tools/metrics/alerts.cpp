@@ -58,8 +58,15 @@ groups:
     for: 15s
     labels: {severity: critical}
     annotations:
-      summary: "Cluster {{ $labels.cluster_id }}: the snapshot of member {{ $value }} differs (-1: no quorum agrees)"
-      description: "The services may have diverged. Run `tern health` for the position."
+      summary: >-
+        {{ $position := "unknown" -}}
+        {{ range printf "aeron_cluster_snapshot_comparison_position_bytes{job=%q,instance=%q,cluster_id=%q}"
+        $labels.job $labels.instance $labels.cluster_id | query -}}
+        {{ $position = printf "%.0f" (value .) }}{{ end -}}
+        Cluster {{ $labels.cluster_id }}:
+        {{ if lt $value 0.0 }}the snapshots at position {{ $position }} differ, and no quorum agrees
+        {{- else }}the snapshot of member {{ $value }} at position {{ $position }} differs{{ end }}
+      description: "The services may have diverged, or may write equal states differently (docs/cluster.md)."
   - alert: AeronMemberRecovering
     expr: aeron_cluster_recovery_stage > 0
     for: 15m
