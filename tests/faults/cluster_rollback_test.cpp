@@ -1,0 +1,86 @@
+// A rolling upgrade from an earlier build and a rollback to it, while a client checks every reply.
+// The test is disabled because it needs that build; `./dev rollback` provides it and runs the test.
+
+#include <fmt/format.h>
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include <cstdint>
+#include <cstdio>
+#include <cstdlib>
+#include <string_view>
+
+#include "tern/base/duration.hpp"
+#include "tern/test_paths.hpp"
+#include "tests/support/cluster_rig.hpp"
+
+namespace tern::support {
+namespace {
+
+class ClusterRollback : public ::testing::Test {
+  protected:
+    enum class Build : std::uint8_t { earlier, current };
+
+    void SetUp() override {
+        ASSERT_NE(earlier_, nullptr) << "set TERN_EARLIER_BINARY, or run ./dev rollback";
+    }
+
+    void start(std::int32_t id, Build build) {
+        rig_.start(id, [&](const RigMember& member) {
+            return ClusterRig::launch_node(build == Build::earlier ? earlier_ : TERN_BINARY,
+                                           "counter", member);
+        });
+    }
+
+    void restart(std::int32_t id, Build build) {
+        rig_.terminate(id);
+        rig_.await_leader_after(id);
+        rig_.count(kReplies);
+        start(id, build);
+        rig_.await_all_in_office();
+        check(fmt::format("member {} runs the {} build", id,
+                          build == Build::earlier ? "earlier" : "current"));
+    }
+
+    /// Checks that the cluster serves, and that all members write the same snapshot.
+    void check(std::string_view step) {
+        rig_.count(kReplies);
+        rig_.expect_same_snapshots();
+        rig_.count(kReplies);
+        fmt::print(stderr, "{}: {} commands acknowledged, snapshots {}\n", step,
+                   rig_.user().answers(), HasFailure() ? "NOT VERIFIED" : "equal");
+    }
+
+    static constexpr std::int64_t kReplies = 2000;
+    const char* earlier_ = std::getenv("TERN_EARLIER_BINARY");  // NOLINT(concurrency-mt-unsafe)
+    ClusterRig rig_{2 * kNanosPerSecond};
+};
+
+TEST_F(ClusterRollback, DISABLED_MembersAreUpgradedAndRolledBackUnderLoad) {
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::earlier);
+    rig_.await_all_in_office();
+    rig_.user().open();
+    check("all members run the earlier build");
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) restart(id, Build::current);
+
+    restart(0, Build::earlier);
+    rig_.make_leader(0, [&](std::int32_t id) { start(id, Build::current); });
+    check("member 0 leads with the earlier build");
+    restart(0, Build::current);
+
+    // The earlier build has written nothing of these directories, and their log starts late.
+    rig_.terminate(1);
+    rig_.delete_directories(1);
+    start(1, Build::current);
+    rig_.await_output(1, "is a voter");
+    EXPECT_THAT(rig_.output(1), ::testing::HasSubstr("copying the snapshot at position"));
+    check("member 1 has lost its disk and installed a snapshot");
+    restart(1, Build::earlier);
+    rig_.make_leader(1, [&](std::int32_t id) { start(id, Build::current); });
+    check("member 1 leads with the earlier build");
+    restart(1, Build::current);
+    rig_.shut_down();
+}
+
+}  // namespace
+}  // namespace tern::support
