@@ -10,7 +10,6 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
-#include <cstdlib>
 #include <fstream>
 #include <numeric>
 #include <optional>
@@ -24,6 +23,7 @@
 #include "tern/platform/sim/prng.hpp"
 #include "tests/support/cluster_rig.hpp"
 #include "tests/support/private_network.hpp"
+#include "tests/support/soak_number.hpp"
 
 namespace tern::support {
 namespace {
@@ -34,11 +34,6 @@ constexpr std::int64_t kPatientTimeoutNs = 10 * kNanosPerSecond;
 constexpr std::int64_t kLeaderWithinNs = 30 * kNanosPerSecond;
 constexpr std::uint64_t kSoakSeed = 3;
 constexpr std::uint32_t kHalfPpm = 500'000;
-
-std::uint64_t soak_number(const char* variable, std::uint64_t otherwise) {
-    const char* text = std::getenv(variable);  // NOLINT(concurrency-mt-unsafe): nobody sets any
-    return text == nullptr ? otherwise : std::strtoull(text, nullptr, 10);
-}
 
 class SoakedCluster {
   public:

@@ -1,6 +1,7 @@
 #include "tern/tools/bench/echo.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/bytes.hpp"
 #include "tern/base/duration.hpp"
@@ -123,17 +124,23 @@ void EchoClient::await_replies(std::int64_t in_flight) {
     cluster_->poll_until([&] { return sent_ - answered_ <= in_flight; }, "a reply");
 }
 
-void EchoClient::await_new_leader() {
+std::int64_t EchoClient::await_new_leader() {
     is_loss_fine_ = true;
     std::vector<std::byte> message(length_);
     const auto term_id = cluster_->async().leadership_term_id();
     std::int64_t attempt_ns = platform_.clock.nano_time();
+    std::int64_t answer_ns = attempt_ns;
+    std::int64_t longest_ns = 0;
+    std::int64_t seen = answered_;
     const auto is_answered = [&] {
         const auto now_ns = platform_.clock.nano_time();
+        longest_ns = std::max(longest_ns, now_ns - answer_ns);
+        if (std::exchange(seen, answered_) != answered_) answer_ns = now_ns;
         if (now_ns >= attempt_ns && offer(message)) attempt_ns = now_ns + kAttemptIntervalNs;
         return answering_term_id_ > term_id;
     };
     cluster_->poll_until(is_answered, "an echo from the new leader");
+    return longest_ns;
 }
 
 std::int64_t percentile(const std::vector<std::int64_t>& ascending, double fraction) {

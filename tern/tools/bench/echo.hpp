@@ -56,8 +56,9 @@ class EchoClient {
     void send(ConstBytes command);
     /// Waits until at most this many commands lack their reply.
     void await_replies(std::int64_t in_flight);
-    /// Sends, over again, until a later leader than the present one answers.
-    void await_new_leader();
+    /// Sends, over again, until a later leader than the present one answers. Returns the longest
+    /// time without an answer, in ns.
+    std::int64_t await_new_leader();
     /// For who has other things to do for seconds: keeps the session, and its leader.
     void poll() { idle(cluster_->poll()); }
     void close() { cluster_->close(); }

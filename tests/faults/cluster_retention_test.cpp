@@ -1,0 +1,150 @@
+// A loaded cluster goes through snapshot-and-purge cycles while its members are killed. Its use of
+// resources must not grow. `./dev soak retention` runs 1,000 cycles.
+
+#include <fmt/format.h>
+#include <gtest/gtest.h>
+#include <sys/stat.h>
+
+#include <algorithm>
+#include <array>
+#include <filesystem>
+#include <fstream>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/platform/sim/prng.hpp"
+#include "tests/support/cluster_rig.hpp"
+#include "tests/support/soak_number.hpp"
+
+namespace tern::support {
+namespace {
+
+class ClusterRetention : public ::testing::Test {
+  protected:
+    enum Resource : std::uint8_t { kDiskKib, kMemoryKib, kOpenFiles, kRestartMs };
+    static constexpr std::array kResourceNames{"disk, KiB", "memory, KiB", "open files",
+                                               "restart, ms"};
+    static constexpr std::size_t kTenths = 10;
+
+    ClusterRetention() {
+        rig_.set("aeron.cluster.log.channel", "aeron:udp?term-length=128k");
+        rig_.set("aeron.archive.segment.file.length", "128k");
+        rig_.set("aeron.archive.file.sync.level", "1");
+        rig_.set("aeron.archive.catalog.file.sync.level", "1");
+        rig_.set("tern.cluster.snapshot.log.length", "64k");
+        rig_.set("tern.cluster.retention.snapshots", "3");
+        for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.start(id);
+        await_voters();
+        rig_.user().set_max_unanswered(64);
+        rig_.user().open();
+    }
+
+    void await_voters() {
+        rig_.await("all members to be voters", [&] {
+            return std::ranges::all_of(std::array{0, 1, 2}, [&](std::int32_t id) {
+                return rig_.is_in_office(id) &&
+                       rig_.member(id).files.counter(cluster::kRecoveryStageTypeId) == 0;
+            });
+        });
+    }
+
+    void await_snapshot() {
+        const std::int64_t before = snapshot_position_;
+        rig_.await("an automatic snapshot", [&] {
+            const std::int32_t leader = rig_.leader();
+            if (leader == -1) return false;
+            const auto latest = cluster::RecordingLog(rig_.platform().storage,
+                                                      rig_.member(leader).files.cluster_directory(),
+                                                      cluster::RecordingLog::Open::read_only, 0)
+                                    .latest_snapshots(1);
+            if (!latest.empty()) snapshot_position_ = latest.front().log_position;
+            return snapshot_position_ > before;
+        });
+    }
+
+    void note(Resource resource, std::int64_t value) {
+        samples_[resource][tenth_].push_back(value);
+    }
+
+    void measure(std::int32_t id) {
+        namespace fs = std::filesystem;
+        const auto& files = rig_.member(id).files;
+        std::int64_t blocks = 0;
+        for (const auto& directory : {files.archive_directory(), files.cluster_directory()}) {
+            for (const auto& file : fs::directory_iterator(directory)) {
+                struct stat status {};
+                if (::stat(file.path().c_str(), &status) == 0) blocks += status.st_blocks;
+            }
+        }
+        note(kDiskKib, blocks / 2);
+        const fs::path process = fmt::format("/proc/{}", files.driver_pid());
+        std::int64_t pages = 0;
+        std::ifstream(process / "statm") >> pages >> pages;  // the second is the resident size
+        note(kMemoryKib, pages * 4);
+        note(kOpenFiles, std::distance(fs::directory_iterator(process / "fd"), {}));
+    }
+
+    /// A graceful restart is timed, because after a kill the member waits for a fixed time.
+    void restart(std::int32_t id, bool is_killed) {
+        is_killed ? rig_.kill(id) : rig_.terminate(id);
+        const std::int64_t begin_ns = rig_.platform().clock.nano_time();
+        rig_.start(id);
+        await_voters();
+        if (is_killed) return;
+        note(kRestartMs, (rig_.platform().clock.nano_time() - begin_ns) / kNanosPerMilli);
+    }
+
+    [[nodiscard]] std::int64_t median(Resource resource, std::size_t tenth) {
+        auto& values = samples_[resource][tenth];
+        std::ranges::sort(values);
+        return values.empty() ? 0 : values[values.size() / 2];
+    }
+
+    ClusterRig rig_{kNanosPerSecond};
+    std::size_t tenth_ = 0;
+
+  private:
+    std::int64_t snapshot_position_ = 0;
+    std::array<std::array<std::vector<std::int64_t>, kTenths>, kResourceNames.size()> samples_;
+};
+
+TEST_F(ClusterRetention, UsesNoMoreResourcesAtTheEndAndTakesBackAnAbsentMember) {
+    const std::uint64_t per_tenth =
+        std::max<std::uint64_t>(soak_number("TERN_SOAK_ROUNDS", 60) / kTenths, 6);
+    platform::sim::Prng prng(soak_number("TERN_SOAK_SEED", 1));
+    const auto any_member = [&] { return static_cast<std::int32_t>(prng.between({0, 2})); };
+    for (tenth_ = 0; tenth_ < kTenths; ++tenth_) {
+        const std::int32_t absent = tenth_ == kTenths / 2 ? any_member() : -1;
+        if (absent != -1) rig_.kill(absent);
+        for (std::uint64_t cycle = 1; cycle <= per_tenth; ++cycle) {
+            await_snapshot();
+            if (absent != -1) continue;
+            measure(any_member());
+            if (prng.chance(50'000)) restart(any_member(), true);
+            if (cycle % 6 == 0)
+                restart((rig_.await_all_in_office() + 1) % ClusterRig::kMembers, false);
+        }
+        if (absent != -1) {
+            rig_.start(absent);
+            rig_.await_output(absent, "copying the snapshot");
+            await_voters();
+        }
+        fmt::print(stderr, "{} of {} cycles\n", (tenth_ + 1) * per_tenth, kTenths * per_tenth);
+    }
+    fmt::print("{:<16}{:>14}{:>14}\n", "median", "second tenth", "last tenth");
+    for (const auto resource : {kDiskKib, kMemoryKib, kOpenFiles, kRestartMs}) {
+        const auto early = median(resource, 1);
+        const auto late = median(resource, kTenths - 1);
+        fmt::print("{:<16}{:>14}{:>14}\n", kResourceNames.at(resource), early, late);
+        if (resource != kRestartMs)
+            EXPECT_LE(late, early + early / 5) << kResourceNames.at(resource);
+    }
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        EXPECT_FALSE(rig_.output(id).contains("differs")) << rig_.output(id);
+    }
+    rig_.shut_down();
+}
+
+}  // namespace
+}  // namespace tern::support
