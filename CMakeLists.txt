@@ -152,6 +152,7 @@ tern_fuzz_target(catalog          USES tern_archive)
 tern_fuzz_target(checksum_table   USES tern_archive)
 tern_fuzz_target(recording_log    USES tern_cluster)
 tern_fuzz_target(member_status    USES tern_cluster)
+tern_fuzz_target(member_file      USES tern_node)
 
 tern_thread_tests(USES tern_client)
 

@@ -41,7 +41,7 @@ int run(const ClusterToolArguments& line) {
         return kExitRefused;
     }
     platform::Platform platform = platform::posix::make_platform();
-    ClusterToolOptions options{.directory = line.directory,
+    ClusterToolOptions options{.directory = cluster_directory_of(line.directory, platform.storage),
                                .properties = {},
                                .json = line.json,
                                .wait_ns = {},
@@ -65,7 +65,7 @@ int run(const ClusterToolArguments& line) {
 void add_cluster_tool_command(Command& tern) {
     auto line = std::make_shared<ClusterToolArguments>();
     Command command = tern.add_command("cluster-tool", "Inspect or control a cluster member");
-    command.add_option("DIR", line->directory, "The node's cluster directory");
+    command.add_option("DIR", line->directory, "The node's data directory or cluster directory");
     command.add_option("COMMAND", line->command, "One of the commands below");
     command.add_option("ARGS", line->arguments, "Arguments of the command");
     add_directory_options(command, line->named, "Same as DIR");

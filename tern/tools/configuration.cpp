@@ -7,6 +7,8 @@
 
 #include "tern/base/error.hpp"
 #include "tern/driver/configuration.hpp"
+#include "tern/node/member_directory.hpp"
+#include "tern/node/source_ports.hpp"
 #include "tern/platform/property_text.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/misspelling.hpp"
@@ -98,6 +100,16 @@ Properties read_configuration(const ConfigurationArguments& arguments,
             path);
     }
     if (!arguments.directory.empty()) properties.set("aeron.dir", arguments.directory);
+    if (arguments.data_directory) {
+        cluster::set_from_flag(properties, node::kDataFlag, *arguments.data_directory);
+    }
+    cluster::apply_data_directory(properties, platform);
+    if (properties.find(node::kDataFlag.setting)) {  // `tern service` may share its node's file.
+        for (const std::string_view name :
+             {node::kIdFlag.setting, node::kMembersFlag.setting, node::kSourcePortsSetting}) {
+            static_cast<void>(properties.find(name));
+        }
+    }
     return properties;
 }
 

@@ -10,6 +10,7 @@
 // Thread safety: none; used at start-up.
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -24,16 +25,18 @@ namespace tern::tools {
 class Command;
 
 struct ConfigurationArguments {
-    std::vector<std::string> defines;  ///< name=value
-    std::vector<std::string> files;    ///< paths, or file:// addresses
-    std::string directory = {};        ///< aeron.dir, whatever the others say
+    std::vector<std::string> defines;                ///< name=value
+    std::vector<std::string> files;                  ///< paths, or file:// addresses
+    std::string directory = {};                      ///< aeron.dir, whatever the others say
+    std::optional<std::string> data_directory = {};  ///< likewise tern.node.data
 };
 
 /// Gives the command --dir, -D and the PROPERTIES arguments.
 void add_configuration_arguments(Command& command, ConfigurationArguments& arguments);
 
 /// Throws ConfigurationError, one line, when a define is malformed or a file cannot be used. A file
-/// that is not there may be one of upstream's (upstream_profiles.hpp).
+/// that is not there may be one of upstream's (upstream_profiles.hpp). Directories that are not
+/// set follow from tern.node.data, if that is.
 [[nodiscard]] Properties read_configuration(const ConfigurationArguments& arguments,
                                             const platform::Platform& platform);
 

@@ -34,16 +34,16 @@ constexpr std::string_view kConsoleHelp =
     "state of streams, recordings and errors. It only reads files, works with both Tern's and\n"
     "Aeron's processes, and can be started before them. It also serves /metrics, like\n"
     "`tern metrics`.\n\n"
-    "DIR is the directory of an archive, a cluster member or a driver. The driver of an archive\n"
-    "or member is found automatically. Without DIR, the command uses aeron.dir,\n"
-    "aeron.archive.dir and aeron.cluster.dir, as far as they are set with -D or in the\n"
-    "environment.\n\n"
+    "DIR is the data directory of a member that has been started before, or the directory of an\n"
+    "archive, a consensus module or a driver. The driver of an archive or member is found\n"
+    "automatically. Without DIR, the command uses aeron.dir, aeron.archive.dir, aeron.cluster.dir\n"
+    "and tern.node.data, as far as they are set with -D or in the environment.\n\n"
     "The console has no authentication. To reach it from another machine, use a tunnel:\n"
     "  ssh -L 10041:localhost:10041 HOST, and open http://localhost:10041/\n\n"
     "Examples:\n"
     "  tern console\n"
-    "  tern console /var/lib/aeron/cluster /var/lib/aeron/archive\n"
-    "  tern console /var/lib/aeron/cluster --peer http://beta:10041 --peer http://gamma:10041\n\n"
+    "  tern console /var/lib/tern\n"
+    "  tern console /var/lib/tern --peer http://beta:10041 --peer http://gamma:10041\n\n"
     "Exit codes: 0 stopped by a signal, 1 failure, 2 usage error.";
 
 }  // namespace

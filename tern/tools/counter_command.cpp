@@ -37,7 +37,7 @@ constexpr std::string_view kCounterHelp =
     "Examples:\n"
     "  tern counter add 5\n"
     "  tern counter add -2\n"
-    "  tern counter read --endpoints alpha:9002,beta:9002,gamma:9002\n\n";
+    "  tern counter read --endpoints alpha:9000,beta:9000,gamma:9000\n\n";
 
 constexpr std::string_view kCounterExitCodes =
     "\n\nExit codes: 0 success, 1 failure, 2 usage error, 4 unconfirmed: the number\n"

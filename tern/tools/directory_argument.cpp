@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 
 #include "tern/base/properties.hpp"
+#include "tern/cluster/tool/cluster_directory.hpp"
+#include "tern/node/member_directory.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/driver_files.hpp"
 #include "tern/tools/misspelling.hpp"
@@ -45,7 +47,11 @@ std::optional<std::string> named_directory(const DirectoryArgument& argument) {
 
 std::string driver_directory(const DirectoryArgument& argument, platform::Platform& platform) {
     const auto named = named_directory(argument);
-    return named ? *named : default_aeron_directory(platform);
+    if (!named) return default_aeron_directory(platform);
+    if (!node::is_data_directory(*named, platform.storage)) return *named;
+    const cluster::ClusterDirectory member(platform.storage,
+                                           cluster_directory_of(*named, platform.storage));
+    return member.open_module().fields().aeron_directory;
 }
 
 std::vector<std::string> node_directories(const DirectoryArgument& argument,
@@ -55,11 +61,31 @@ std::vector<std::string> node_directories(const DirectoryArgument& argument,
     properties.set_from_environment(platform.system.environment());
     for (const std::string& define : argument.defines) properties.set_from_define(define);
     std::vector<std::string> named;
-    for (const char* name : {"aeron.dir", "aeron.archive.dir", "aeron.cluster.dir"}) {
+    for (const char* name :
+         {"aeron.dir", "aeron.archive.dir", "aeron.cluster.dir", "tern.node.data"}) {
         if (const auto directory = properties.find(name)) named.push_back(*directory);
     }
     if (named.empty()) named.push_back(default_aeron_directory(platform));
     return named;
+}
+
+std::vector<std::string> component_directories(const std::vector<std::string>& directories,
+                                               platform::Storage& storage) {
+    std::vector<std::string> components;
+    for (const std::string& directory : directories) {
+        components.push_back(cluster_directory_of(directory, storage));
+        const std::string archive = platform::join_path(directory, cluster::kArchiveSubdirectory);
+        // It is missing if aeron.archive.dir names another directory.
+        if (components.back() != directory && storage.is_directory(archive)) {
+            components.push_back(archive);
+        }
+    }
+    return components;
+}
+
+std::string cluster_directory_of(const std::string& directory, platform::Storage& storage) {
+    if (!node::is_data_directory(directory, storage)) return directory;
+    return platform::join_path(directory, cluster::kClusterSubdirectory);
 }
 
 }  // namespace tern::tools

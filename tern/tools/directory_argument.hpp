@@ -35,14 +35,22 @@ void add_directory_options(Command& command, DirectoryArgument& argument,
 
 /// What has been said of it. Throws ConfigurationError when a define is malformed.
 [[nodiscard]] std::optional<std::string> named_directory(const DirectoryArgument& argument);
-/// That, or default_aeron_directory.
+/// That, or default_aeron_directory. A member's data directory stands for its driver's.
 [[nodiscard]] std::string driver_directory(const DirectoryArgument& argument,
                                            platform::Platform& platform);
 
 /// Of a node, for tools that look at all its parts: what has been said; else all that -D and the
-/// environment name as aeron.dir, aeron.archive.dir and aeron.cluster.dir; else the driver's
-/// default.
+/// environment name as aeron.dir, aeron.archive.dir, aeron.cluster.dir and tern.node.data; else the
+/// driver's default.
 [[nodiscard]] std::vector<std::string> node_directories(const DirectoryArgument& argument,
                                                         platform::Platform& platform);
+
+/// Replaces each data directory (`tern node --data`) by the member's cluster and archive
+/// directories.
+[[nodiscard]] std::vector<std::string> component_directories(
+    const std::vector<std::string>& directories, platform::Storage& storage);
+/// The cluster directory of a data directory. Any other directory is returned as it is.
+[[nodiscard]] std::string cluster_directory_of(const std::string& directory,
+                                               platform::Storage& storage);
 
 }  // namespace tern::tools

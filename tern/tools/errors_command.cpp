@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "tern/node/member_directory.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/error_logs.hpp"
@@ -48,13 +49,28 @@ WatchTable report_table(const std::vector<ErrorLogFile>& logs, const std::string
     return table;
 }
 
+/// The driver's log is included for as long as its directory exists.
+std::vector<ErrorLogFile> member_error_logs(const std::string& data, platform::Platform& platform) {
+    auto directories = component_directories({data}, platform.storage);
+    const std::string driver = driver_directory({.directory = data}, platform);
+    if (has_driver(driver, platform)) directories.push_back(driver);
+    std::vector<ErrorLogFile> logs;
+    for (const std::string& directory : directories) {
+        for (auto& log : find_error_logs(platform.storage, directory))
+            logs.push_back(std::move(log));
+    }
+    return logs;
+}
+
 void run(const ErrorsOptions& options) {
     platform::Platform platform = platform::posix::make_platform();
-    const auto path = driver_directory(options.where, platform);
+    const auto path = named_directory(options.where).value_or(default_aeron_directory(platform));
     const auto find_logs = [&] {
         if (options.where.directory.empty() && !platform.storage.exists(path)) {
             throw Error(no_driver_text(path));
         }
+        if (node::is_data_directory(path, platform.storage))
+            return member_error_logs(path, platform);
         return find_error_logs(platform.storage, path);
     };
     const auto make = [&] {
@@ -73,7 +89,7 @@ constexpr std::string_view kErrorsHelp =
     "Lists each distinct error with its count and the times of its first and last occurrence.\n\n"
     "Examples:\n"
     "  tern errors\n"
-    "  tern errors /var/lib/aeron/cluster --watch 5\n"
+    "  tern errors /var/lib/tern --watch 5\n"
     "  tern errors /var/lib/aeron/archive/archive-mark.dat --json\n\n"
     "Exit codes: 0 success, 1 no log was found or its driver is not running, 2 usage error.";
 

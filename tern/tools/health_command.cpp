@@ -40,7 +40,8 @@ Answer examine(const HealthOptions& options, const std::vector<std::string>& dir
                const platform::Platform& platform, StallWatch& stalls) {
     const bool json = options.json;
     try {
-        const auto components = health_of(directories, platform, stalls);
+        const auto components =
+            health_of(component_directories(directories, platform.storage), platform, stalls);
         return {
             options.only_life ? are_alive(components) : are_healthy(components),
             json ? to_line(health_json(components)) + "\n" : health_text(components),
@@ -73,16 +74,17 @@ int run(const HealthOptions& options) {
 
 constexpr std::string_view kHealthHelp =
     "Reads the files of the components in DIR and of their media driver, and sends nothing.\n"
-    "Without DIR it checks aeron.dir, aeron.archive.dir and aeron.cluster.dir, as far as they are\n"
-    "set with -D or in the environment.\n\n"
+    "DIR may be a member's data directory. Without DIR it checks aeron.dir, aeron.archive.dir,\n"
+    "aeron.cluster.dir and tern.node.data, as far as they are set with -D or in the "
+    "environment.\n\n"
     "A driver or archive is healthy if its heartbeat is fresh. A cluster member must also have\n"
     "finished recovery and any election, and must be making progress: it is unhealthy if entries\n"
     "are waiting and its commit position does not advance for 2 s (or half the timeout, if that\n"
     "is less). Logged errors are counted but do not fail the check; `tern errors` shows them.\n\n"
     "Examples:\n"
     "  tern health\n"
-    "  tern health /var/lib/aeron/cluster --json\n"
-    "  tern health /var/lib/aeron/cluster --wait --timeout 60     # after a start\n\n"
+    "  tern health /var/lib/tern --json\n"
+    "  tern health /var/lib/tern --wait --timeout 60     # after a start\n\n"
     "A member without a quorum is alive but not healthy, and a restart would not help it. Use\n"
     "--alive for a liveness probe, and leave it out for a readiness probe.\n\n"
     "Exit codes: 0 healthy, 1 unhealthy or timed out, 2 usage error.";

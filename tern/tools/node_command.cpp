@@ -3,11 +3,15 @@
 
 #include <fmt/format.h>
 
-#include <atomic>
 #include <cstdio>
+#include <optional>
+#include <string>
 
 #include "tern/node/builtin_services.hpp"
 #include "tern/node/clustered_node.hpp"
+#include "tern/node/member_directory.hpp"
+#include "tern/node/node_loop.hpp"
+#include "tern/node/source_ports.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/tools/buffer_room.hpp"
@@ -26,25 +30,37 @@
 namespace tern::tools {
 namespace {
 
-/// A node restarts itself to fetch a snapshot. After this many restarts without getting through an
-/// election, it exits instead.
-constexpr int kMaxRestarts = 3;
-
 struct NodeOptions {
     ConfigurationArguments configuration;
-    std::string service = "none";
+    std::optional<std::string> id;
+    std::optional<std::string> members;
+    std::optional<std::string> service;
 };
 
-node::NodeContext make_context(const NodeOptions& options, const Properties& properties,
+Properties read_node_configuration(const NodeOptions& options, const platform::Platform& platform) {
+    Properties properties = read_configuration(options.configuration, platform);
+    if (options.id) cluster::set_from_flag(properties, node::kIdFlag, *options.id);
+    if (options.members) cluster::set_from_flag(properties, node::kMembersFlag, *options.members);
+    return properties;
+}
+
+std::string choose_service(const NodeOptions& options,
+                           const std::optional<node::MemberDirectory>& directory) {
+    if (!directory) return options.service.value_or(std::string(node::kExternalService));
+    if (directory->member().service == node::kProgramService) {
+        throw ConfigurationError(
+            "the data directory belongs to a program that contains its own service; start that "
+            "program instead of `tern node`");
+    }
+    return directory->member().service;
+}
+
+node::NodeContext make_context(const std::string& service, const Properties& properties,
                                const platform::Platform& platform) {
-    auto service = node::make_builtin_service(options.service);
     node::NodeContext context = node::NodeContext::from_properties(properties, platform);
     // Read in any case: service containers beside the node may have the same settings.
     auto container = cluster::ServiceContainerContext::from_properties(properties);
-    if (service) {
-        context.container = std::move(container);
-        context.container->service = std::move(service);
-    }
+    if (node::make_builtin_service(service)) context.container = std::move(container);
     refuse_unknown_settings(properties);
     warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
     warn_of_unknown(cluster::unknown_cluster_settings(properties), "a cluster", properties);
@@ -53,7 +69,7 @@ node::NodeContext make_context(const NodeOptions& options, const Properties& pro
     return context;
 }
 
-void say_started(const NodeOptions& options, const node::ClusteredNode& node,
+void say_started(const std::string& service, const node::ClusteredNode& node,
                  const platform::Platform& platform) {
     const node::NodeContext& context = node.context();
     say("node started, pid {}", platform.system.process_id());
@@ -62,7 +78,7 @@ void say_started(const NodeOptions& options, const node::ClusteredNode& node,
     say("  consensus module  {}, member {} of {}", context.module.cluster_directory,
         context.module.member_id, context.module.cluster_members);
     if (context.container) {
-        say("  service           {} (built in)", options.service);
+        say("  service           {} (built in)", service);
     } else if (context.module.service_count > 0) {
         say("waiting for {} service container(s) to attach", context.module.service_count);
     }
@@ -81,75 +97,67 @@ std::string choose_profile_and_threads(Properties& properties) {
     return profile;
 }
 
-void close_node(node::ClusteredNode& node, ServiceProcess& process) {
-    process.closing();
-    say("{}", node.ended() ? "node has stopped, closing" : "asked to stop, closing");
-    node.close();
-    if (const std::string failure = node.failure(); !failure.empty()) {
-        throw Error(fmt::format("the node failed: {}", one_line(failure)));
-    }
-    say("node closed");
-}
-
 void run(const NodeOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
-    Properties properties = read_configuration(options.configuration, platform);
+    Properties properties = read_node_configuration(options, platform);
+    const auto directory = node::MemberDirectory::open(properties, options.service, platform);
+    const std::string service = choose_service(options, directory);
     const std::string profile = choose_profile_and_threads(properties);
     tell_of_short_buffers(choose_node_buffers(properties, room_for_driver(properties, platform)));
     DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
     ErrorLines errors(platform.clock, fallback_logger(properties));
     OwnHosts hosts(properties);
-    node::NodeContext context = make_context(options, properties, platform);
+    auto source_ports = node::SourcePorts::from_properties(properties);
+    node::NodeContext context = make_context(service, properties, platform);
     context.error_handler = [&errors](const std::exception& error) { errors(error); };
-    context.on_end = [&stop] { stop.raise(); };
-    context.driver.termination_hook = [&stop] { stop.raise(); };
     context.archive.event_sink = [](std::string_view line) { say("archive: {}", printable(line)); };
     log_elections(context.module);
 
-    const platform::Platform drivers = network.start(platform);
+    node::SourcePortNetwork sockets(network.start(platform).network, std::move(source_ports));
     hosts.add(context.driver);
     hosts.add(context.archive);
     hosts.add(context.module);
     hosts.add_endpoint(own_metrics.listen());
     if (!hosts.await(platform, stop)) return;
+    if (directory) {
+        directory->claim();
+        say("{}", directory->describe());
+    }
     own_metrics.start({context.module.cluster_directory, context.archive.archive_directory},
                       platform);
-    std::atomic<bool> is_restart_needed = false;
-    std::atomic<int> restarts = 0;
-    context.module.on_restart_needed = [&] { is_restart_needed = true; };
-    context.module.on_elected = [&restarts, log = context.module.on_elected](auto... result) {
-        restarts = 0;
-        log(result...);
-    };
-    while (true) {
-        const auto node = launch_once_free(
-            platform, stop, [&] { return node::ClusteredNode::launch(context, drivers); });
-        say_started(options, *node, platform);
+    const auto wait = [&](const node::ClusteredNode& node) {
+        say_started(service, node, platform);
         if (!profile.empty()) say("profile: {}", profile);
         process.ready(
-            {node->context().module.cluster_directory, node->context().archive.archive_directory});
+            {node.context().module.cluster_directory, node.context().archive.archive_directory});
         process.wait();
-        if (!node->ended() || !is_restart_needed.exchange(false) || ++restarts > kMaxRestarts) {
-            return close_node(*node, process);
-        }
-        stop.lower();  // From here on, only a signal raises it.
-        say("restarting the node");
-        node->close();
-        if (stop.is_raised()) break;
-        if (context.container) {
-            context.container->service = node::make_builtin_service(options.service);
-        }
-    }
-    say("node closed");
+    };
+    node::run_node(std::move(context),
+                   {.log = command_log(),
+                    .make_service = [&] { return node::make_builtin_service(service); },
+                    .wait = wait,
+                    .on_closing = [&] { process.closing(); }},
+                   {platform.clock, sockets, platform.storage, platform.random, platform.system},
+                   stop);
 }
 
 std::string node_help() {
     return fmt::format(
+        "With --data, the member derives its directories and endpoints. It uses {} UDP ports,\n"
+        "starting at the one in its entry of --members. It fsyncs and checksums its log, and "
+        "fails\n"
+        "over in about 2 s. Properties override these defaults. DIR remembers the id, the members\n"
+        "and the service, so --data alone restarts a member. With a new DIR it starts a\n"
+        "single-member cluster at {}. Without --data, properties configure everything.\n\n"
         "{}\n\n"
         "Tern's own settings:\n"
+        "  tern.node.data, tern.node.id, tern.node.members\n"
+        "        The same as --data, --id and --members.\n"
+        "  tern.node.source.port.range=LOW HIGH\n"
+        "        The ports from which the member sends to its peers; 0 0 lets the system choose.\n"
         "  tern.node.threading=single|shared|dedicated\n"
         "        One thread in total, one per component, or one per agent. The default is\n"
         "        shared, or single with fewer than {} CPUs unless a sync level or a threading\n"
@@ -175,17 +183,12 @@ std::string node_help() {
         "  aeron.event.archive.log=all   Archive requests, responses and session states.\n"
         "  aeron.event.log=admin         Driver events.\n\n"
         "A node exits when the cluster is shut down or aborted.\n\n"
-        "Example: a single-member cluster that runs a counter. In node.properties:\n"
-        "  aeron.cluster.members=0,localhost:9002,localhost:9003,localhost:9004,localhost:9005,"
-        "localhost:8010\n"
-        "  aeron.cluster.ingress.channel=aeron:udp\n"
-        "  aeron.cluster.replication.channel=aeron:udp?endpoint=localhost:0\n"
-        "  aeron.archive.control.channel=aeron:udp?endpoint=localhost:8010\n"
-        "  aeron.archive.replication.channel=aeron:udp?endpoint=localhost:0\n"
-        "$ tern node --service counter node.properties\n"
-        "$ tern node --service counter -Dtern.node.threading=single node.properties\n"
-        "$ tern node node.properties      # then attach your own service container\n",
-        configuration_help(), kCpusForThreads);
+        "Examples:\n"
+        "  tern node --data data --service kv\n"
+        "  tern node --data /var/lib/tern --members alpha:9000,beta:9000,gamma:9000 --service kv\n"
+        "  tern node --data /var/lib/tern     # restart that member\n"
+        "  tern node node.properties          # then attach your own service container\n",
+        node::kPortsPerMember, node::kSingleMemberList, configuration_help(), kCpusForThreads);
 }
 
 }  // namespace
@@ -195,10 +198,22 @@ void add_node_command(Command& tern) {
     Command command = tern.add_command(
         "node", "Run a cluster member: media driver, archive and consensus module");
     command
+        .add_option("--data", options->configuration.data_directory,
+                    "Directory for the member's data")
+        .value_name("DIR");
+    command
+        .add_option("--members", options->members,
+                    "All members, such as alpha:9000,beta:9000,gamma:9000")
+        .value_name("LIST");
+    command
+        .add_option("--id", options->id,
+                    "This member's position in the list, from 0; default: this machine's entry")
+        .value_name("N");
+    command
         .add_option("--service", options->service,
-                    "Built-in service to run; none waits for an external service container")
-        .one_of({"none", "echo", "counter", "kv"})
-        .show_default();
+                    "Built-in service to run; none waits for an external service container. "
+                    "Default: the one that DIR remembers, or none")
+        .one_of({"none", "echo", "counter", "kv"});
     add_configuration_arguments(command, options->configuration);
     command.footer(node_help());
     command.run([options] { run(*options); });

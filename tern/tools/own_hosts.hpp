@@ -1,125 +1,26 @@
 #pragma once
-// The host names at which a process opens its sockets, and a bounded wait until they resolve. On
-// Kubernetes, a pod's own DNS record often appears only after its containers have started.
-//
-// Thread safety: none; used at start-up.
+// node::OwnHosts, writing to the log of a `tern` command.
 
-#include <cstdint>
-#include <set>
-#include <string>
 #include <string_view>
 
-#include "tern/archive/archive_context.hpp"
-#include "tern/base/duration.hpp"
-#include "tern/base/properties.hpp"
-#include "tern/cluster/backup/backup_context.hpp"
-#include "tern/cluster/cluster_member.hpp"
-#include "tern/cluster/consensus/consensus_module_context.hpp"
-#include "tern/driver/context.hpp"
-#include "tern/driver/name_resolver.hpp"
-#include "tern/platform/platform.hpp"
-#include "tern/platform/posix/signals.hpp"
+#include "tern/node/own_hosts.hpp"
 #include "tern/tools/text.hpp"
-#include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {
 
-class OwnHosts {
+[[nodiscard]] inline node::ProcessLog command_log() {
+    return {.info = [](std::string_view line) { say("{}", printable(line)); },
+            .warn = [](std::string_view line) { warn("{}", printable(line)); }};
+}
+
+class OwnHosts : public node::OwnHosts {
   public:
-    /// Shorter than the 90 s that systemd allows for a start.
-    static constexpr std::int64_t kDefaultTimeoutNs = 60 * kNanosPerSecond;
+    using node::OwnHosts::OwnHosts;
 
-    explicit OwnHosts(const Properties& properties)
-        : timeout_ns_(properties.get_duration_ns("tern.host.resolve.timeout", kDefaultTimeoutNs)) {}
-
-    /// `endpoint` is host:port. A malformed one is left for its owner to report.
-    void add_endpoint(std::string_view endpoint) {
-        const auto parts = driver::split_host_and_port(endpoint);
-        if (parts && !platform::SocketAddress::parse(endpoint)) hosts_.emplace(parts->host);
-    }
-    /// Call this first. A driver with a resolver of its own knows names that the system does not,
-    /// so the channels added afterwards are not waited for.
-    void add(const driver::DriverContext& driver) {
-        add_endpoint(driver.name_resolution.interface);
-        uses_system_resolver_ =
-            !driver.name_resolution.uses_table() && !driver.name_resolution.uses_drivers();
-    }
-    void add(const archive::ArchiveContext& archive) {
-        if (archive.control_channel_enabled) add_channel(archive.control_channel);
-    }
-    void add(const cluster::ConsensusModuleContext& module) {
-        if (!uses_system_resolver_) return;
-        for (const auto& member : cluster::parse_cluster_members(module.cluster_members)) {
-            if (member.id != module.member_id) continue;
-            add_endpoint(member.endpoints.ingress);
-            add_endpoint(member.endpoints.consensus);
-            add_endpoint(member.endpoints.log);
-            add_endpoint(member.endpoints.catchup);
-        }
-    }
-    void add(const cluster::BackupContext& backup) {
-        add_channel(backup.consensus_channel);
-        if (uses_system_resolver_) add_endpoint(backup.catchup_endpoint);
-    }
-
-    /// Returns false if the process was asked to stop meanwhile. After the timeout it returns true,
-    /// and the component that needs the name reports the failure.
     [[nodiscard]] bool await(const platform::Platform& platform,
                              platform::posix::ShutdownSignal& stop) const {
-        const std::int64_t begin_ns = platform.clock.nano_time();
-        for (const std::string& host : hosts_) {
-            if (timeout_ns_ > 0 && !await_host(host, begin_ns, platform, stop)) {
-                say("asked to stop while resolving host name {}", printable(host));
-                return false;
-            }
-        }
-        return true;
+        return node::OwnHosts::await(platform, stop, command_log());
     }
-
-  private:
-    static constexpr std::int64_t kPollNs = 2 * kNanosPerMilli;
-    static constexpr std::int64_t kRetryNs = 500 * kNanosPerMilli;
-
-    void add_channel(std::string_view channel) {
-        if (!uses_system_resolver_) return;
-        try {
-            const auto uri = wire::ChannelUri::parse(channel);
-            add_endpoint(uri.get(wire::uri_key::kEndpoint).value_or(""));
-        } catch (const wire::ChannelUriError&) {  // its owner reports it, with the setting's name
-            return;
-        }
-    }
-
-    /// Look-ups run on another thread, so a name server that hangs cannot delay a stop.
-    [[nodiscard]] bool await_host(const std::string& host, std::int64_t begin_ns,
-                                  const platform::Platform& platform,
-                                  platform::posix::ShutdownSignal& stop) const {
-        const auto has_time = [&] { return platform.clock.nano_time() - begin_ns < timeout_ns_; };
-        for (bool is_first = true; has_time(); is_first = false) {
-            const auto look_up = platform.network.look_up(host);
-            while (look_up->answer() == nullptr && has_time()) {
-                if (stop.wait(kPollNs)) return false;
-            }
-            const auto* answer = look_up->answer();
-            if (answer == nullptr) break;
-            if (answer->has_value()) {
-                if (!is_first) say("host name {} resolves now", printable(host));
-                return true;
-            }
-            if (is_first) {
-                warn("{}; retrying for up to {} (tern.host.resolve.timeout)",
-                     printable(answer->error()), format_duration_ns(timeout_ns_));
-            }
-            if (stop.wait(kRetryNs)) return false;
-        }
-        warn("host name {} did not resolve within {}; check DNS and the configured endpoints",
-             printable(host), format_duration_ns(timeout_ns_));
-        return true;
-    }
-
-    std::int64_t timeout_ns_;
-    bool uses_system_resolver_ = true;
-    std::set<std::string> hosts_;
 };
 
 }  // namespace tern::tools

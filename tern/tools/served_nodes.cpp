@@ -29,10 +29,10 @@ void add_served_nodes(Command& command, ServedNodes& nodes) {
 }
 
 std::vector<std::string> directories_of(const ServedNodes& nodes, platform::Platform& platform) {
-    if (nodes.directories.empty()) return node_directories(nodes.where, platform);
     std::vector<std::string> named = nodes.directories;
     if (!nodes.where.directory.empty()) named.push_back(nodes.where.directory);
-    return named;
+    if (named.empty()) named = node_directories(nodes.where, platform);
+    return component_directories(named, platform.storage);
 }
 
 void serve(const ServedNodes& nodes, metrics::ExporterOptions exporter,

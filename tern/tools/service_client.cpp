@@ -5,10 +5,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
-#include "tern/cluster/client/ingress_members.hpp"
-#include "tern/driver/configuration.hpp"
 #include "tern/memory/cnc_file.hpp"
-#include "tern/memory/counter_types.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command_line.hpp"
@@ -20,20 +17,12 @@ namespace tern::tools {
 namespace {
 
 constexpr const char* kEndpointsSetting = "aeron.cluster.ingress.endpoints";
-/// Of a member that was set up as the documentation says.
-constexpr const char* kDefaultEndpoints = "0=localhost:9002";
+/// The port of `tern node --data DIR`, and the usual one of a member with a property file.
+constexpr const char* kDefaultEndpoints = "localhost:9000,localhost:9002";
 /// The longest message of the services, 33 KiB, needs terms of 8 times that.
 constexpr const char* kServiceTermLength = "term-length=512k";
 
 constexpr std::int64_t kNamedDriverTimeoutMs = 10'000;
-
-bool has_publications(const memory::CountersReader& counters) {
-    bool has_any = false;
-    counters.for_each([&](std::int32_t id) {
-        has_any = has_any || counters.type_id(id) == memory::counter_type::kSenderPosition;
-    });
-    return has_any;
-}
 
 }  // namespace
 
@@ -80,7 +69,12 @@ ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answ
     if (context_.ingress_channel.empty()) {
         context_.ingress_channel = fmt::format("aeron:udp?{}", kServiceTermLength);
     }
-    if (context_.egress_channel.empty()) context_.egress_channel = egress_channel();
+    if (context_.egress_channel.empty()) {
+        context_.egress_channel =
+            fmt::format("aeron:udp?endpoint={}|{}",
+                        node::egress_endpoint_for(context_.ingress_endpoints, platform_.network),
+                        kServiceTermLength);
+    }
     if (context_.client_name.empty()) context_.client_name = "tern";
     context_.message_timeout_ns = timeout_ns_;
     context_.listener.on_message = [this](const cluster::EgressMessage& message) {
@@ -92,17 +86,10 @@ ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answ
     connect();
 }
 
-/// Its driver goes with it, but not before the cluster has been told that the session is over.
-ServiceClient::~ServiceClient() {
-    session_.reset();
-    const std::int64_t deadline_ns = platform_.clock.nano_time() + kNanosPerSecond;
-    while (driver_ && has_publications(driver_->counters()) &&
-           platform_.clock.nano_time() < deadline_ns) {
-        idle_strategy_->idle(0);
-    }
-}
+/// The session closes first, because its listener uses the other members.
+ServiceClient::~ServiceClient() { session_.reset(); }
 
-void ServiceClient::start_driver(Properties& properties) {
+void ServiceClient::start_driver(const Properties& properties) {
     if (const auto directory = properties.find("aeron.dir")) {
         aeron_directory_ = *directory;
         const auto presence = memory::check_driver_presence(
@@ -111,41 +98,7 @@ void ServiceClient::start_driver(Properties& properties) {
         if (presence != memory::DriverPresence::active) throw Error(dead_driver_text(*directory));
         return;
     }
-    aeron_directory_ = fmt::format("{}-client-{}", default_aeron_directory(platform_),
-                                   platform_.system.process_id());
-    properties.set("aeron.dir", aeron_directory_);
-    properties.set("aeron.threading.mode", "SHARED");
-    properties.set("aeron.dir.delete.on.shutdown", "true");
-    properties.set("aeron.timer.interval", "10ms");  // a publication that is sent is gone at once
-    properties.set("aeron.publication.linger.timeout", "0");
-    driver_ =
-        driver::MediaDriver::launch(driver::driver_context_from(properties, platform_), platform_);
-}
-
-/// Answers come to the address by which this machine talks to the members.
-std::string ServiceClient::egress_channel() const {
-    std::string failure;
-    for (const auto& member : cluster::parse_ingress_endpoints(context_.ingress_endpoints)) {
-        const std::size_t colon = member.endpoint.rfind(':');
-        const auto address = platform_.network.resolve(member.endpoint.substr(0, colon), 1);
-        if (!address) {
-            failure = address.error();
-            continue;
-        }
-        platform::UdpSocketOptions options;
-        options.bind_address = address->family() == platform::SocketAddress::Family::ipv6
-                                   ? platform::SocketAddress::ipv6({}, 0)
-                                   : platform::SocketAddress::ipv4({}, 0);
-        options.peer = *address;
-        const auto socket = platform_.network.open(options);
-        if (socket) {
-            return fmt::format("aeron:udp?endpoint={}|{}",
-                               (*socket)->local_address().with_port(0).to_string(),
-                               kServiceTermLength);
-        }
-        failure = socket.error().text;
-    }
-    throw Error(fmt::format("cannot reach {}: {}", context_.ingress_endpoints, failure));
+    aeron_directory_ = driver_.emplace(properties, platform_).directory();
 }
 
 void ServiceClient::connect() {

@@ -18,7 +18,7 @@
 #include <vector>
 
 #include "tern/cluster/client/cluster_client.hpp"
-#include "tern/driver/media_driver.hpp"
+#include "tern/node/client_driver.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -37,10 +37,10 @@ class Unconfirmed : public Error {
 inline constexpr int kExitUnconfirmed = 4;
 /// Of ServiceClient, for --help.
 inline constexpr std::string_view kServiceClientHelp =
-    "ENDPOINTS are the members' ingress endpoints, such as 0=alpha:9002,1=beta:9002. The ids are\n"
-    "optional. One reachable member is enough to find the leader, but it is best to list them "
+    "ENDPOINTS is the list that the members were given with --members, or their ingress\n"
+    "endpoints. One reachable member is enough to find the leader, but it is best to list them "
     "all.\n"
-    "  export AERON_CLUSTER_INGRESS_ENDPOINTS=alpha:9002,beta:9002,gamma:9002\n"
+    "  export AERON_CLUSTER_INGRESS_ENDPOINTS=alpha:9000,beta:9000,gamma:9000\n"
     "A change that is in flight when the leader dies is applied only once, because the command\n"
     "asks the next leader whether it was applied.";
 
@@ -85,13 +85,12 @@ class ServiceClient {
     [[nodiscard]] bool is_interrupted() const noexcept { return stop_.is_raised(); }
 
   private:
-    void start_driver(Properties& properties);
+    void start_driver(const Properties& properties);
     void connect();
     void send(ConstBytes message);
     Message ask(ConstBytes question);
     std::optional<std::uint64_t> count_changes(const Message& told, Message& last_answer) const;
     void idle(int work_count);
-    [[nodiscard]] std::string egress_channel() const;
 
     platform::Platform platform_;
     platform::posix::ShutdownSignal& stop_;
@@ -100,7 +99,7 @@ class ServiceClient {
     std::int64_t deadline_ns_;
     std::unique_ptr<platform::IdleStrategy> idle_strategy_;
     std::string aeron_directory_;
-    std::unique_ptr<driver::MediaDriver> driver_;  // null: somebody else's
+    std::optional<node::ClientDriver> driver_;  // empty: somebody else's
     cluster::ClusterClientContext context_;
     std::unique_ptr<cluster::ClusterClient> session_;
     std::int64_t term_id_ = -1;             // in which the last message was sent

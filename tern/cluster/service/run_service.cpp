@@ -2,13 +2,15 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <cstdio>
 #include <string>
-#include <string_view>
 #include <utility>
 
 #include "tern/base/error.hpp"
 #include "tern/base/properties.hpp"
+#include "tern/cluster/service/data_directory.hpp"
+#include "tern/cluster/service/program_arguments.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/memory/launch_once_free.hpp"
 #include "tern/platform/agent_runner.hpp"
@@ -16,28 +18,12 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/service_manager.hpp"
 #include "tern/platform/posix/signals.hpp"
-#include "tern/platform/property_text.hpp"
 
 namespace tern::cluster {
 
 namespace {
 
 constexpr std::int64_t kSilentAfterMs = 10'000;  // as for tools that look at the mark file
-
-Properties read_settings(int argc, const char* const* argv, const platform::Platform& platform) {
-    Properties properties;
-    properties.set_from_environment(platform.system.environment());
-    for (int i = 1; i < argc; ++i) {
-        const std::string_view argument = argv[i];
-        if (argument.starts_with("-D")) {
-            properties.set_from_define(argument.substr(2));
-        } else {
-            const std::string path(argument);
-            properties.set_from_text(platform::read_property_text(path, platform.storage), path);
-        }
-    }
-    return properties;
-}
 
 void complain(const std::exception& error) { fmt::print(stderr, "{}\n", error.what()); }
 
@@ -85,7 +71,8 @@ void run_container(ServiceContainerContext context, const platform::Platform& pl
 int run_service(std::shared_ptr<ClusteredService> service, int argc, const char* const* argv) {
     try {
         const platform::Platform platform = platform::posix::make_platform();
-        const Properties properties = read_settings(argc, argv, platform);
+        const std::array flags{SettingFlag{"--data", kDataDirectorySetting}};
+        const Properties properties = read_program_arguments(argc, argv, flags, platform);
         auto context = ServiceContainerContext::from_properties(properties);
         for (const std::string& warning : properties.warnings()) {
             fmt::print(stderr, "warning: {}\n", warning);

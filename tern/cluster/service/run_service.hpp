@@ -14,6 +14,9 @@ namespace tern::cluster {
 /// Settings are those of the node, by environment (AERON_CLUSTER_DIR=...) and arguments: property
 /// files, and single ones as -Daeron.cluster.dir=...; what comes last wins. A service manager such
 /// as systemd is told when it has started, that it lives, and when it ends (sd_notify).
+///
+/// Beside `tern node --data DIR`, pass `--data DIR`. To run the whole member in this process
+/// instead, use node/run_member.hpp.
 [[nodiscard]] int run_service(std::shared_ptr<ClusteredService> service, int argc,
                               const char* const* argv);
 

@@ -1,0 +1,167 @@
+#include "tern/node/member_directory.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cerrno>
+#include <utility>
+
+#include "tern/archive/catalog.hpp"
+#include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/tool/cluster_directory.hpp"
+#include "tern/cluster/whole_file.hpp"
+#include "tern/memory/owner.hpp"
+#include "tern/platform/property_text.hpp"
+
+namespace tern::node {
+namespace {
+
+using platform::join_path;
+
+constexpr std::int64_t kModuleLivenessMs = 10'000;
+
+bool is_module_running(const std::string& directory, const platform::Platform& platform) {
+    const cluster::ClusterDirectory files(platform.storage, directory);
+    if (!files.has_module()) return false;
+    const auto mark = files.open_module();
+    const std::int64_t heartbeat_ms = mark.activity_timestamp_ms();
+    if (heartbeat_ms == memory::kMarkStarting) {
+        return memory::is_owner_seen(platform.system, mark.pid());
+    }
+    return heartbeat_ms >
+           platform.clock.epoch_ms() -
+               memory::owner_timeout_ms(platform.system, mark.pid(), kModuleLivenessMs);
+}
+
+bool is_member_in_use(const std::string& cluster_directory, const platform::Platform& platform) {
+    platform::Storage& storage = platform.storage;
+    if (!storage.is_directory(cluster_directory)) return false;
+    const std::string log = join_path(cluster_directory, cluster::kRecordingLogFileName);
+    if (storage.exists(log) && storage.file_size(log) > 0) return true;
+    try {
+        return is_module_running(cluster_directory, platform);
+    } catch (const Error&) {  // A crash can leave a mark file incomplete.
+        return false;
+    }
+}
+
+void refuse_other_directory(const std::string& path, platform::Storage& storage) {
+    if (storage.exists(path) && !storage.is_directory(path)) {
+        throw ConfigurationError(fmt::format("the data directory {} is not a directory", path));
+    }
+    for (const std::string_view name :
+         {cluster::kRecordingLogFileName, archive::kCatalogFileName}) {
+        if (!storage.exists(join_path(path, name))) continue;
+        throw ConfigurationError(
+            fmt::format("{} contains {}, so it is not a data directory. Name the directory that "
+                        "contains the member's `{}` and `{}` directories",
+                        path, name, cluster::kClusterSubdirectory, cluster::kArchiveSubdirectory));
+    }
+}
+
+ThisMachine this_machine(const platform::Platform& platform) {
+    const auto has_address_of = [&network = platform.network](const std::string& host) {
+        const auto address = network.resolve(host, 0);
+        return address && std::ranges::any_of(network.interfaces(), [&](const auto& interface) {
+                   return interface.address == *address;
+               });
+    };
+    return {.host_name = platform.system.host_name(), .has_address_of = has_address_of};
+}
+
+/// Also syncs the parent of each directory that it creates.
+void create_durably(const std::string& path, platform::Storage& storage) {
+    if (storage.is_directory(path)) return;
+    const std::string parent = path.substr(0, std::max<std::size_t>(path.rfind('/'), 1));
+    create_durably(parent, storage);
+    storage.create_directories(path, platform::Visibility::shared);
+    storage.sync_directory(parent);
+}
+
+}  // namespace
+
+bool is_data_directory(const std::string& path, platform::Storage& storage) {
+    return storage.is_directory(path) && storage.exists(join_path(path, kMemberFileName));
+}
+
+MemberDirectory::MemberDirectory(DataDirectoryState found, MemberRecord member,
+                                 std::vector<std::string> parts, const platform::Platform& platform)
+    : found_(std::move(found)),
+      member_(std::move(member)),
+      parts_(std::move(parts)),
+      platform_(platform) {}
+
+std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
+                                                     std::optional<std::string> service,
+                                                     const platform::Platform& platform) {
+    const auto path = properties.find(kDataFlag.setting);
+    const auto id = properties.find(kIdFlag.setting);
+    const auto members = properties.find(kMembersFlag.setting);
+    if (!path && (id || members)) {
+        throw ConfigurationError("--id and --members need a data directory; add --data DIR");
+    }
+    if (!path) return std::nullopt;
+    MemberRequest request{.service = std::move(service)};
+    if (id) request.id = parse_member_id(*id);
+    if (members) request.members = parse_member_list(*members);
+
+    refuse_other_directory(*path, platform.storage);
+    const std::string cluster_directory = properties.get("aeron.cluster.dir", "");
+    DataDirectoryState found{.path = *path,
+                             .is_in_use = is_member_in_use(cluster_directory, platform)};
+    if (is_data_directory(*path, platform.storage)) {
+        const std::string file = join_path(*path, kMemberFileName);
+        found.record =
+            parse_member_file(platform::read_property_text(file, platform.storage), file);
+    }
+    MemberRecord member = choose_member(request, found, this_machine(platform));
+    derive_member_properties(member, properties);
+    return MemberDirectory(std::move(found), std::move(member),
+                           {cluster_directory, properties.get("aeron.archive.dir", "")}, platform);
+}
+
+std::string MemberDirectory::describe() const {
+    return fmt::format("{} {} as member {} of {}, on UDP ports {} to {}",
+                       found_.is_in_use ? "reopening" : "initialising", found_.path, member_.id,
+                       format_member_list(member_.members), member_.own().first_port,
+                       member_.own().port(MemberPort::last));
+}
+
+/// These are not configuration errors, because an address or a DNS record may appear later.
+void MemberDirectory::check_address() const {
+    const ListedMember& own = member_.own();
+    const auto address = platform_.network.resolve(own.host, 0);
+    if (!address) return;  // The driver may have a resolver of its own, and reports a failure.
+    platform::UdpSocketOptions options;
+    options.bind_address = *address;
+    if (const auto socket = platform_.network.open(options);
+        !socket && socket.error().error_number == EADDRNOTAVAIL) {
+        throw Error(fmt::format(
+            "{} member {} ({}), but {} is not an address of this machine ({}). Check the id, the "
+            "member list and the data directory",
+            found_.record == member_ ? found_.path + " holds the data of" : "this would be",
+            member_.id, own.endpoint(), address->host(), platform_.system.host_name()));
+    }
+    if (!address->is_loopback()) return;
+    const ThisMachine machine = this_machine(platform_);
+    for (const ListedMember& other : member_.members) {
+        const auto remote = platform_.network.resolve(other.host, 0);
+        if (!remote || remote->is_loopback() || machine.has_address_of(other.host)) continue;
+        throw Error(fmt::format(
+            "this member's host {} resolves to the loopback address {}, which member {} ({}) "
+            "cannot reach. Correct /etc/hosts, or list the members by IP address",
+            own.host, address->host(), other.id, other.endpoint()));
+    }
+}
+
+void MemberDirectory::claim() const {
+    check_address();
+    if (found_.record == member_) return;
+    platform::Storage& storage = platform_.storage;
+    create_durably(found_.path, storage);
+    for (const std::string& part : parts_) create_durably(storage.absolute(part), storage);
+    cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kMemberFileName),
+                                as_bytes(format_member_file(member_)));
+}
+
+}  // namespace tern::node

@@ -1,0 +1,163 @@
+#include "tern/node/member_settings.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/node/source_ports.hpp"
+#include "tern/platform/storage.hpp"
+
+namespace tern::node {
+namespace {
+
+constexpr std::int64_t kShortHeartbeatTimeoutNs = 2 * kNanosPerSecond;
+/// How many heartbeat timeouts a restarting majority waits for the remaining members.
+constexpr std::int64_t kStartupCanvassHeartbeats = 3;
+
+std::string first_label(std::string_view host) {
+    return Properties::fold(host.substr(0, host.find('.')));
+}
+
+/// The name is tried first, because a Kubernetes pod starts before its DNS record exists.
+std::int32_t find_own_id(const MemberList& members, const ThisMachine& machine) {
+    if (members.size() == 1) return members.front().id;
+    std::vector<std::int32_t> ids;
+    for (const ListedMember& member : members) {
+        if (first_label(member.host) == first_label(machine.host_name)) ids.push_back(member.id);
+    }
+    if (ids.size() == 1) return ids.front();
+    ids.clear();
+    for (const ListedMember& member : members) {
+        if (machine.has_address_of(member.host)) ids.push_back(member.id);
+    }
+    if (ids.size() == 1) return ids.front();
+    throw ConfigurationError(fmt::format(
+        "{} of {} has the name or an address of this machine ({}); use --id to say which member "
+        "this is, counting from 0",
+        ids.empty() ? "no member" : "more than one member", format_member_list(members),
+        machine.host_name));
+}
+
+std::string how_to_start(std::string_view service) {
+    if (service == kProgramService) return "the program that contains its service";
+    return fmt::format("`tern node --service {}`", service);
+}
+
+void require_same_member(const MemberRequest& request, const MemberRecord& stored,
+                         const std::string& directory) {
+    const std::string file = platform::join_path(directory, kMemberFileName);
+    if (request.members && *request.members != stored.members) {
+        throw ConfigurationError(fmt::format(
+            "{} belongs to a cluster with the members {}, not {}. Correct the member list or the "
+            "data directory; if a member has moved to another address, edit {}",
+            directory, format_member_list(stored.members), format_member_list(*request.members),
+            file));
+    }
+    if (request.id && *request.id != stored.id) {
+        throw ConfigurationError(
+            fmt::format("{} holds the data of member {} ({}), not of member {}. Correct the id or "
+                        "the data directory",
+                        directory, stored.id, stored.own().endpoint(), *request.id));
+    }
+    if (request.service.value_or(stored.service) != stored.service) {
+        throw ConfigurationError(fmt::format(
+            "{} belongs to a member that is started with {}, and another service would misread "
+            "its log. If the same service now runs in another way, set service={} in {}",
+            directory, how_to_start(stored.service), *request.service, file));
+    }
+}
+
+std::string aeron_member_string(const MemberList& members) {
+    using enum MemberPort;
+    std::vector<std::string> entries;
+    for (const ListedMember& member : members) {
+        entries.push_back(fmt::format("{},{},{},{},{},{}", member.id, member.endpoint(ingress),
+                                      member.endpoint(consensus), member.endpoint(log),
+                                      member.endpoint(catchup), member.endpoint(archive)));
+    }
+    return fmt::format("{}", fmt::join(entries, "|"));
+}
+
+void set_default(Properties& properties, std::string_view name, const std::string& value) {
+    if (!properties.find(name)) properties.set(name, value);
+}
+
+void derive_endpoints(const MemberRecord& member, Properties& properties) {
+    const auto set_identity = [&](std::string_view name, const std::string& value) {
+        if (properties.find_word(name).value_or(value) != value) {
+            throw ConfigurationError(fmt::format(
+                "{} cannot be combined with --data; use --id and --members instead", name));
+        }
+        properties.set(name, value);
+    };
+    set_identity("aeron.cluster.member.id", std::to_string(member.id));
+    set_identity("aeron.cluster.members", aeron_member_string(member.members));
+    set_default(properties, "aeron.cluster.ingress.channel", "aeron:udp");
+    // These streams have distinct stream or session ids, so they can share one endpoint. A peer
+    // then needs only one socket for them, however many recordings it replicates.
+    const ListedMember& own = member.own();
+    for (const std::string_view name :
+         {"aeron.archive.control.channel", "aeron.archive.control.response.channel",
+          "aeron.archive.replication.channel", "aeron.cluster.replication.channel"}) {
+        set_default(properties, name, "aeron:udp?endpoint=" + own.endpoint(MemberPort::archive));
+    }
+    set_default(
+        properties, kSourcePortsSetting,
+        fmt::format("{} {}", own.port(MemberPort::first_source), own.port(MemberPort::last)));
+}
+
+/// A member checksums its recordings without any setting.
+void derive_safe_defaults(Properties& properties) {
+    set_default(properties, "aeron.archive.file.sync.level", "1");
+    set_default(properties, "aeron.archive.catalog.file.sync.level",
+                properties.get("aeron.archive.file.sync.level", ""));
+    set_default(properties, "tern.cluster.founding.needs.all", "true");
+    set_default(properties, "aeron.dir.delete.on.shutdown", "true");
+
+    constexpr std::string_view kHeartbeatTimeout = "aeron.cluster.leader.heartbeat.timeout";
+    const std::int64_t heartbeat_ns = properties.get_duration_ns(
+        kHeartbeatTimeout, kShortHeartbeatTimeoutNs, 0, INT64_MAX / kStartupCanvassHeartbeats);
+    set_default(properties, kHeartbeatTimeout, format_duration_ns(heartbeat_ns));
+    set_default(properties, "aeron.cluster.startup.canvass.timeout",
+                format_duration_ns(kStartupCanvassHeartbeats * heartbeat_ns));
+}
+
+}  // namespace
+
+MemberRecord choose_member(const MemberRequest& request, const DataDirectoryState& directory,
+                           const ThisMachine& machine) {
+    const auto& stored = directory.record;
+    if (stored && directory.is_in_use) {
+        require_same_member(request, *stored, directory.path);
+        return *stored;
+    }
+    if (directory.is_in_use && !request.members) {
+        throw ConfigurationError(
+            fmt::format("{} holds a member's data but no {}, so its cluster is unknown. Start it "
+                        "once with --members and its service",
+                        directory.path, kMemberFileName));
+    }
+    MemberRecord member;
+    member.members =
+        request.members.value_or(stored ? stored->members : parse_member_list(kSingleMemberList));
+    member.service =
+        request.service.value_or(stored ? stored->service : std::string(kExternalService));
+    if (request.id) {
+        member.id = listed_member(member.members, *request.id).id;
+    } else if (stored && stored->members == member.members) {
+        member.id = stored->id;
+    } else {
+        member.id = find_own_id(member.members, machine);
+    }
+    return member;
+}
+
+void derive_member_properties(const MemberRecord& member, Properties& properties) {
+    derive_endpoints(member, properties);
+    derive_safe_defaults(properties);
+}
+
+}  // namespace tern::node

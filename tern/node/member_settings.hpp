@@ -1,0 +1,48 @@
+#pragma once
+// The rules of `--data`: which member a process is, and which properties follow from that. Pure.
+// The directories follow from the data directory alone (cluster/service/data_directory.hpp).
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "tern/base/properties.hpp"
+#include "tern/node/member_file.hpp"
+
+namespace tern::node {
+
+/// The list of a cluster that is started without one.
+inline constexpr std::string_view kSingleMemberList = "localhost:9000";
+
+/// What the user has given. Anything else comes from the data directory, or has a default.
+struct MemberRequest {
+    std::optional<std::int32_t> id{};
+    std::optional<MemberList> members{};
+    std::optional<std::string> service{};
+};
+
+struct DataDirectoryState {
+    std::string path;
+    std::optional<MemberRecord> record{};
+    /// The member has a log or is running. Until then, other flags may replace its record.
+    bool is_in_use = false;
+};
+
+struct ThisMachine {
+    std::string host_name;
+    /// Whether a host resolves to an address of one of this machine's interfaces.
+    std::function<bool(const std::string& host)> has_address_of;
+};
+
+/// Throws ConfigurationError if the request contradicts the directory or is ambiguous.
+[[nodiscard]] MemberRecord choose_member(const MemberRequest& request,
+                                         const DataDirectoryState& directory,
+                                         const ThisMachine& machine);
+
+/// Sets the member's endpoints and the safe defaults. Properties that are already set keep their
+/// values. Throws ConfigurationError if they name another id or member list.
+void derive_member_properties(const MemberRecord& member, Properties& properties);
+
+}  // namespace tern::node

@@ -1,0 +1,33 @@
+#pragma once
+// The main function of a program that is a whole cluster member: media driver, archive, consensus
+// module and your service in one process.
+//
+//     int main(int argc, char** argv) { return tern::node::run_member<Visitors>(argc, argv); }
+//
+//     ./service --data DIR --members alpha:9000,beta:9000,gamma:9000
+
+#include <functional>
+#include <memory>
+
+#include "tern/cluster/service/clustered_service.hpp"
+
+namespace tern::node {
+
+/// Returns a service in its initial state. It is called again whenever the member restarts itself
+/// to load a snapshot from its peers.
+using ServiceFactory = std::function<std::shared_ptr<cluster::ClusteredService>()>;
+
+/// Runs the member until the cluster is shut down or aborted, or until SIGINT, SIGTERM or SIGHUP.
+/// It takes --data, --id, --members, -Dname=value and property files, as `tern node` does. It logs
+/// to stdout and stderr, and sends readiness and watchdog notifications to systemd.
+///
+/// Returns the exit code: 0 after a clean stop, 1 after a failure, and 2 for a usage or
+/// configuration error.
+[[nodiscard]] int run_member(const ServiceFactory& make_service, int argc, const char* const* argv);
+
+template <typename Service>
+[[nodiscard]] int run_member(int argc, const char* const* argv) {
+    return run_member([] { return std::make_shared<Service>(); }, argc, argv);
+}
+
+}  // namespace tern::node
