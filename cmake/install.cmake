@@ -118,9 +118,10 @@ tern_service(tern-service@
     DESCRIPTION "Tern clustered service %i"
     COMMAND service %i /etc/tern/node.properties
     AFTER tern-node.service)
-install(FILES packaging/xdp.conf DESTINATION /usr/share/tern COMPONENT services EXCLUDE_FROM_ALL)
-file(GLOB settings CONFIGURE_DEPENDS packaging/*.properties)
-install(FILES ${settings} DESTINATION /etc/tern COMPONENT services EXCLUDE_FROM_ALL)
+install(FILES packaging/xdp.conf packaging/node.properties DESTINATION /usr/share/tern
+    COMPONENT services EXCLUDE_FROM_ALL)
+install(FILES packaging/archive.properties packaging/driver.properties DESTINATION /etc/tern
+    COMPONENT services EXCLUDE_FROM_ALL)
 
 # ./dev package: Debian packages of the binary with its services, and of what others link with.
 set(CPACK_GENERATOR DEB)

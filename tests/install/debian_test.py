@@ -25,6 +25,7 @@ from typing import Any, Self
 
 import yaml
 from link_test import PATIENCE_S, ROOT, run, run_quietly
+from package_services import EARLIER_NODE_SETTINGS
 
 SKIPPED = 77  # exit code
 FRESH = ROOT / "build" / "install" / "debian.tar"
@@ -85,8 +86,8 @@ start tern-node
 node=$!
 tern health /dev/shm/aeron-tern --wait --timeout 60
 start tern-service@ counter
-tern health /var/lib/tern/cluster --wait --timeout 60
-as_ada tern cluster-tool /var/lib/tern/cluster shutdown --wait
+tern health /var/lib/tern --wait --timeout 60
+as_ada tern cluster-tool /var/lib/tern shutdown --wait
 wait
 """
 
@@ -309,8 +310,9 @@ def start_member(
     place = volume.split(":")[1]
     run("cp", "--archive", f"{root}{place}", disk)  # as an engine does with an empty volume
     user = image.instructions["USER"]
-    variables = image.environment() | {k: str(v) for k, v in member["environment"].items()}
-    command = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups"]
+    naming = f'echo {member["hostname"]} >/proc/sys/kernel/hostname && exec "$@"'
+    command = ["unshare", "--uts", "sh", "-c", naming, "-"]
+    command += ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups"]
     command += ["env", f"--chdir={image.instructions['WORKDIR']}"]
     command += [*image.entry_point(), *member["command"]]
     return Container(
@@ -319,7 +321,7 @@ def start_member(
         network=network,
         shm=member["shm_size"],
         volumes={disk: place},
-        environment=variables,
+        environment=image.environment(),
     )
 
 
@@ -331,8 +333,9 @@ def run_cluster(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None
             name: stack.enter_context(start_member(root, image, member, network, scratch / name))
             for name, member in members.items()
         }
-        for container in containers.values():
-            container.execute([*image.health_check(), "--wait", f"--timeout={PATIENCE_S}"])
+        for name, container in containers.items():
+            for check in (image.health_check(), members[name]["healthcheck"]["test"][1:]):
+                container.execute([*check, "--wait", f"--timeout={PATIENCE_S}"])
         for name, container in containers.items():
             container.stop(float(members[name]["stop_grace_period"].removesuffix("s")))
     for name in members:  # the members have recorded checksums
@@ -358,6 +361,24 @@ def install(root: pathlib.Path, packages: pathlib.Path, image: Image) -> None:
     run("systemctl", f"--root={root}", "enable", after)
 
 
+def upgrade_keeps_unedited_settings(root: pathlib.Path, scratch: pathlib.Path) -> None:
+    """Earlier packages shipped a member's settings as a conffile, with other ports and defaults."""
+    settings = run_quietly("git", "show", EARLIER_NODE_SETTINGS)
+    files = {
+        "DEBIAN/control": "Package: tern\nVersion: 0\nArchitecture: all\n"
+        "Maintainer: The authors of Tern\nDescription: The settings of an earlier release\n",
+        "DEBIAN/conffiles": "/etc/tern/node.properties\n",
+        "etc/tern/node.properties": settings,
+    }
+    for name, text in files.items():
+        (scratch / "earlier" / name).parent.mkdir(parents=True, exist_ok=True)
+        (scratch / "earlier" / name).write_text(text)
+    run("dpkg-deb", "--build", scratch / "earlier", scratch / "packages/earlier.deb")
+    upgrade = "dpkg --purge tern; dpkg --install /mnt/earlier.deb; dpkg --install /mnt/tern_*.deb"
+    run_inside(root, ["sh", "-ec", upgrade], volumes={scratch / "packages": "/mnt"})
+    assert (root / "etc/tern/node.properties").read_text() == settings
+
+
 def use(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None:
     verify_units(root)
     run("systemctl", f"--root={root}", "disable", *ENABLED_SERVICES)
@@ -366,6 +387,7 @@ def use(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None:
     assert (root / "usr/share/man/man1/tern-driver.1.gz").exists()
     run_inside(root, ["bash", "-ec", COMPLETION])
     run_cluster(root, image, scratch)
+    run(sys.executable, ROOT / "tests/install/kubernetes_test.py", root / "usr/bin/tern")
     with Network() as network:
         said = run_inside(root, ["bash", "-ec", first_steps()], network=network)
         assert said.count("<<Hello World!>>") == 3
@@ -409,6 +431,7 @@ def main(build: pathlib.Path) -> int:
         fresh = files_in(root)
         install(root, scratch / "packages", image)
         use(root, image, scratch)
+        upgrade_keeps_unedited_settings(root, scratch)
         run_inside(root, ["apt-get", "purge", "--yes", "--autoremove", "tern"])
         left = files_in(root) - fresh
         assert "/var/lib/tern/archive/archive.catalog" in left

@@ -19,6 +19,7 @@ from collections.abc import Callable, Iterator, Sequence
 
 from link_test import PATIENCE_S, run, run_quietly
 
+EARLIER_NODE_SETTINGS = "e7b4c9e:packaging/node.properties"
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
 SECCOMP_ALLOW = 0x7FFF0000
@@ -55,7 +56,8 @@ def started(
 
 
 def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
-    """First across an upgrade from settings without syncs and checksums, then in a power cut."""
+    """First across a move from an earlier release's settings, without syncs and checksums, to the
+    packaged ones, and then in a power cut."""
     tern = root / "usr/bin/tern"
     image, settings = SCRATCH / "disk.img", SCRATCH / "node.properties"
     run("mkfs.ext4", "-q", image, "2g")
@@ -67,16 +69,17 @@ def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
     node: list[str | pathlib.Path] = [tern, "node", "--service", "counter", settings]
 
     def counter(*words: str) -> str:
-        return run(tern, "counter", *words, "--endpoints", "localhost:9002").strip()
+        return run(tern, "counter", *words, "--endpoints", "localhost:9000,localhost:9002").strip()
 
-    unsynced = re.sub(r"(?m)^.*\.sync\.level=.*$", "", packaged)
+    earlier = run_quietly("git", "show", EARLIER_NODE_SETTINGS).replace("/var/lib/tern", str(DISK))
+    unsynced = re.sub(r"(?m)^.*\.(sync\.level|checksum)=.*$", "", earlier)
     settings.write_text(unsynced + "tern.archive.frame.checksums=false\n")
     with started(node, ": ready"):
         assert counter("add", "100") == "100"
     run("sync", "--file-system", DISK)
 
     settings.write_text(packaged)
-    with started(node, ": ready") as (process, _):
+    with started([*node, "--members=localhost:9000"], ": ready") as (process, _):
         assert counter("add", "5") == "105"
         process.send_signal(signal.SIGSTOP)
         disk = os.open(DISK, os.O_RDONLY)
