@@ -52,14 +52,15 @@ cat >hosts <<EOF
 EOF
 mount --bind hosts /etc/hosts
 for host in alpha beta gamma delta; do
-    unshare --mount sh -c 'mount -t tmpfs tmpfs /dev/shm; mount -t tmpfs tmpfs /var/lib
+    unshare --mount --uts sh -c 'mount -t tmpfs tmpfs /dev/shm; mount -t tmpfs tmpfs /var/lib
+        echo $0 >/proc/sys/kernel/hostname
         echo $$ >$0.pid; exec sleep infinity' $host &
     disown  # a page may wait for all that it has started
 done
 cat >bin/ssh <<EOF
 #!/bin/sh
 host=\\$1; shift
-exec nsenter --mount --target \\$(cat $PWD/\\$host.pid) sh -c "cd $PWD/\\$host; \\$*"
+exec nsenter --mount --uts --target \\$(cat $PWD/\\$host.pid) sh -c "cd $PWD/\\$host; \\$*"
 EOF
 chmod +x bin/ssh
 PATH=$PWD/bin:$PATH

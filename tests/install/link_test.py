@@ -191,24 +191,21 @@ def serve_as_the_readme(tern: pathlib.Path, scratch: pathlib.Path) -> None:
     options = run("pkg-config", "--cflags", "--libs", "tern-cluster-service").split()
     deaf_client = ROOT / "tests/install/deaf_client.cpp"
     run("g++", "-std=c++23", deaf_client, "-o", "deaf", *options, cwd=scratch)
-    ports = free_ports(5)
-    settings = node_settings(scratch, ports)
-    members = f"0=localhost:{ports[0]}"
-    on_its_driver = ["env", f"AERON_DIR={scratch}/aeron"]
-    with Running(tern, "node", "--service", "none", *settings) as node:
-        node.await_line("waiting for 1 service container")
-        with Running(scratch / "service", *settings) as service:
-            node.await_line("ready")
-            greeting = [*on_its_driver, f"{scratch}/client", members]
-            assert run(*greeting) == "Hello Ada, you are visitor 1\n"
-            with Running(*on_its_driver, scratch / "deaf", members) as deaf:
-                deaf.await_line("all sent")
-            # On a busy machine these commands may take longer than the 5 s that the client waits.
-            patiently = ["sh", "-c", '"$@" || "$@" || "$@"', "-"]
-            assert int(run(*patiently, *greeting).split()[-1]) > 1000
-            run(tern, "cluster-tool", scratch / "cluster", "shutdown", "--wait")
-            service.end()
-        node.end()
+    # Below the ephemeral ports, so that the ports which follow it are free too.
+    members = f"localhost:{30_000 + os.getpid() % 50 * 50}"
+    driver = f"{scratch}/aeron"
+    flags = ["--data", f"{scratch}/data", "--members", members, f"-Daeron.dir={driver}"]
+    with Running(scratch / "service", *flags) as member:
+        member.await_line("ready")
+        greeting = [f"{scratch}/client", members]
+        assert run(*greeting) == "Hello Ada, you are visitor 1\n"
+        with Running("env", f"AERON_DIR={driver}", scratch / "deaf", members) as deaf:
+            deaf.await_line("all sent")
+        # On a busy machine these commands may take longer than the 5 s that the client waits.
+        patiently = ["sh", "-c", '"$@" || "$@" || "$@"', "-"]
+        assert int(run(*patiently, *greeting).split()[-1]) > 1000
+        run(tern, "cluster-tool", scratch / "data", "shutdown", "--wait")
+        member.end()
 
 
 def publish_as_the_guide(tern: pathlib.Path, scratch: pathlib.Path) -> None:
