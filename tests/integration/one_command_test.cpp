@@ -268,8 +268,17 @@ TEST_F(OneCommand, AProgramIsAWholeMemberAndItsClientNeedsNoDriver) {
     EXPECT_EQ(visit("Grace"), "Hello Grace, you are visitor 2\n");
     EXPECT_THAT(run_on(first, {"tern", "node", "--data", data(first)}, 2),
                 HasSubstr("start that program"));
+
+    // A damaged snapshot makes the member restart itself, with a new instance of the service.
+    constexpr std::int64_t kInFirstPayload = 40;
+    platform_.storage.open(data(first) + "/archive/1-0.rec", platform::Access::read_write)
+        ->write_at(kInFirstPayload, as_bytes(std::string_view("damage")));
     start(first, {}, program);
-    await_log(first, "FOLLOWER in leadership term");
+    await_log(first, "restarting the node");
+    await_log(first, "is a voter");
+    stop(leader());
+    static_cast<void>(leader());
+    EXPECT_EQ(visit("Barbara"), "Hello Barbara, you are visitor 3\n");
     stop_all();
     expect_nothing_refused();
 }
