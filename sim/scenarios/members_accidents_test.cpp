@@ -406,6 +406,7 @@ TEST(ALostArchive, IsCopiedFromTheOthersButNotGivenUpWhenAllAreMissing) {
 TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
     expect_to_depend_on(Fault::foreign_archive_accepted, [](sim::Run& run) {
         Trio trio(run);
+        trio.pass(2 * kNanosPerSecond);
         trio.end_all(run);
         // The same machine has been a cluster of its own.
         auto& disk = trio.first->host->disk();
@@ -423,7 +424,7 @@ TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
         disk.bring_back("/tern/archive", foreign);
 
         trio.start_all();
-        await_error(run, *trio.first, "the archive holds another cluster's log");
+        await_error(run, *trio.first, "the archive holds another member's log");
         EXPECT_TRUE(has_segments(*trio.first, 0));
         trio.wipe(*trio.first);
         trio.end();

@@ -139,9 +139,11 @@ void Catalog::read_header() {
         const auto message =
             fmt::format("incompatible catalog file version {}.{}.{}, archive software is 3.1.0: {}",
                         version >> 16, (version >> 8) & 0xFF, version & 0xFF, path_);
-        // An archive that wrote checksum ranges has read this catalog, so its version is damaged.
-        if (!checksums_.is_empty()) throw Replaceable<CatalogError>(path_, message);
-        throw CatalogError(message);
+        // An old catalog can be migrated, but no archive has written checksum ranges for one.
+        const bool is_old = (version >> 16) < layout::kStorageVersionMajor && has_records &&
+                            checksums_.is_empty() && checksums_.damage().empty();
+        if (is_old) throw CatalogError(message);
+        throw Replaceable<CatalogError>(path_, message);
     }
     if (!is_power_of_two(alignment) || alignment < 8 || alignment > layout::kMaxRecordAlignment) {
         throw Replaceable<CatalogError>(

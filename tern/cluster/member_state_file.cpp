@@ -39,7 +39,7 @@ static_assert(sizeof(StatePage) == 4096);
 /// It has a page of its own, so that a torn write cannot damage the state.
 struct CommittedSlot {
     std::int32_t checksum;  // of the rest of the slot
-    std::int32_t initial_term_id;
+    std::int32_t start_time;
     std::int64_t recording_id;
     std::int64_t position;
 };
@@ -57,7 +57,7 @@ std::int32_t record_checksum(const Record& record) {
 }
 
 CommittedSlot committed_slot(CommittedLog committed) {
-    CommittedSlot slot{0, committed.initial_term_id, committed.recording_id, committed.position};
+    CommittedSlot slot{0, committed.start_time, committed.recording_id, committed.position};
     slot.checksum = record_checksum(slot);
     return slot;
 }
@@ -132,7 +132,7 @@ MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directo
     }
     is_damaged_ = !state_;
     if (state_ && image.slot.checksum == record_checksum(image.slot)) {
-        committed_ = {image.slot.recording_id, image.slot.position, image.slot.initial_term_id};
+        committed_ = {image.slot.recording_id, image.slot.position, image.slot.start_time};
     }
 }
 

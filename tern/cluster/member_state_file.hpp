@@ -65,8 +65,9 @@ struct MemberState {
 struct CommittedLog {
     std::int64_t recording_id = -1;
     std::int64_t position = 0;
-    /// Of the log's stream, which its first leader chose at random; 0 if it is not known.
-    std::int32_t initial_term_id = 0;
+    /// The low bits of the recording's start time, which tell it from that of another archive; 0 if
+    /// they are not known.
+    std::int32_t start_time = 0;
 
     bool operator==(const CommittedLog&) const = default;
 };

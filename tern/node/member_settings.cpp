@@ -116,6 +116,9 @@ void derive_safe_defaults(Properties& properties) {
                 properties.get("aeron.archive.file.sync.level", ""));
     set_default(properties, "tern.cluster.founding.needs.all", "true");
     set_default(properties, "aeron.dir.delete.on.shutdown", "true");
+    set_default(properties, "tern.cluster.snapshot.log.length", "1g");
+    set_default(properties, "tern.cluster.snapshot.interval", "86400s");
+    set_default(properties, "tern.cluster.retention.snapshots", "3");
 
     constexpr std::string_view kHeartbeatTimeout = "aeron.cluster.leader.heartbeat.timeout";
     const std::int64_t heartbeat_ns = properties.get_duration_ns(

@@ -7,6 +7,7 @@
 
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/memory/cnc_file.hpp"
+#include "tern/tools/directory_argument.hpp"
 
 namespace tern::tools {
 namespace {
@@ -75,7 +76,9 @@ class ComponentSearch {
 std::vector<ComponentFiles> find_components(const std::vector<std::string>& directories,
                                             platform::Storage& storage) {
     ComponentSearch search(storage);
-    for (const std::string& directory : directories) search.look_into(directory);
+    for (const std::string& directory : component_directories(directories, storage)) {
+        search.look_into(directory);
+    }
     return search.take();
 }
 

@@ -147,11 +147,11 @@ void run(const NodeOptions& options) {
 std::string node_help() {
     return fmt::format(
         "With --data, the member derives its directories and endpoints. It uses {} UDP ports,\n"
-        "starting at the one in its entry of --members. It fsyncs and checksums its log, and "
-        "fails\n"
-        "over in about 2 s. Properties override these defaults. DIR remembers the id, the members\n"
-        "and the service, so --data alone restarts a member. With a new DIR it starts a\n"
-        "single-member cluster at {}. Without --data, properties configure everything.\n\n"
+        "starting at the one in its entry of --members. It fsyncs and checksums its log, takes\n"
+        "snapshots, deletes old data, and fails over in about 2 s. Properties override these\n"
+        "defaults. DIR remembers the id, the members and the service, so --data alone restarts a\n"
+        "member. With a new DIR it starts a single-member cluster at {}. Without\n"
+        "--data, properties configure everything.\n\n"
         "{}\n\n"
         "Tern's own settings:\n"
         "  tern.node.data, tern.node.id, tern.node.members\n"

@@ -16,6 +16,8 @@
 #include "tern/driver/configuration.hpp"
 #include "tern/driver/settings.hpp"
 #include "tern/node/clustered_node.hpp"
+#include "tern/node/member_directory.hpp"
+#include "tern/node/source_ports.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
@@ -149,6 +151,10 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     std::vector<KnownSetting> of_node;
     Properties properties;
     (void)node::NodeContext::from_properties(properties, platform);
+    for (const std::string_view name : {node::kDataFlag.setting, node::kIdFlag.setting,
+                                        node::kMembersFlag.setting, node::kSourcePortsSetting}) {
+        (void)properties.get(name, "");
+    }
     add_part(of_node, "node", properties);
     std::erase_if(of_node, [&](const KnownSetting& each) {
         return std::ranges::find(settings, each.name, &KnownSetting::name) != settings.end();

@@ -58,6 +58,19 @@ constexpr SettingMeaning kThreads[] = {
      "Selects the archive's threads: DEDICATED (three), SHARED (one) or INVOKER (none; the "
      "embedding program runs the archive). `tern node` uses tern.node.threading instead.",
      "DEDICATED; SHARED with fewer than 4 CPUs"},
+    {"tern.node.data",
+     "Sets a member's data directory, as --data does. The member then derives its directories, its "
+     "endpoints and safe defaults (docs/cluster.md)."},
+    {"tern.node.members",
+     "Lists all members, as --members does: alpha:9000,beta:9000,gamma:9000. It needs "
+     "tern.node.data.",
+     "the list in the data directory, or localhost:9000"},
+    {"tern.node.id", "Sets this member's id, as --id does. It needs tern.node.data.",
+     "the id in the data directory, or that of this machine's entry"},
+    {"tern.node.source.port.range",
+     "Sets the lowest and highest port from which a member sends to the other members. With 0 0, "
+     "the system chooses.",
+     "0 0; with tern.node.data, the last 25 of the member's 30 ports"},
     {"tern.node.threading",
      "Selects the threads of `tern node`: single (one in total), shared (one per component) or "
      "dedicated (one per agent). The default is explained in docs/performance.md.",

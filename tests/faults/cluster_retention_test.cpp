@@ -67,7 +67,16 @@ class ClusterRetention : public ::testing::Test {
         samples_[resource][tenth_].push_back(value);
     }
 
-    void measure(std::int32_t id) {
+    /// The highest of the members' values, because one that has just started uses less.
+    void measure() {
+        const std::array members{use_of(0), use_of(1), use_of(2)};
+        for (const auto resource : {kDiskKib, kMemoryKib, kOpenFiles}) {
+            note(resource,
+                 std::max({members[0][resource], members[1][resource], members[2][resource]}));
+        }
+    }
+
+    std::array<std::int64_t, 3> use_of(std::int32_t id) {
         namespace fs = std::filesystem;
         const auto& files = rig_.member(id).files;
         std::int64_t blocks = 0;
@@ -77,12 +86,10 @@ class ClusterRetention : public ::testing::Test {
                 if (::stat(file.path().c_str(), &status) == 0) blocks += status.st_blocks;
             }
         }
-        note(kDiskKib, blocks / 2);
         const fs::path process = fmt::format("/proc/{}", files.driver_pid());
         std::int64_t pages = 0;
         std::ifstream(process / "statm") >> pages >> pages;  // the second is the resident size
-        note(kMemoryKib, pages * 4);
-        note(kOpenFiles, std::distance(fs::directory_iterator(process / "fd"), {}));
+        return {blocks / 2, pages * 4, std::distance(fs::directory_iterator(process / "fd"), {})};
     }
 
     /// A graceful restart is timed, because after a kill the member waits for a fixed time.
@@ -120,7 +127,7 @@ TEST_F(ClusterRetention, UsesNoMoreResourcesAtTheEndAndTakesBackAnAbsentMember) 
         for (std::uint64_t cycle = 1; cycle <= per_tenth; ++cycle) {
             await_snapshot();
             if (absent != -1) continue;
-            measure(any_member());
+            measure();
             if (prng.chance(50'000)) restart(any_member(), true);
             if (cycle % 6 == 0)
                 restart((rig_.await_all_in_office() + 1) % ClusterRig::kMembers, false);

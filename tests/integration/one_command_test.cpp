@@ -214,6 +214,19 @@ TEST_F(OneCommand, MistakesAtTheFirstStartCreateNothing) {
     EXPECT_THAT(run_on(0, {"tern", "node", "--members", kList}, 2), HasSubstr("add --data"));
 }
 
+TEST_F(OneCommand, MembersWithDifferentListsFoundNothingUntilOneIsCorrected) {
+    const Words flags{"--members", kList, "--service", "counter"};
+    start(0, flags);
+    start(1, flags);
+    start(2, {"--members", fmt::format("{},10.77.0.4:9000", kList), "--service", "counter"});
+    await_log(0, "member 2 was started with another member list");
+    await_log(2, "was started with another member list");
+    stop(2);
+    start(2, flags);
+    EXPECT_THAT(add(5), HasSubstr("5"));
+    stop_all();
+}
+
 TEST_F(OneCommand, ADirectoryRefusesOtherFlagsOnceItsMemberRunsOrHasALog) {
     const std::string pair = "10.77.0.1:9000,10.77.0.2:9000";
     start(0, {"--members", kList});

@@ -369,7 +369,6 @@ void ConsensusModule::Impl::quiesce() {
     closing_.start_timeout();
     if (core_.aeron == nullptr || core_.aeron->is_closed()) return;
     closing_.attempt("counter handler", [&] { connection_.stop_watching_services(); });
-    closing_.attempt("member state", [&] { save_committed_position(); });
     // Those in other processes then end as they should, and not because the module is gone.
     const bool are_services_told =
         core_.state() == ModuleState::closed || termination_.are_services_told();

@@ -19,13 +19,7 @@ std::optional<rules::LogEnd> ModuleCore::committed_log() const {
 void ModuleCore::save_committed_position() {
     const auto committed = committed_log();
     if (!committed) return;
-    std::optional<std::int32_t> initial_term_id;
-    if (leader_log && leader_log->publication() != nullptr) {
-        initial_term_id = leader_log->publication()->initial_term_id();
-    } else if (follower_log != nullptr && follower_log->image() != nullptr) {
-        initial_term_id = follower_log->image()->initial_term_id();
-    }
-    standing.on_committed(committed->position, initial_term_id);
+    standing.on_committed(committed->position, log_extent.start_time_ms(committed->position));
 }
 
 void ModuleCore::enter_election(std::string reason, std::int32_t closed_leader_id) {

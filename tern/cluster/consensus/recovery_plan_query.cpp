@@ -44,6 +44,7 @@ void RecoveryPlanQuery::describe() {
     extent_.reset();
     request_id_ = archive_.list_recording(recording_id_,
                                           [this](const archive::RecordingDescriptor& descriptor) {
+                                              descriptor_ = descriptor;
                                               extent_ = extent_of(descriptor);
                                           });
 }
@@ -61,7 +62,7 @@ bool RecoveryPlanQuery::poll(std::int64_t now_ns) {
             throw Error(fmt::format("failed to describe recording {}: {}", recording_id_,
                                     outcome->message));
         }
-        if (check_) check_(*extent_);
+        if (check_) check_(descriptor_);
         if (extent_->stop_position == kNullPosition) {
             if (now_ns >= deadline_ns_) {
                 throw TimeoutError(

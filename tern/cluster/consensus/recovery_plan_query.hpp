@@ -18,7 +18,7 @@ namespace tern::cluster {
 [[nodiscard]] LogRecordingExtent extent_of(const archive::RecordingDescriptor& descriptor);
 
 /// Sees the recording of the log before anything is concluded from it, and may throw.
-using LogCheck = std::function<void(const LogRecordingExtent&)>;
+using LogCheck = std::function<void(const archive::RecordingDescriptor&)>;
 
 class RecoveryPlanQuery {
   public:
@@ -46,6 +46,7 @@ class RecoveryPlanQuery {
     std::int64_t recording_id_;
     std::int64_t deadline_ns_;
     LogCheck check_;
+    archive::RecordingDescriptor descriptor_;
     std::int64_t request_id_ = -1;
     std::optional<LogRecordingExtent> extent_;
     RecoveryPlan plan_;

@@ -165,6 +165,7 @@ void Election::on_request_vote(const ClusterMember& candidate, const msg::Reques
     // Where the log ends is not known then.
     if (state_ == ElectionState::init || truncation_) return;
     const rules::Term term(request.candidate_term_id);
+    if (leading_ && term > this->term()) leading_->has_seen_later_term = true;
     if (planted(Fault::vote_twice_in_a_term) && term <= core_.terms.candidate_term()) {
         core_.terms = {rules::Term(term.value() - 1), rules::Term(term.value() - 1)};
     }

@@ -226,6 +226,7 @@ void Election::begin_recording(const std::string& channel, std::int32_t session_
 }
 
 void Election::begin_join(const std::string& channel, std::int32_t session_id, bool is_startup) {
+    core_.log_extent.on_log_joined();
     core_.join.begin({.log_position = applied_.value(),
                       .max_log_position = INT64_MAX,
                       .member_id = core_.ctx.member_id,

@@ -125,6 +125,7 @@ class Election {
     [[nodiscard]] wire::cluster::NewLeadershipTerm announcement(rules::Term log_term) const;
     [[nodiscard]] rules::Position counted_quorum() const;
     [[nodiscard]] bool is_replication_stalled();
+    bool restart_if_outvoted();
     void write_row();
     void complete_as_leader();
 
@@ -208,6 +209,7 @@ class Election {
     struct Leading {
         StallDetector stall;  // while a quorum fetches this leader's log
         std::optional<rules::Position> announced_commit_position{};
+        bool has_seen_later_term = false;  // in a request for votes
     };
     struct Following {
         ClusterMember* leader;

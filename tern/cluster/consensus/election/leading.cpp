@@ -119,6 +119,17 @@ bool Election::is_replication_stalled() {
                                       core_.members);
 }
 
+/// Members that have voted in a later term cannot follow this leader. If it is still short of a
+/// quorum, they may also be unable to win without the members that do follow it.
+bool Election::restart_if_outvoted() {
+    if (!leading_->has_seen_later_term || planted(Fault::outvoted_leader_stays) ||
+        core_.now_ns() < state_entry_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {
+        return false;
+    }
+    restart("the leader steps down: no quorum has joined it, and a later term has begun");
+    return true;
+}
+
 int Election::leader_log_replication() {
     if (!core_.leader_log->poll()) return 0;
     update_own_position(term());
@@ -130,7 +141,7 @@ int Election::leader_log_replication() {
             "of its network path and its archive");
         return 1;
     }
-    if (counted_quorum() < log_.position) return announced;
+    if (counted_quorum() < log_.position) return restart_if_outvoted() ? 1 : announced;
     core_.log_publisher.connect(*core_.leader_log->publication());
     set_state(ElectionState::leader_replay);
     return 1;
@@ -198,7 +209,7 @@ int Election::leader_ready() {
     if (!has_joined_quorum(core_.members, applied_.value(), core_.now_ns(),
                            core_.ctx.leader_heartbeat_timeout_ns) &&
         !planted(Fault::first_entry_unproved)) {
-        return work;
+        return restart_if_outvoted() ? 1 : work;
     }
     if (log_.term < term()) write_row();
     const auto appended = core_.log_publisher.append_new_leadership_term(

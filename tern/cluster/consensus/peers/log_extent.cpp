@@ -26,8 +26,10 @@ void LogExtent::poll() {
     if (!is_needed || recording_id == -1 || replica_.now_ns() < next_request_ns_) return;
     is_wanted_ = false;
     next_request_ns_ = replica_.now_ns() + replica_.ctx.election_status_interval_ns;
-    request_id_ = replica_.archive->list_recording(
-        recording_id, [this](const auto& descriptor) { extent_ = extent_of(descriptor); });
+    request_id_ = replica_.archive->list_recording(recording_id, [this](const auto& descriptor) {
+        extent_ = extent_of(descriptor);
+        start_time_ms_ = descriptor.start_timestamp_ms;
+    });
 }
 
 void LogExtent::cancel() {

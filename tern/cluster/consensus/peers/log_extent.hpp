@@ -5,6 +5,7 @@
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <optional>
 
 #include "tern/cluster/consensus/replica_state.hpp"
 
@@ -25,6 +26,18 @@ class LogExtent {
         return extent_.start_position > 0 && term.value() < first_term_id();
     }
 
+    /// When the recording was started, given that it reaches `position`. The archive changes that
+    /// time when it replicates into an empty recording, so it is unknown for one.
+    [[nodiscard]] std::optional<std::int64_t> start_time_ms(rules::Position position) const {
+        const bool is_final = extent_.recording_id == replica_.log_recording_id() &&
+                              position.value() > extent_.start_position;
+        return is_final ? start_time_ms_ : std::nullopt;
+    }
+
+    void on_log_joined() {
+        start_time_ms_.reset();
+        refresh();
+    }
     void set(const LogRecordingExtent& extent) { extent_ = extent; }
     void refresh() { is_wanted_ = true; }
     void poll();
@@ -33,6 +46,7 @@ class LogExtent {
   private:
     ReplicaState& replica_;
     LogRecordingExtent extent_;
+    std::optional<std::int64_t> start_time_ms_;
     std::int64_t request_id_ = -1;
     std::int64_t next_request_ns_ = INT64_MIN;
     bool is_wanted_ = false;

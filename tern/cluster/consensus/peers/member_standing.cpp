@@ -307,31 +307,32 @@ void MemberStanding::check_log_length(rules::Position position) {
         fmt::format("the log ends at position {}, although it was committed up to {}. This member "
                     "will fetch the rest from the other members",
                     position, committed));
-    file_->save(CommittedLog{replica_.log_recording_id(), position.value(),
-                             file_->committed().initial_term_id});
+    file_->save(
+        CommittedLog{replica_.log_recording_id(), position.value(), file_->committed().start_time});
 }
 
 void MemberStanding::on_committed(rules::Position position,
-                                  std::optional<std::int32_t> initial_term_id) {
-    if (!file_ || position <= committed_position()) return;
+                                  std::optional<std::int64_t> start_time_ms) {
+    if (!file_ || position < committed_position()) return;
     const auto id = replica_.log_recording_id();
-    const auto known = id == committed_recording_id() ? file_->committed().initial_term_id : 0;
-    file_->save(CommittedLog{id, position.value(), initial_term_id.value_or(known)});
+    const auto known = id == committed_recording_id() ? file_->committed().start_time : 0;
+    file_->save(CommittedLog{id, position.value(),
+                             static_cast<std::int32_t>(start_time_ms.value_or(known))});
 }
 
-void MemberStanding::check_is_own(const LogRecordingExtent& log) const {
+void MemberStanding::check_is_own(const archive::RecordingDescriptor& log) const {
     if (!file_ || planted(Fault::foreign_archive_accepted)) return;
     const auto own = file_->committed();
-    if (own.recording_id != log.recording_id || own.initial_term_id == 0 ||
-        own.initial_term_id == log.initial_term_id) {
+    if (own.recording_id != log.recording_id || own.start_time == 0 ||
+        own.start_time == static_cast<std::int32_t>(log.start_timestamp_ms)) {
         return;
     }
     throw fatal_error(fmt::format(
-        "the archive holds another cluster's log: its recording {} has the initial term id {}, but "
-        "the log that belongs to {} has {}. Nothing was changed. Check aeron.archive.dir, and that "
-        "the right volume is mounted. To join with no data, move this member's cluster and archive "
+        "the archive holds another member's log: its recording {} was not started at the same time "
+        "as the log that belongs to {}. Nothing was changed. Check aeron.archive.dir, and that the "
+        "right volume is mounted. To join with no data, move this member's cluster and archive "
         "directories away",
-        log.recording_id, log.initial_term_id, replica_.files.directory(), own.initial_term_id));
+        log.recording_id, replica_.files.directory()));
 }
 
 /// The position stays, because it shows that the member has had a log.

@@ -67,10 +67,10 @@ class MemberStanding {
     [[nodiscard]] rules::Position committed_position() const;
     /// A log that ends before that position has lost entries, which makes the member recovering.
     void check_log_length(rules::Position position);
-    /// `initial_term_id` is that of the log's stream, if the member is reading or writing it.
-    void on_committed(rules::Position position, std::optional<std::int32_t> initial_term_id);
+    /// `start_time_ms` is that of the log's recording, if it is known and final.
+    void on_committed(rules::Position position, std::optional<std::int64_t> start_time_ms);
     /// Throws a fatal Error if this is not the log that was committed under its recording id.
-    void check_is_own(const LogRecordingExtent& log) const;
+    void check_is_own(const archive::RecordingDescriptor& log) const;
     /// The recording that the committed position refers to, or -1.
     [[nodiscard]] std::int64_t committed_recording_id() const {
         return file_->committed().recording_id;

@@ -30,6 +30,7 @@ struct StatusQuery {
     std::int64_t sent_ns = 0;  ///< on the sender's monotonic clock
     /// The sender has just failed to fetch its leader's log from here on; otherwise -1.
     std::int64_t failed_fetch_position = kNullPosition;
+    std::int64_t members_digest = 0;  ///< of the sender's member list
     std::int32_t member_id = -1;
     std::int32_t revision = 0;       ///< changes when the sender's identity or standing does
     std::uint8_t is_looking = 0;     ///< The sender has no leader, and may need a snapshot.
@@ -39,6 +40,7 @@ struct StatusQuery {
         visit("nonce", m.nonce);
         visit("sentNs", m.sent_ns);
         visit("failedFetchPosition", m.failed_fetch_position);
+        visit("membersDigest", m.members_digest);
         visit("memberId", m.member_id);
         visit("revision", m.revision);
         visit("isLooking", m.is_looking);
@@ -71,6 +73,7 @@ struct StatusReply {
     std::int64_t log_start_position = 0;
     std::int64_t digest_position = kNullPosition;
     std::int64_t digest = 0;
+    std::int64_t members_digest = 0;
     std::int32_t initial_term_id = 0;  ///< of the log's stream, like the next two
     std::int32_t term_length = 0;
     std::int32_t mtu_length = 0;
@@ -91,6 +94,7 @@ struct StatusReply {
         visit("logStartPosition", m.log_start_position);
         visit("digestPosition", m.digest_position);
         visit("digest", m.digest);
+        visit("membersDigest", m.members_digest);
         visit("initialTermId", m.initial_term_id);
         visit("termLength", m.term_length);
         visit("mtuLength", m.mtu_length);

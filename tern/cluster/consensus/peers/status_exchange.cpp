@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "tern/archive/checksum.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -17,7 +18,9 @@ StatusExchange::StatusExchange(ModuleCore& core, DataIntegrity& integrity,
       own_log_(std::move(own_log)),
       nonce_(core.is_single_member() ? 0
                                      : static_cast<std::int64_t>(core.platform.random.next_u64())),
-      start_ns_(core.now_ns()) {}
+      start_ns_(core.now_ns()),
+      members_digest_(static_cast<std::int64_t>(
+          archive::extend_digest(0, as_bytes(encode_cluster_members(core.members))))) {}
 
 bool StatusExchange::on_message(ConstBytes message) {
     const auto header = wire::MessageHeader::read(message);
@@ -27,13 +30,33 @@ bool StatusExchange::on_message(ConstBytes message) {
     }
     const auto stamp = read_stamp(message);
     if (const auto query = wire::decode<StatusQuery>(message); query && stamp) {
-        on_query(*query, *stamp);
+        if (accepts_list(query->member_id, query->members_digest)) on_query(*query, *stamp);
     } else if (const auto reply = wire::decode<StatusReply>(message); reply && stamp) {
-        on_reply(*reply, *stamp);
+        if (accepts_list(reply->member_id, reply->members_digest)) on_reply(*reply, *stamp);
     } else {
         core_.errors.event("ignoring a malformed status message from another member");
     }
     return true;
+}
+
+/// Members with different lists would count different quorums, so an empty member stays apart from
+/// them. Between members with data, the lists differ while a machine is being replaced. Without
+/// tern.cluster.founding.needs.all, they may spell one address differently, as Aeron allows.
+bool StatusExchange::accepts_list(std::int32_t sender_id, std::int64_t members_digest) {
+    if (members_digest == members_digest_ || !core_.ctx.does_founding_need_all ||
+        core_.standing.has_data()) {
+        return true;
+    }
+    if (core_.now_ns() >= next_list_warning_ns_) {
+        next_list_warning_ns_ = core_.now_ns() + core_.ctx.startup_canvass_timeout_ns;
+        core_.errors.event(
+            fmt::format("member {} was started with another member list than this one, whose "
+                        "ingress endpoints are {}. Start all members with the same --members or "
+                        "aeron.cluster.members",
+                        sender_id, encode_ingress_endpoints(core_.members)),
+            Severity::error);
+    }
+    return false;
 }
 
 /// The reply goes to the configured address of that member, so a stranger learns nothing.
@@ -88,6 +111,7 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .log_start_position = extent.start_position,
                            .digest_position = digest.position,
                            .digest = static_cast<std::int64_t>(digest.value),
+                           .members_digest = members_digest_,
                            .initial_term_id = extent.initial_term_id,
                            .term_length = extent.term_buffer_length,
                            .mtu_length = extent.mtu_length,
@@ -122,6 +146,7 @@ StatusQuery StatusExchange::query() const {
     return {.nonce = nonce_,
             .sent_ns = core_.now_ns(),
             .failed_fetch_position = failed_fetch_position_,
+            .members_digest = members_digest_,
             .member_id = core_.ctx.member_id,
             .revision = core_.standing.revision(),
             .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0),

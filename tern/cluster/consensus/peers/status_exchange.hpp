@@ -38,6 +38,7 @@ class StatusExchange {
     int poll();
 
   private:
+    [[nodiscard]] bool accepts_list(std::int32_t sender_id, std::int64_t members_digest);
     void on_query(const StatusQuery& query, ClusterIdentity stamp);
     void on_reply(const StatusReply& reply, ClusterIdentity stamp);
     void answer(const ClusterMember& member, const StatusQuery& query, const OwnLog& own);
@@ -50,6 +51,8 @@ class StatusExchange {
     std::function<std::optional<OwnLog>()> own_log_;
     std::int64_t nonce_;
     std::int64_t start_ns_;
+    std::int64_t members_digest_;
+    std::int64_t next_list_warning_ns_ = INT64_MIN;
     std::int64_t next_query_ns_ = INT64_MIN;
     std::int64_t failed_fetch_position_ = kNullPosition;
     std::int32_t announced_revision_ = 0;
