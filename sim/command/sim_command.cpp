@@ -127,8 +127,9 @@ void count_result(const Scenario& scenario, const Options& options, std::uint64_
         fmt::print("{}\n", result.text->substr(1));
     } else {
         fmt::print(
-            "{} seed {}: the process died: {}\nto reproduce: tern sim --scenario {} --seed {}\n\n",
-            scenario.name, seed, result.death, scenario.name, seed);
+            "{} seed {}: the process died: {}\nto reproduce: tern sim --scenario {} --seed {} "
+            "--minutes {}\n\n",
+            scenario.name, seed, result.death, scenario.name, seed, options.minutes);
     }
 }
 

@@ -381,6 +381,18 @@ TEST(ADamagedCatalogOrMarkFile, IsSetAsideAndReplaced) {
     });
 }
 
+TEST(ADamagedChecksumFile, DoesNotHideADamagedFrame) {
+    expect_to_depend_on(Fault::doubtful_frame_trusted, [](sim::Run& run) {
+        Trio trio(run);
+        trio.stop(*trio.first);
+        flip(*trio.first, "archive/archive.catalog.checksums", 29);
+        for (const int offset : {56, 57}) flip(*trio.first, "archive/0-0.rec", offset);
+        trio.await_voters();
+        if (trio.first->node->log_recording_id() == 0) run.violation("the damage was applied");
+        trio.end();
+    });
+}
+
 TEST(ALostArchive, IsCopiedFromTheOthersButNotGivenUpWhenAllAreMissing) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run);

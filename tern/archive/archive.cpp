@@ -123,7 +123,8 @@ CatalogOptions catalog_options(const ArchiveContext& context, const ArchiveEvent
                 },
             .frame_checksums = frame_checksums,
             .are_segments_synced = context.file_sync_level > 0,
-            .on_warning = std::move(on_warning)};
+            .on_warning = std::move(on_warning),
+            .is_replicated = context.is_replicated};
 }
 
 }  // namespace

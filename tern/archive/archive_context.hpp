@@ -119,6 +119,9 @@ struct ArchiveContext {
     /// Whether frames get a checksum even if `record_checksum` selects none. That checksum also
     /// covers their headers. Unset means true in a cluster node or backup, and false elsewhere.
     std::optional<bool> frame_checksums = {};
+    /// The owner can fetch its recordings again, so a frame whose integrity is in doubt counts as
+    /// damaged. A node sets this for a member that has peers.
+    bool is_replicated = false;
 
     /// Reads `aeron.archive.*` and the few `aeron.*` settings it shares with the driver. Each
     /// setting of upstream's archive is honoured, or refused by name. Throws ConfigurationError.

@@ -275,8 +275,23 @@ void Catalog::refresh_checksum_ranges() {
         if (is_wanted || checksums_.is_outdated(id, record_stamp(at))) {
             notes_.push_back(checksums_.rebuild(record_summary(at), record_stamp(at)));
         }
+        if (is_wanted && is_damaged && options_.is_replicated) require_checksums(at);
     }
     save_checksum_ranges();
+}
+
+/// Without the stored ranges, a badly damaged frame looks like one that never had a checksum.
+void Catalog::require_checksums(const std::byte* at) {
+    if (planted(Fault::doubtful_frame_trusted)) return;
+    const RecordingSummary recording = record_summary(at);
+    ChecksumEntry entry{record_stamp(at), checksums_.ranges(recording.recording_id)};
+    const auto end = recording.is_live() ? ChecksumRange::kOpen : recording.stop_position;
+    for (auto from = recording.start_position; from < end;) {
+        const auto to = std::min(entry.ranges.next_boundary(from), end);
+        if (entry.ranges.find(from) == nullptr) entry.ranges.assign({from, to, recording_mode()});
+        from = to;
+    }
+    checksums_.update(recording.recording_id, std::move(entry));
 }
 
 void Catalog::recover() {

@@ -61,6 +61,7 @@ struct CatalogOptions {
     bool are_segments_synced = false;
     /// Receives a line for the operator when the checksum ranges cannot be saved; may be empty.
     std::function<void(std::string)> on_warning = {};
+    bool is_replicated = false;  ///< as in ArchiveContext
 };
 
 /// The fixed fields of a recording, without its texts: a cheap copy.
@@ -158,6 +159,7 @@ class Catalog {
     void build_index();
     void find_orphans();
     void refresh_checksum_ranges();
+    void require_checksums(const std::byte* at);
     void recover();
     void grow(std::int64_t required);
     void map();

@@ -228,7 +228,8 @@
     X(log_purged_beyond_snapshot, "cluster", "the log that follows the snapshots is purged")       \
     X(unverified_snapshot_relied_on, "cluster", "a damaged snapshot replaces the intact ones")     \
     X(successor_ignored, "cluster", "another member than the chosen one takes over")               \
-    X(outvoted_leader_stays, "cluster", "a leader that a quorum cannot join waits for ever")
+    X(outvoted_leader_stays, "cluster", "a leader that a quorum cannot join waits for ever")       \
+    X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")
 
 namespace tern {
 

@@ -273,6 +273,7 @@ void ClusteredNode::start() {
     share_event_log(context_.module.event_log, "CLUSTER", context_.driver, driver_);
     driver_ = driver::MediaDriver::launch(context_.driver, platform_);
     context_.archive.frame_checksums = context_.archive.frame_checksums.value_or(true);
+    context_.archive.is_replicated = has_peers(context_.module);
     archive_ = start_despite_damage(context_.module, platform_.storage, [this] {
         return archive::Archive::launch(context_.archive, platform_);
     });

@@ -13,6 +13,10 @@
 
 namespace tern::node {
 
+[[nodiscard]] inline bool has_peers(const cluster::ConsensusModuleContext& member) {
+    return cluster::parse_cluster_members(member.cluster_members).size() > 1;
+}
+
 /// Returns what `start` does. A member without peers gets its exception instead.
 auto start_despite_damage(const cluster::ConsensusModuleContext& member, platform::Storage& storage,
                           const auto& start) {
@@ -22,7 +26,7 @@ auto start_despite_damage(const cluster::ConsensusModuleContext& member, platfor
             return start();
         } catch (const ReplaceableFile& file) {
             if (moved == kMaxFilesOfOnePart || planted(Fault::damage_not_repaired) ||
-                cluster::parse_cluster_members(member.cluster_members).size() < 2) {
+                !has_peers(member)) {
                 throw;
             }
             storage.rename(file.path(), file.path() + ".damaged");

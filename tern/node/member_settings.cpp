@@ -116,6 +116,8 @@ void derive_safe_defaults(Properties& properties) {
                 properties.get("aeron.archive.file.sync.level", ""));
     set_default(properties, "tern.cluster.founding.needs.all", "true");
     set_default(properties, "aeron.dir.delete.on.shutdown", "true");
+    // Freeing a snapshot's log buffers blocks the driver, for about 100 ms with 64 MiB terms.
+    set_default(properties, "aeron.ipc.term.buffer.length", "8m");
     set_default(properties, "tern.cluster.snapshot.log.length", "1g");
     set_default(properties, "tern.cluster.snapshot.interval", "86400s");
     set_default(properties, "tern.cluster.retention.snapshots", "3");

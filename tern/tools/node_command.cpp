@@ -102,10 +102,12 @@ void run(const NodeOptions& options) {
     ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_node_configuration(options, platform);
+    const auto short_buffers =
+        choose_node_buffers(properties, room_for_driver(properties, platform));
     const auto directory = node::MemberDirectory::open(properties, options.service, platform);
     const std::string service = choose_service(options, directory);
     const std::string profile = choose_profile_and_threads(properties);
-    tell_of_short_buffers(choose_node_buffers(properties, room_for_driver(properties, platform)));
+    tell_of_short_buffers(short_buffers);
     DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
     ErrorLines errors(platform.clock, fallback_logger(properties));

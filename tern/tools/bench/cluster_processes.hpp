@@ -33,7 +33,8 @@ struct ClusterSetup {
     std::string data_directory{};         ///< the parent of the members' data; empty: /dev/shm
 };
 
-/// The default heartbeat timeout, which survives a slow disk, and the given sync level.
+/// The default heartbeat timeout, which survives a slow disk, the IPC terms of `--data`, and the
+/// given sync level.
 [[nodiscard]] std::vector<std::string> production_settings(int sync_level);
 
 class ClusterProcesses {
