@@ -111,9 +111,14 @@ bool gives_up_identity(const OwnView& own, const PeerTable& peers) {
     const bool is_in_use = peers.count([&](const PeerStatus& status) {
         return status.identity == identity && holds_data(status);
     }) > 0;
+    // A silent peer may hold the data of this member's cluster. Waiting for it is safe unless the
+    // empty members could elect a leader in the meantime.
+    const auto allies =
+        peers.count([&](const PeerStatus& status) { return status.identity == identity; });
+    const bool can_wait = !peers.are_all(any_status) && allies + 1 < peers.quorum();
     const bool has_rival = peers.count([&](const PeerStatus& status) {
         return has_identity(status) && status.identity != identity &&
-               (holds_data(status) || status.identity < identity);
+               (holds_data(status) ? !can_wait : status.identity < identity);
     }) > 0;
     return (has_rival && !is_in_use) || majority_identity(own, peers);
 }

@@ -10,7 +10,7 @@ namespace tern::cluster::retention_test {
 namespace {
 
 using rules::Position;
-using testing::ElementsAre;
+using ::testing::ElementsAre;
 
 TEST(ASnapshotSchedule, WaitsAfterASlowSnapshotAndAfterAFailedOne) {
     SnapshotSchedule schedule(100, 0);

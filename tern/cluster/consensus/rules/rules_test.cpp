@@ -12,7 +12,7 @@ namespace {
 
 LogEnd log_at(int term, int position) { return {Term(term), Position(position)}; }
 
-class AVoter : public testing::Test {
+class AVoter : public ::testing::Test {
   protected:
     Verdict ask(int term, LogEnd candidate, bool is_free = true) {
         return state.on_vote_request(Term(term), candidate, log_at(2, 100), is_free,

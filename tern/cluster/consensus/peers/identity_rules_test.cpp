@@ -1,0 +1,56 @@
+#include "tern/cluster/consensus/peers/identity_rules.hpp"
+
+#include <gtest/gtest.h>
+
+#include <numeric>
+#include <optional>
+#include <vector>
+
+namespace tern::cluster {
+namespace {
+
+constexpr ClusterIdentity kLower{1, 1};
+constexpr ClusterIdentity kOwn{2, 1};
+constexpr ClusterIdentity kHigher{3, 1};
+constexpr std::nullopt_t kSilent = std::nullopt;
+
+PeerStatus without_data(ClusterIdentity identity) { return {.identity = identity}; }
+PeerStatus with_data(ClusterIdentity identity) {
+    return {.identity = identity, .testimony = {.has_data = true}};
+}
+
+/// Whether member 0, which has no data, gives up its identity after these replies from its peers.
+bool gives_up(const std::vector<std::optional<PeerStatus>>& replies) {
+    std::vector<std::int32_t> ids(replies.size());
+    std::iota(ids.begin(), ids.end(), 1);
+    PeerTable peers(ids);
+    for (std::size_t i = 0; i < replies.size(); ++i) {
+        if (const auto& reply = replies[i]) peers.on_status(ids[i], *reply);
+    }
+    const MemberState state{.member_id = 0, .identity = kOwn};
+    return gives_up_identity(
+        {.member_id = 0, .state = state, .has_data = false, .fresh_since_ns = 0}, peers);
+}
+
+TEST(IdentityOfAnEmptyMember, IsKeptWhileASilentMemberMayHoldItsClustersData) {
+    EXPECT_FALSE(gives_up({with_data(kHigher), kSilent}));
+    EXPECT_FALSE(gives_up({with_data(kLower), kSilent}));
+    EXPECT_FALSE(gives_up({with_data(kLower), with_data(kOwn)}));
+}
+
+TEST(IdentityOfAnEmptyMember, IsGivenUpIfOnlyAnotherClusterHasData) {
+    EXPECT_TRUE(gives_up({with_data(kHigher), without_data({})}));
+    EXPECT_TRUE(gives_up({with_data(kHigher), with_data(kHigher)}));
+}
+
+TEST(IdentityOfAnEmptyMember, IsGivenUpIfEmptyMembersCouldOutvoteTheOneWithData) {
+    EXPECT_TRUE(gives_up({with_data(kHigher), without_data(kOwn), without_data(kOwn), kSilent}));
+}
+
+TEST(IdentityOfAnEmptyMember, YieldsToTheLowerIdentityOfAnotherEmptyMember) {
+    EXPECT_TRUE(gives_up({without_data(kLower), kSilent}));
+    EXPECT_FALSE(gives_up({without_data(kHigher), kSilent}));
+}
+
+}  // namespace
+}  // namespace tern::cluster
