@@ -92,6 +92,21 @@ def divergence(member: int, summary: str) -> dict[str, object]:
     }
 
 
+def retention(values: str, fires: bool) -> dict[str, object]:
+    """`values` has the retention state of each minute; 2 means that old data cannot be deleted."""
+    query = {
+        "expr": 'count(ALERTS{alertstate="firing",alertname="AeronRetentionStalled"})',
+        "eval_time": "20m",
+        "exp_samples": [{"labels": "{}", "value": 1}] if fires else [],
+    }
+    return {
+        "name": f"retention states {values}",
+        "interval": "1m",
+        "input_series": [{"series": "aeron_cluster_retention_state", "values": values}],
+        "promql_expr_test": [query],
+    }
+
+
 def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: str) -> None:
     idle, ahead = constant(4096), constant(8192)
     scenarios = [
@@ -122,6 +137,8 @@ def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: st
         ),
         divergence(2, f"the snapshot of member 2 at position {2**40} differs"),
         divergence(-1, f"the snapshots at position {2**40} differ, and no quorum agrees"),
+        retention("2x20", fires=True),
+        retention("2x9 1 2x10", fires=False),
     ]
     (directory / "alerts.yml").write_text(rules)
     tests = {"rule_files": ["alerts.yml"], "evaluation_interval": "15s", "tests": scenarios}
