@@ -53,11 +53,11 @@ TEST(AViolation, IsToldWithItsSeedItsOptionsAndWhatCameBefore) {
     const Report report = play(scenario, {.seed = 42});
     ASSERT_FALSE(report.is_good());
     EXPECT_EQ(report.violations.front(), "timed out after 2 ms waiting for what never comes");
-    EXPECT_THAT(
-        describe(scenario, report),
-        testing::AllOf(testing::HasSubstr("bad seed 42"), testing::HasSubstr("faults: none"),
-                       testing::HasSubstr("something happens"),
-                       testing::HasSubstr("tern sim --scenario bad --seed 42 --trace -")));
+    EXPECT_THAT(describe(scenario, report),
+                testing::AllOf(
+                    testing::HasSubstr("bad seed 42"), testing::HasSubstr("faults: none"),
+                    testing::HasSubstr("something happens"),
+                    testing::HasSubstr("tern sim --scenario bad --seed 42 --minutes 1 --trace -")));
 }
 
 void wait_for_ever(Run& run) {
