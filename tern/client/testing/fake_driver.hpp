@@ -305,7 +305,7 @@ inline void FakeDriver::on_remove_publication(std::int64_t registration_id) {
         }
         counters_->free(state.limit);
         const std::int64_t gone = id;
-        platform_.storage.remove(log_path(gone));
+        // The file stays, because a subscriber may have yet to open it. A real driver lingers.
         logs_.erase(gone);
         publications_.erase(gone);
         return;
