@@ -21,6 +21,11 @@ namespace {
 
 constexpr std::string_view kReplacementSuffix = ".replacement";
 
+/// A next recording id that is further than this beyond the last record is damaged. Only compaction
+/// leaves wide gaps, and a cluster member's archive keeps its latest snapshots through that.
+constexpr std::int64_t kMaxIdGap = std::int64_t{1} << 32;
+constexpr std::int64_t kMaxIdGapOfMember = std::int64_t{1} << 16;
+
 std::int64_t record_length(const RecordingDescriptor& descriptor, std::int32_t alignment) {
     const std::size_t texts = descriptor.stripped_channel.size() +
                               descriptor.original_channel.size() +
@@ -254,7 +259,8 @@ void Catalog::build_index() {
             fmt::format("catalog {}: unexpected bytes at offset {}, after the last record", path_,
                         offset + (odd - trailing.begin())));
     }
-    if (next_recording_id_ <= last_id_in_file_) {
+    const auto max_gap = options_.is_replicated ? kMaxIdGapOfMember : kMaxIdGap;
+    if (next_recording_id_ <= last_id_in_file_ || next_recording_id_ - max_gap > last_id_in_file_) {
         if (next_recording_id_ != 0) {
             notes_.push_back(fmt::format("catalog {}: next recording id {} set to {}", path_,
                                          next_recording_id_, last_id_in_file_ + 1));

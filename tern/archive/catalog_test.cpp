@@ -61,6 +61,22 @@ TEST_F(CatalogTest, WritesWhatUpstreamWrites) {
     EXPECT_EQ(read_file(file()), read_file(golden_path("files/catalog-one.bin")));
 }
 
+TEST_F(CatalogTest, DoesNotBelieveANextRecordingIdThatIsFarBeyondTheLastRecord) {
+    const auto next_id_after_flip = [&](std::size_t bit, bool is_replicated) {
+        auto bytes = read_file(golden_path("files/catalog-states.bin"));
+        bytes.at(8 + bit / 8) ^= static_cast<std::byte>(1U << (bit % 8));
+        write_file(file(), bytes);
+        auto settings = options(Checksum::crc32c, 4096);
+        settings.is_replicated = is_replicated;
+        return Catalog(settings, platform()).next_recording_id();
+    };
+    EXPECT_EQ(next_id_after_flip(20, false), 9 + (1 << 20));  // Compaction can leave such a gap.
+    EXPECT_EQ(next_id_after_flip(20, true), 9);
+    EXPECT_EQ(next_id_after_flip(50, false), 9);
+    EXPECT_EQ(next_id_after_flip(62, false), 9);
+    EXPECT_EQ(next_id_after_flip(63, false), 9);
+}
+
 TEST_F(CatalogTest, RecoversUpstreamsCatalogAsUpstreamDoesButForFreshChecksums) {
     write_file(file(), read_file(golden_path("files/catalog-states.bin")));
     {
