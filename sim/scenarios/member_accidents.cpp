@@ -19,7 +19,8 @@ constexpr std::uint32_t kAccidentIsWipePpm = 150'000;
 constexpr std::uint32_t kAccidentIsForeignPpm = 80'000;
 constexpr std::uint32_t kOnlyArchiveIsWipedPpm = 300'000;
 constexpr std::uint32_t kFlipIsInSegmentPpm = 450'000;
-constexpr std::uint32_t kFlipIsInArchivePpm = 450'000;  // of the other flips
+/// The chance that a flip outside the segment files hits another file of the archive.
+constexpr std::uint32_t kFlipIsInArchivePpm = 450'000;
 /// The next accident comes so soon that the member is still repairing this one.
 constexpr std::uint32_t kQuickAccidentPpm = 400'000;
 

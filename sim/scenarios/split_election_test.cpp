@@ -14,8 +14,8 @@ cluster::ConsensusModuleStatus status_of(const StagedMember* member) {
     return member->node->node()->module()->status();
 }
 
-/// Of five members one is down, two are bound to the winner of a ballot, and two have voted in a
-/// later term.
+/// In a five-member cluster, one member is down. Two support the winner of an election, and the
+/// other two have voted in a later term.
 TEST(ASplitElection, EndsAlthoughNeitherSideHasAQuorum) {
     expect_to_depend_on(Fault::outvoted_leader_stays, [](sim::Run& run) {
         ServingCluster cluster(run, {.members = 5});

@@ -202,7 +202,8 @@ class Election {
     std::optional<RecoveryPlanQuery> query_;
     std::unique_ptr<LogReplay> replay_;
     bool is_joining_ = false;
-    std::int64_t reported_ns_ = INT64_MIN;       // of the append position; INT64_MIN: it is news
+    /// When the append position was last reported. INT64_MIN means that a report is due now.
+    std::int64_t reported_ns_ = INT64_MIN;
     std::optional<rules::Position> truncation_;  // while the archive truncates the log there
 
     // Each of these exists only while this member has that role.

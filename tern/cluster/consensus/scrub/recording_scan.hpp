@@ -45,7 +45,8 @@ class RecordingScan {
     std::int64_t request_id_ = -1;
     std::optional<ArchiveReplay> replay_;
     std::int64_t progress_ns_;
-    std::optional<std::uint64_t> message_digest_;  // of the module's message that is being read
+    /// The digest of the consensus module's message that is being read.
+    std::optional<std::uint64_t> message_digest_;
     bool is_past_markers_ = false;
     bool is_done_ = false;
 };

@@ -31,7 +31,7 @@ class Scrubber {
     [[nodiscard]] bool has_just_read() const { return scan_ && last_bytes_ > 0; }
     /// Whether it is reading, or is about to read, more than the newest snapshots.
     [[nodiscard]] bool is_in_pass() const { return !pass_.empty(); }
-    /// Of the newest snapshot that has been read back.
+    /// The digest of the newest snapshot that has been read back.
     [[nodiscard]] SnapshotDigest digest() const { return digest_; }
     /// The number of times that everything has been read.
     [[nodiscard]] std::int64_t passes() const { return passes_; }
