@@ -134,8 +134,8 @@ def check_divergence(cluster: Cluster, server: Prometheus, console: str) -> None
     for member in MEMBERS:
         health = cluster.health(member)
         assert health.returncode == 0 and text in health.stdout, health
-    await_that("one problem in the console", lambda: len(problems(console)) == 1)
-    assert problems(console) == [f"The {text} from the other members'"], problems(console)
+    expected = [f"The {text} from the other members'"]
+    await_that("the console to name the snapshot alone", lambda: problems(console) == expected)
     await_that(
         "an alert from every member",
         lambda: len(firing(server, "AeronSnapshotsDiffer")) == len(MEMBERS),
