@@ -152,4 +152,6 @@ void MemberStateFile::save(CommittedLog committed) {
         ->write_at(sizeof(StatePage), std::as_bytes(std::span(&slot, 1)));
 }
 
+void MemberStateFile::sync() { storage_.open(path_, platform::Access::read_write)->sync(false); }
+
 }  // namespace tern::cluster

@@ -87,6 +87,7 @@ class MemberStateFile {
     void save(const MemberState& state);
     /// Does not sync, because an older value is still true. There must be a state.
     void save(CommittedLog committed);
+    void sync();
 
   private:
     platform::Storage& storage_;

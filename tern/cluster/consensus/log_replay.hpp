@@ -28,6 +28,10 @@ class LogReplay final : public CommitSource {
         return rules::Position(stop_position_);
     }
 
+    [[nodiscard]] bool has_ended() const {
+        return state_ != State::await_image && replay_.image().is_closed();
+    }
+
   private:
     enum class State : std::uint8_t { await_image, await_services, replay, done };
     void await_image();

@@ -158,6 +158,7 @@ void MemberStartup::choose_source() {
                core_.now_ns() >= begin_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {
         // If the member with the snapshot has gone, the others may need this one's vote.
         standing.set_pending(PendingInstall::none);
+        if (!standing.has_data()) standing.forget_log();
         step_ = Step::verify;
     }
 }

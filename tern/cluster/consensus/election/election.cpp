@@ -80,6 +80,7 @@ void Election::set_state(ElectionState next, std::string_view reason) {
 }
 
 int Election::do_work() {
+    check_join();
     switch (state_) {
         case ElectionState::init:
             return init();
@@ -167,6 +168,22 @@ void Election::check_deadline(const char* awaited) const {
     }
     throw TimeoutError(
         fmt::format("election timed out awaiting {}: state={}", awaited, to_string(state_)));
+}
+
+/// A service waits for the log that it is to join without a time limit, and Aeron's protocol cannot
+/// withdraw the request. If that log ends before the service has subscribed, only a restart helps.
+void Election::check_join() {
+    if (!core_.join.is_awaited() || !has_log_to_join_ended()) return join_deadline_ns_.reset();
+    const auto now_ns = core_.now_ns();
+    if (!join_deadline_ns_) join_deadline_ns_ = now_ns + core_.ctx.leader_heartbeat_timeout_ns;
+    if (now_ns < *join_deadline_ns_) return;
+    throw RestartNeeded("the log ended before its services had joined it");
+}
+
+bool Election::has_log_to_join_ended() const {
+    if (replay_) return replay_->has_ended();
+    const auto* image = core_.follower_log ? core_.follower_log->image() : nullptr;
+    return image != nullptr && image->is_closed();
 }
 
 /// An existing log keeps its term length, whatever the channel says now.

@@ -174,6 +174,8 @@ class Election {
     void adopt(const RecoveryPlan& plan);
     void on_new_term(const wire::cluster::NewLeadershipTermEvent& event);
     void check_deadline(const char* awaited) const;
+    void check_join();
+    [[nodiscard]] bool has_log_to_join_ended() const;
     void check_log_channel() const;
     /// Whether `interval_ns` have passed since it was last due in this state.
     bool is_due(std::int64_t interval_ns);
@@ -202,6 +204,7 @@ class Election {
     std::optional<RecoveryPlanQuery> query_;
     std::unique_ptr<LogReplay> replay_;
     bool is_joining_ = false;
+    std::optional<std::int64_t> join_deadline_ns_;  // set once the log to join has ended
     /// When the append position was last reported. INT64_MIN means that a report is due now.
     std::int64_t reported_ns_ = INT64_MIN;
     std::optional<rules::Position> truncation_;  // while the archive truncates the log there

@@ -22,6 +22,7 @@ void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entrie
     for (const auto id : core.files.listed_recordings()) add_once(ids, id);
     add_once(ids, core.standing.committed_recording_id());
     core.standing.set_disposable_recordings(std::move(ids));
+    core.standing.forget_log();
     core.files.replace_recording_log(entries);
     core.set_log_recording_id(-1);
     core.standing.set_pending(PendingInstall::none);

@@ -337,7 +337,9 @@ void MemberStanding::check_is_own(const archive::RecordingDescriptor& log) const
 
 /// The position stays, because it shows that the member has had a log.
 void MemberStanding::forget_log() {
+    if (!file_ || committed_recording_id() == -1) return;
     file_->save(CommittedLog{.position = file_->committed().position});
+    file_->sync();
 }
 
 void MemberStanding::close() {
