@@ -121,8 +121,11 @@ target_compile_definitions(tern_demo PRIVATE TERN_VERSION="${PROJECT_VERSION}")
 
 # The consensus rules, played in every order. It has minutes of work: optimised in every build.
 file(GLOB model CONFIGURE_DEPENDS sim/model/*.cpp)
-foreach(program consensus_model consensus_model_of_five)
-    add_executable(${program} ${model})
+file(GLOB membership_model CONFIGURE_DEPENDS sim/model/membership/*.cpp)
+add_executable(consensus_model ${model})
+add_executable(consensus_model_of_five ${model})
+add_executable(membership_model ${membership_model})
+foreach(program consensus_model consensus_model_of_five membership_model)
     target_link_libraries(${program} PRIVATE tern_platform)
     target_compile_options(${program} PRIVATE -O2)
     target_compile_definitions(${program} PRIVATE TERN_NARROW_RULES)

@@ -195,7 +195,8 @@ def install(tier: Tier) -> None:
 
 
 def sim(tier: Tier) -> None:
-    tier.build("debug", "sim_tests", "consensus_model", "consensus_model_of_five")
+    models = ["consensus_model", "consensus_model_of_five", "membership_model"]
+    tier.build("debug", "sim_tests", *models)
     chosen = WITHOUT_SANITIZER if "sanitizers" in tier.later else "*"  # none runs twice
     transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
     of_five = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/five/*.txt"))
@@ -208,6 +209,7 @@ def sim(tier: Tier) -> None:
             "transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts
         ),
         tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
+        tier.step_beside("membership model", "build/debug/bin/membership_model"),
     ):
         tier.run(program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER=chosen))
 

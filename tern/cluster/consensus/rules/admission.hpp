@@ -54,7 +54,10 @@ struct Admission {
 
 /// The usual way: a quorum of other voters, the leader among them, serves in one term. Every quorum
 /// that included this member shares a member with that one, so no later term has had a leader.
-[[nodiscard]] inline std::optional<Admission> admit_by_leader(std::span<const Testimony> others) {
+/// `others` are the other voters.
+[[nodiscard]] inline std::optional<Admission> admit_by_leader(std::span<const Testimony> others,
+                                                              bool is_learner = false) {
+    const auto quorum = quorum_of(others.size() + (is_learner ? 0 : 1));
     for (const Testimony& leader : others) {
         const auto confirms = [&](const Testimony& other) {
             return other.is_given && other.standing == Standing::voter &&
@@ -69,7 +72,7 @@ struct Admission {
             std::ranges::all_of(others, confirms)
                 ? others.size()
                 : static_cast<std::size_t>(std::ranges::count_if(others, confirms_late));
-        if (count >= quorum_of(others.size() + 1)) return Admission{leader.log.term, leader.log};
+        if (count >= quorum) return Admission{leader.log.term, leader.log};
     }
     return std::nullopt;
 }
@@ -103,6 +106,23 @@ struct Admission {
                           count(Standing::voter) < quorum && count(Standing::lost) < quorum;
     if (!is_stuck && std::ranges::none_of(others, &Testimony::accepts_loss)) return std::nullopt;
     return admit_by_best(others, empty);
+}
+
+/// The two ways together, for a cluster that may have learners. A testimony counts only if it is
+/// from a member with this member's configuration. If no leader confirms that configuration, a
+/// later term may have ignored it, which perhaps only one of its learners can tell.
+[[nodiscard]] inline std::optional<Admission> admit(Standing own, bool is_learner,
+                                                    std::span<const Testimony> other_voters,
+                                                    std::span<const Testimony> other_learners,
+                                                    LogEnd empty) {
+    auto admission = admit_by_leader(other_voters, is_learner);
+    if (admission || is_learner) return admission;
+    admission = admit_by_all(own, other_voters, empty);
+    for (const Testimony& learner : other_learners) {
+        if (!admission || !learner.is_given) return std::nullopt;
+        admission->term = std::max(admission->term, learner.candidate_term);
+    }
+    return admission;
 }
 
 /// A cluster is new if no member has any data.
