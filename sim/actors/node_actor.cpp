@@ -22,11 +22,11 @@ class NodeActor::Turn final : public Agent {
           node_(node),
           part_(part),
           is_module_(part.role_name() == "consensus-module") {
-        if (is_module_) actor_.module_turn_ = this;
+        if (slot_ != nullptr) *slot_ = this;
         actor_.run(*this);
     }
     ~Turn() override {
-        if (is_module_) actor_.module_turn_ = nullptr;
+        if (slot_ != nullptr) *slot_ = nullptr;
         actor_.stop(*this);
     }
     Turn(const Turn&) = delete;
@@ -46,6 +46,7 @@ class NodeActor::Turn final : public Agent {
     node::ClusteredNode& node_;
     Agent& part_;
     bool is_module_;
+    const Agent** slot_ = actor_.slot_of(part_.role_name());
     std::int64_t last_ns_ = actor_.the_run().now_ns();  // when its last turn ended
 };
 
@@ -133,8 +134,14 @@ void NodeActor::after_turn_of_module(node::ClusteredNode& node) {
     }
 }
 
-void NodeActor::stall_module(std::int64_t duration_ns) {
-    if (module_turn_ != nullptr) the_run().world().scheduler().stall(*module_turn_, duration_ns);
+const Agent** NodeActor::slot_of(std::string_view role_name) {
+    if (role_name == "consensus-module") return &module_turn_;
+    if (role_name.contains("service")) return &container_turn_;
+    return role_name.contains("archive") ? &archive_turn_ : nullptr;
+}
+
+void NodeActor::stall(const Agent* turn, std::int64_t duration_ns) {
+    if (turn != nullptr) the_run().world().scheduler().stall(*turn, duration_ns);
 }
 
 void NodeActor::find(std::string what) {

@@ -52,7 +52,11 @@ class NodeActor final : public Actor {
     /// What a clean life would not have shown, since its start.
     [[nodiscard]] const std::vector<std::string>& findings() const noexcept { return findings_; }
     /// The consensus module gets no turns for so long, as if its thread got no processor.
-    void stall_module(std::int64_t duration_ns);
+    void stall_module(std::int64_t duration_ns) { stall(module_turn_, duration_ns); }
+    /// The same for the service container.
+    void stall_container(std::int64_t duration_ns) { stall(container_turn_, duration_ns); }
+    /// The same for the archive.
+    void stall_archive(std::int64_t duration_ns) { stall(archive_turn_, duration_ns); }
     /// Takes effect at its next start.
     void set(std::string name, std::string value) {
         options_.settings.emplace_back(std::move(name), std::move(value));
@@ -76,12 +80,16 @@ class NodeActor final : public Actor {
     [[nodiscard]] node::NodeContext make_context(platform::Platform platform);
     void serve(node::ClusteredNode& node);
     void after_turn_of_module(node::ClusteredNode& node);
+    void stall(const Agent* turn, std::int64_t duration_ns);
+    [[nodiscard]] const Agent** slot_of(std::string_view role_name);
     void find(std::string what);
     void fail(const std::string& what);
 
     NodeActorOptions options_;
     node::ClusteredNode* node_ = nullptr;
     const Agent* module_turn_ = nullptr;
+    const Agent* container_turn_ = nullptr;
+    const Agent* archive_turn_ = nullptr;
     std::int64_t log_recording_id_ = -1;
     std::int64_t term_while_closing_ = -1;
     std::int64_t commit_position_ = 0;

@@ -17,6 +17,7 @@ class TermRowChecker {
   public:
     explicit TermRowChecker(std::size_t quorum) : quorum_(quorum) {}
 
+    void set_quorum(std::size_t quorum) { quorum_ = quorum; }
     /// The last term in this member's recording.log; what was there once counts for ever. All
     /// members at one moment, then leads().
     void has(std::int32_t member, std::int64_t last_term_id);

@@ -137,6 +137,13 @@ void shut_down_with_lagging_members(Run& run, MembersStage& stage) {
         if (run.now_ns() >= lag_end_ns) {
             for (const auto& end_lag : std::exchange(lag_ends, {})) end_lag();
         }
+        for (auto& member : stage.members()) {  // `tern node` does this by itself.
+            const auto needs_restart = [](const auto& line) {
+                return line.contains("the member must restart");
+            };
+            if (!is_running(member) && std::ranges::any_of(member.node->findings(), needs_restart))
+                member.node->start();
+        }
         if (snapshots > 0) {
             snapshots -= request_of_leader(stage, ControlToggle::snapshot) ? 1 : 0;
         } else if (std::ranges::all_of(stage.members(), is_running) &&

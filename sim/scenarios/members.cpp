@@ -11,6 +11,7 @@
 #include "sim/scenarios/member_accidents.hpp"
 #include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
+#include "sim/scenarios/membership_operator.hpp"
 
 namespace tern::sim {
 namespace {
@@ -31,14 +32,20 @@ constexpr std::uint32_t kFinalShutdownPpm = 500'000;
 constexpr std::uint32_t kQuickLossPpm = 400'000;
 constexpr std::int64_t kQuickLossNs = 600 * kNanosPerMilli;
 
+constexpr int kMembershipHosts = 6;
+
 constexpr FaultSet kPossibleForMembers =
     FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files});
 
 class MembersScenario {
   public:
-    /// `members`: 0 draws three or five.
-    explicit MembersScenario(Run& run, int members = 0)
-        : run_(run), world_(run.make_world(kPossibleForMembers)), stage_(run, draw_spec(members)) {}
+    /// `members`: 0 draws three or five. With spare hosts, an operator changes the membership.
+    explicit MembersScenario(Run& run, int members = 0, int spares = 0)
+        : run_(run),
+          world_(run.make_world(kPossibleForMembers)),
+          stage_(run, draw_spec(members, spares)) {
+        if (spares > 0) operator_.emplace(run, stage_);
+    }
     void play(bool with_backup = false);
     /// Instead of any member losing its disk now and then, one of them has all kinds of accidents.
     void add_accidents();
@@ -46,7 +53,7 @@ class MembersScenario {
     void draw_retention();
 
   private:
-    [[nodiscard]] MembersSpec draw_spec(int members);
+    [[nodiscard]] MembersSpec draw_spec(int members, int spares);
     void operate();
     void replace_machine();
     void fail_over();
@@ -60,17 +67,19 @@ class MembersScenario {
     MembersStage stage_;
     std::unique_ptr<BackupActor> backup_;
     std::optional<MemberAccidents> accidents_;
+    std::optional<MembershipOperator> operator_;
     std::int64_t next_request_ns_ = 0;
     std::int64_t next_loss_ns_ = 0;
     std::int64_t next_operation_ns_ = 0;
 };
 
-MembersSpec MembersScenario::draw_spec(int members) {
+MembersSpec MembersScenario::draw_spec(int members, int spares) {
     auto& prng = run_.prng();
     const auto& on = run_.faults().on;
     MembersSpec spec;
     spec.members = prng.chance(kFiveMembersPpm) ? 5 : 3;
     if (members != 0) spec.members = members;
+    spec.spares = spares;
     spec.clients = static_cast<int>(prng.between({2, 3}));
     const std::int64_t heartbeat_ms = prng.between({200, 2'000});
     spec.heartbeat_timeout_ns = heartbeat_ms * kNanosPerMilli;
@@ -87,11 +96,8 @@ MembersSpec MembersScenario::draw_spec(int members) {
 }
 
 void MembersScenario::play(bool with_backup) {
-    if (with_backup) {
-        add_backup();
-    } else {
-        draw_retention();  // A backup cannot follow a log that has been purged past it.
-    }
+    draw_retention();
+    if (with_backup) add_backup();
     for (auto& member : stage_.members()) {
         nemesis_.add_host(*member.host, true);
         nemesis_.add_actor(*member.node, kProcessFaults);
@@ -114,6 +120,7 @@ void MembersScenario::play(bool with_backup) {
         } else {
             replace_machine();
         }
+        if (operator_) operator_->step();
         if (election_nemesis_) election_nemesis_->step();
         stage_.pass(kBetweenFaultsNs);
     }
@@ -121,6 +128,7 @@ void MembersScenario::play(bool with_backup) {
     nemesis_.stop();
     world_.network().options().link = {};
     if (accidents_) accidents_->await_repair();
+    if (operator_) operator_->settle();
     if (has_operations) resume_and_restart(run_, stage_);
     stage_.serve_again("after the faults");
     fail_over();
@@ -169,7 +177,7 @@ void MembersScenario::replace_machine() {
     if (is_first) return;
     const auto last = static_cast<std::int64_t>(stage_.members().size()) - 1;
     auto& member = stage_.members()[static_cast<std::size_t>(prng.between({0, last}))];
-    if (stage_.can_spare(member)) stage_.wipe(member);
+    if (operator_ ? operator_->can_spare(member) : stage_.can_spare(member)) stage_.wipe(member);
 }
 
 /// In good weather, most often of the leader.
@@ -212,6 +220,8 @@ void MembersScenario::add_backup() {
                  fmt::format("{}ms", prng.between({10, 2'000}))},
                 {"aeron.archive.file.sync.level", std::string(sync_level)},
                 {"aeron.archive.catalog.file.sync.level", std::string(sync_level)},
+                {"aeron.archive.segment.file.length", "64k"},
+                {"tern.cluster.retention.snapshots", std::to_string(prng.between({0, 2}))},
                 {"aeron.dir.delete.on.shutdown", "true"}}});
     nemesis_.add_host(host, true);
     nemesis_.add_actor(*backup_, kProcessFaults);
@@ -264,6 +274,11 @@ void play_accidents(Run& run) {
     MembersScenario scenario(run);
     scenario.add_accidents();
     scenario.play();
+}
+
+void play_membership(Run& run) {
+    const auto members = static_cast<int>(run.prng().between({1, 4}));
+    MembersScenario(run, members, kMembershipHosts - members).play();
 }
 
 void play_backup(Run& run) { MembersScenario(run).play(true); }

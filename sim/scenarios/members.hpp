@@ -11,6 +11,8 @@ void play_members(Run& run);
 void play_seven_members(Run& run);
 /// In addition, the files of one member are damaged, lost or replaced by another cluster's.
 void play_accidents(Run& run);
+/// In addition, an operator adds, promotes and removes members.
+void play_membership(Run& run);
 
 /// The same with a backup on another host, which has its faults, too. In the end a node that is
 /// started on the copy has the whole history.

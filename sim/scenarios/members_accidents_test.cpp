@@ -415,6 +415,20 @@ TEST(ALostArchive, IsCopiedFromTheOthersButNotGivenUpWhenAllAreMissing) {
     });
 }
 
+TEST(ALostArchive, DoesNotMakeItsMemberRefuseTheLogThatItCopies) {
+    expect_to_depend_on(Fault::replaced_log_remembered, [](sim::Run& run) {
+        Trio trio(run);
+        trio.snapshot(run);
+        trio.wipe(*trio.first);  // Its next two logs get the same recording id.
+        trio.await_voters();
+        trio.pass(2 * kNanosPerSecond);
+        trio.stop(*trio.first);
+        flip(*trio.first, "cluster/recording.log", 8);
+        trio.first->host->disk().bring_back("/tern/archive", {});
+        trio.end();
+    });
+}
+
 TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
     expect_to_depend_on(Fault::foreign_archive_accepted, [](sim::Run& run) {
         Trio trio(run);

@@ -31,13 +31,14 @@ MembersStage::MembersStage(Run& run, const MembersSpec& spec)
 
 void MembersStage::add_members(const MembersSpec& spec) {
     std::vector<std::string> ips;
-    for (std::int32_t id = 0; id < spec.members; ++id) {
+    for (std::int32_t id = 0; id < spec.members + spec.spares; ++id) {
         auto& host = world_.add_host(fmt::format("node-{}", id));
-        members_.push_back({.id = id, .host = &host, .node = nullptr});
+        members_.push_back(
+            {.id = id, .host = &host, .node = nullptr, .is_outside = id >= spec.members});
         const auto& ip = ips.emplace_back(ip_of(host));
         ingress_endpoints_ += fmt::format("{}{}={}:9002", id == 0 ? "" : ",", id, ip);
     }
-    for (std::int32_t id = 0; id < spec.members; ++id) add_member(id, spec, ips);
+    for (std::int32_t id = 0; id < std::ssize(ips); ++id) add_member(id, spec, ips);
 }
 
 void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
@@ -46,6 +47,10 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
     member.host->disk().options().crash.tear_page_ppm = 0;  // there are no checksums
     const auto heartbeat_ms = spec.heartbeat_timeout_ns / kNanosPerMilli;
     auto options = member_options(ips, static_cast<std::size_t>(id));
+    auto listed = cluster::parse_cluster_members(options.settings.front().second);
+    std::erase_if(listed,
+                  [&](const auto& other) { return other.id >= spec.members && other.id != id; });
+    options.settings.front().second = cluster::encode_cluster_members(listed);
     const NodeSettings common{
         {"aeron.archive.file.sync.level", std::to_string(spec.sync_level)},
         {"aeron.archive.catalog.file.sync.level", std::to_string(spec.sync_level)},
@@ -66,13 +71,14 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
     };
     options.on_led = [this, id](std::int64_t term_id) {
         run_.tell(fmt::format("member {} leads term {}", id, term_id));
-        checks_.leads({id, members_[static_cast<std::size_t>(id)].node->lives()}, term_id);
+        checks_.leads({id, std::ranges::find(members_, id, &Member::id)->node->lives()}, term_id);
     };
     options.may_fail = spec.may_fail;
     // It has applied what no quorum had, in an election that came to nothing.
     options.is_expected = [may_cut = spec.may_cut_applied](std::string_view failure) {
         return (may_cut && failure.contains("which this member has applied")) ||
-               failure.contains("the member must restart");
+               failure.contains("the member must restart") ||
+               failure.contains("has been removed from the cluster");
     };
     member.node = std::make_unique<NodeActor>(run_, *member.host, std::move(options));
 }
@@ -109,7 +115,8 @@ void MembersStage::start_all() {
 
 /// A start costs no virtual time, but real time.
 void MembersStage::start(Member& member) {
-    if (member.node->is_running() || run_.now_ns() < member.next_start_ns) return;
+    if (member.is_outside || member.node->is_running() || run_.now_ns() < member.next_start_ns)
+        return;
     member.next_start_ns = run_.now_ns() + kBetweenStartsNs;
     member.node->start();
 }
@@ -134,8 +141,9 @@ MembersStage::Member* MembersStage::follower() {
 }
 
 bool MembersStage::are_all_active() const {
-    return std::ranges::all_of(members_,
-                               [](const Member& member) { return member.node->is_in_office(); });
+    return std::ranges::all_of(members_, [](const Member& member) {
+        return member.is_outside || member.node->is_in_office();
+    });
 }
 
 void MembersStage::await_all_active() {
@@ -195,6 +203,7 @@ void MembersStage::watch_terms() {
         const bool is_ready = status.election_state == cluster::ElectionState::leader_ready ||
                               status.election_state == cluster::ElectionState::closed;
         if (status.role != cluster::Role::leader || !is_ready) continue;
+        terms_.set_quorum(cluster::quorum_threshold(status.voter_count));
         const auto found = terms_.leads(member->id, status.leadership_term_id);
         if (found) run_.violation(*found);
         if (status.election_state == cluster::ElectionState::closed) watch_followers(status);
@@ -259,6 +268,16 @@ void MembersStage::wipe(Member& member) {
     member.node->kill();
     member.node->is_voter = member.is_foreign = false;
     member.host->disk().bring_back("/tern", {});
+}
+
+void MembersStage::dismiss_outsiders() {
+    std::vector<Member> remaining;
+    for (auto& member : members_) {
+        if (member.is_outside) member.node->kill();
+    }
+    for (auto& member : members_)
+        (member.is_outside ? dismissed_ : remaining).push_back(std::move(member));
+    members_ = std::move(remaining);
 }
 
 /// Those that are quiet keep their sessions, and so cannot end them themselves.

@@ -28,6 +28,7 @@ namespace tern::sim {
 
 struct MembersSpec {
     int members = 3;
+    int spares = 0;  ///< further hosts, whose nodes wait to be added to the cluster
     int clients = 2;
     std::int64_t heartbeat_timeout_ns = 500 * kNanosPerMilli;
     std::int64_t sync_level = 0;     ///< of the archives' files
@@ -55,6 +56,7 @@ class MembersStage {
         std::unique_ptr<NodeOperator> operator_ = nullptr;
         std::int64_t next_start_ns = 0;  ///< not before
         bool is_foreign = false;         ///< Its directories are another cluster's.
+        bool is_outside = false;  ///< It has been removed, or not yet added, so nobody starts it.
     };
 
     /// In the run's world. Nobody is started yet. Clients are drawn from the run's seed.
@@ -93,6 +95,8 @@ class MembersStage {
     [[nodiscard]] bool can_spare(const Member& member) const;
     /// Its machine is replaced by an empty one, whatever it is doing.
     void wipe(Member& member);
+    /// Stops the nodes that are outside the cluster, and takes them out of members().
+    void dismiss_outsiders();
     /// A member is lost, and the others go on: no client loses its session.
     void fail_over(const std::function<Member&()>& whom, bool by_death = true);
     /// Clients leave; then all members are in office, and nothing differs between them.
@@ -119,6 +123,7 @@ class MembersStage {
     TermRowChecker terms_;
     SnapshotChecker snapshots_;
     std::vector<Member> members_;
+    std::vector<Member> dismissed_;
     std::vector<std::pair<const Member*, cluster::ConsensusModuleStatus>> statuses_;  // at a look
     virtual_world::Host* client_host_ = nullptr;
     std::unique_ptr<DriverActor> client_driver_;

@@ -28,6 +28,8 @@ constexpr std::array kScenarios{
     Scenario{"accidents",
              "the members scenario, with the files of one member damaged, lost or swapped",
              "cluster", play_accidents},
+    Scenario{"membership", "the members scenario, while members are added, promoted and removed",
+             "cluster", play_membership},
     Scenario{"elections",
              "scripted partitions and crashes in which weaker consensus rules would lose commands",
              "cluster", play_elections},

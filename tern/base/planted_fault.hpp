@@ -229,7 +229,16 @@
     X(unverified_snapshot_relied_on, "cluster", "a damaged snapshot replaces the intact ones")     \
     X(successor_ignored, "cluster", "another member than the chosen one takes over")               \
     X(outvoted_leader_stays, "cluster", "a leader that a quorum cannot join waits for ever")       \
-    X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")
+    X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \
+    X(replaced_log_remembered, "cluster", "a member takes its own new log for another member's")   \
+    X(ended_log_awaited, "cluster", "services wait for ever for a log that has ended")             \
+    X(unanswered_recording_left, "cluster", "an interrupted election leaves a recording behind")   \
+    X(purged_past_backup_stuck, "cluster",                                                         \
+      "a backup never recovers once the log is purged past it")                                    \
+    /* Membership changes. */                                                                      \
+    X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \
+    X(change_before_settled, "cluster", "a change follows one that no quorum has stored")          \
+    X(change_before_log_is_held, "cluster", "the new voters lack committed entries")
 
 namespace tern {
 

@@ -129,6 +129,12 @@ ClusterMember* find_member(std::span<ClusterMember> members, std::int32_t id) {
     return found == members.end() ? nullptr : &*found;
 }
 
+bool lists_member(std::span<const ClusterMember> members, const ClusterMember& member) {
+    return std::ranges::any_of(members, [&](const ClusterMember& listed) {
+        return listed.id == member.id && listed.endpoints == member.endpoints;
+    });
+}
+
 int compare_log(std::int64_t lhs_term_id, std::int64_t lhs_position, std::int64_t rhs_term_id,
                 std::int64_t rhs_position) noexcept {
     const bool is_same_term = lhs_term_id == rhs_term_id || planted(Fault::longer_log_wins);

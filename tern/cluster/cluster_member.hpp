@@ -30,11 +30,14 @@ struct MemberEndpoints {
 
     /// The five mandatory ones joined by ','.
     [[nodiscard]] std::string mandatory() const;
+    bool operator==(const MemberEndpoints&) const = default;
 };
 
 struct ClusterMember {
     std::int32_t id = -1;
     MemberEndpoints endpoints;
+    bool is_learner =
+        false;  ///< It follows the log, but neither votes nor counts towards a quorum.
 
     // What the member reported last (CON-4.1). "update" always assigns all three.
     std::int64_t leadership_term_id = -1;
@@ -80,6 +83,9 @@ using ClusterMembers = std::vector<ClusterMember>;
                                           std::string_view member_endpoints);
 
 [[nodiscard]] ClusterMember* find_member(std::span<ClusterMember> members, std::int32_t id);
+/// Whether the list has a member with the same id and the same endpoints.
+[[nodiscard]] bool lists_member(std::span<const ClusterMember> members,
+                                const ClusterMember& member);
 
 [[nodiscard]] constexpr std::size_t quorum_threshold(std::size_t member_count) noexcept {
     return rules::quorum_of(member_count);

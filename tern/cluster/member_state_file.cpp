@@ -15,6 +15,8 @@ namespace tern::cluster {
 namespace {
 
 constexpr std::uint32_t kMemberStateVersion = 1;
+/// The file has a configuration. It is written only at level 1.
+constexpr std::uint32_t kVersionWithConfiguration = 2;
 constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
 
 /// The first page of the file (CLF-22.1).
@@ -48,6 +50,48 @@ struct StateFileImage {
     StatePage page;
     CommittedSlot slot;
 };
+
+/// It has a page of its own too, and the member list follows it.
+struct ConfigurationRecord {
+    std::int32_t checksum;  // of the rest of the file
+    std::int32_t next_member_id;
+    std::int64_t term_id;
+    std::int64_t version;
+    std::int32_t voter_count;
+    std::uint32_t list_length;
+};
+constexpr std::size_t kConfigurationOffset = 2 * sizeof(StatePage);
+constexpr std::size_t kMemberListOffset = kConfigurationOffset + sizeof(ConfigurationRecord);
+
+std::int32_t configuration_checksum(ConstBytes file) {
+    return archive::compute_checksum(archive::Checksum::crc32c,
+                                     file.subspan(kConfigurationOffset + sizeof(std::int32_t)));
+}
+
+void append_configuration(std::vector<std::byte>& file, const Configuration& configuration) {
+    const auto list = as_bytes(configuration.member_list);
+    file.resize(kMemberListOffset);
+    file.insert(file.end(), list.begin(), list.end());
+    store(file.data() + kConfigurationOffset,
+          ConfigurationRecord{0, configuration.next_member_id, configuration.id.term.value(),
+                              configuration.id.version.value(), configuration.voter_count,
+                              static_cast<std::uint32_t>(list.size())});
+    store(file.data() + kConfigurationOffset, configuration_checksum(file));
+}
+
+std::optional<Configuration> read_configuration(ConstBytes file) {
+    if (file.size() < kMemberListOffset) return std::nullopt;
+    const auto record = load<ConfigurationRecord>(file.data() + kConfigurationOffset);
+    const auto list = file.subspan(kMemberListOffset);
+    if (record.checksum != configuration_checksum(file) || record.list_length != list.size())
+        return std::nullopt;
+    const Configuration configuration{
+        .id = {rules::Term(record.term_id), rules::Version(record.version)},
+        .next_member_id = record.next_member_id,
+        .voter_count = record.voter_count,
+        .member_list = std::string(as_text(list))};
+    return configuration.problem().empty() ? std::optional(configuration) : std::nullopt;
+}
 
 template <typename Record>
 std::int32_t record_checksum(const Record& record) {
@@ -85,7 +129,8 @@ StatePage state_page(const MemberState& state) {
     TERN_ASSERT(state.boot_id.size() <= page.boot_id.size() &&
                     state.disposable_recordings.size() <= page.recordings.size(),
                 "the state fits its page");
-    page.version = kMemberStateVersion;
+    page.version =
+        state.configuration.id.is_set() ? kVersionWithConfiguration : kMemberStateVersion;
     page.magic = kMemberStateMagic;
     page.identity = state.identity;
     page.member_id = state.member_id;
@@ -117,18 +162,28 @@ MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directo
       directory_(std::move(directory)),
       path_(platform::join_path(directory_, kMemberStateFileName)) {
     if (!storage_.exists(path_)) return;
-    StateFileImage image{};
-    storage_.open(path_, platform::Access::read_only)
-        ->read_at(0, std::as_writable_bytes(std::span(&image, 1)));
+    std::vector<std::byte> bytes(kMemberListOffset + kMaxMemberListLength);
+    const auto length = storage_.open(path_, platform::Access::read_only)->read_at(0, bytes);
+    const auto image = load<StateFileImage>(bytes.data());
     if (image.page.magic == kMemberStateMagic &&
         image.page.checksum == record_checksum(image.page)) {
-        if (image.page.version != kMemberStateVersion) {
-            throw Error(fmt::format(
-                "{} has format version {}, but this release of Tern reads only version {}. Run the "
-                "release that wrote it",
-                path_, image.page.version, kMemberStateVersion));
+        if (image.page.version != kMemberStateVersion &&
+            image.page.version != kVersionWithConfiguration) {
+            throw Error(
+                fmt::format("{} has format version {}, but this release of Tern reads only up to "
+                            "version {}. Run the "
+                            "release that wrote it",
+                            path_, image.page.version, kVersionWithConfiguration));
         }
         state_ = read_state_page(image.page);
+    }
+    if (state_ && image.page.version == kVersionWithConfiguration) {
+        const auto configuration = read_configuration(ConstBytes(bytes).first(length));
+        if (configuration) {
+            state_->configuration = *configuration;
+        } else {
+            state_.reset();
+        }
     }
     is_damaged_ = !state_;
     if (state_ && image.slot.checksum == record_checksum(image.slot)) {
@@ -139,7 +194,10 @@ MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directo
 void MemberStateFile::save(const MemberState& state) {
     if (state == state_) return;
     const StateFileImage image{state_page(state), committed_slot(committed_)};
-    replace_whole_file(storage_, directory_, path_, std::as_bytes(std::span(&image, 1)));
+    std::vector<std::byte> bytes(sizeof image);
+    store(bytes.data(), image);
+    if (state.configuration.id.is_set()) append_configuration(bytes, state.configuration);
+    replace_whole_file(storage_, directory_, path_, bytes);
     state_ = state;
     is_damaged_ = false;
 }

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/cluster/configuration.hpp"
 #include "tern/cluster/consensus/rules/admission.hpp"
 #include "tern/platform/platform.hpp"
 
@@ -57,6 +58,8 @@ struct MemberState {
     std::string boot_id{};
     /// Recordings to delete, unless recording.log lists them.
     std::vector<std::int64_t> disposable_recordings{};
+    /// Set at level 1, where it takes the place of aeron.cluster.members.
+    Configuration configuration{};
 
     bool operator==(const MemberState&) const = default;
 };

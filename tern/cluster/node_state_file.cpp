@@ -18,6 +18,7 @@ namespace tern::cluster {
 namespace {
 
 constexpr std::int32_t kFileVersion = pack_version(0, 3, 0);
+constexpr std::int32_t kRaisedVersion = pack_version(127, 3, 0);
 constexpr std::int64_t kFirstEntryOffset = 8;
 
 // Entry header (16 bytes) and candidate term body (CLF-11).
@@ -117,9 +118,12 @@ void NodeStateFile::locate_candidate_term() {
         refuse(mapping_->path(), fmt::format("the file is too short ({} bytes)", size));
     }
     const auto version = load_acquire<std::int32_t>(bytes.data());
-    if (version_major(version) != version_major(kFileVersion)) {
+    if (version_major(version) != version_major(kFileVersion) && !is_raised()) {
+        const auto is_one_bit_from = [&](std::int32_t valid) {
+            return std::has_single_bit(static_cast<unsigned>(version_major(version ^ valid)));
+        };
         // A release that keeps the copy has read this file, and later ones avoid such versions.
-        if (std::has_single_bit(static_cast<unsigned>(version_major(version))) &&
+        if ((is_one_bit_from(kFileVersion) || is_one_bit_from(kRaisedVersion)) &&
             size == kNodeStateFileLength &&
             load<std::uint64_t>(bytes.data() + kTermCopyOffset) == kTermCopyMagic) {
             refuse(mapping_->path(), "a bit of its major version has flipped");
@@ -159,6 +163,17 @@ void NodeStateFile::locate_candidate_term() {
         copy.candidate_term_id != candidate_term_id()) {
         refuse(mapping_->path(), "the candidate term differs from its copy");
     }
+}
+
+bool NodeStateFile::is_raised() const {
+    return version_major(load_acquire<std::int32_t>(mapping_->bytes().data())) ==
+           version_major(kRaisedVersion);
+}
+
+void NodeStateFile::set_raised(bool is_raised) {
+    if (is_raised == this->is_raised()) return;
+    store_release(mapping_->bytes().data(), is_raised ? kRaisedVersion : kFileVersion);
+    mapping_->sync();
 }
 
 void NodeStateFile::keep_copy() {

@@ -40,6 +40,9 @@ class NodeStateFile {
                              std::int64_t timestamp_ms);
     /// From now on, stores the term twice, so that the next start notices if one is damaged.
     void keep_copy();
+    /// At level 1 the file has a major version that Aeron and earlier releases refuse (CON-24.1).
+    [[nodiscard]] bool is_raised() const;
+    void set_raised(bool is_raised);
     void close();  ///< harmless when repeated
 
   private:

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tern/archive/catalog.hpp"
+#include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/cluster/whole_file.hpp"
@@ -84,6 +85,15 @@ bool is_data_directory(const std::string& path, platform::Storage& storage) {
     return storage.is_directory(path) && storage.exists(join_path(path, kMemberFileName));
 }
 
+void store_member_list(const std::string& path, const MemberList& members,
+                       platform::Storage& storage) {
+    const std::string file = join_path(path, kMemberFileName);
+    auto record = parse_member_file(platform::read_property_text(file, storage), file);
+    record.members = members;
+    (void)record.own();
+    cluster::replace_whole_file(storage, path, file, as_bytes(format_member_file(record)));
+}
+
 MemberDirectory::MemberDirectory(DataDirectoryState found, MemberRecord member,
                                  std::vector<std::string> parts, const platform::Platform& platform)
     : found_(std::move(found)),
@@ -113,6 +123,11 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
         const std::string file = join_path(*path, kMemberFileName);
         found.record =
             parse_member_file(platform::read_property_text(file, platform.storage), file);
+    }
+    if (found.is_in_use) {
+        const auto state = cluster::MemberStateFile(platform.storage, cluster_directory).state();
+        if (state && state->configuration.id.is_set())
+            found.agreed_members = member_list_of(state->configuration.member_list);
     }
     MemberRecord member = choose_member(request, found, this_machine(platform));
     derive_member_properties(member, properties);

@@ -49,4 +49,8 @@ class MemberDirectory {
 /// Whether a member has been started with `--data path`.
 [[nodiscard]] bool is_data_directory(const std::string& path, platform::Storage& storage);
 
+/// Replaces the list in member.conf of the data directory `path`.
+void store_member_list(const std::string& path, const MemberList& members,
+                       platform::Storage& storage);
+
 }  // namespace tern::node

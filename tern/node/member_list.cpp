@@ -10,6 +10,7 @@
 #include <optional>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/cluster_member.hpp"
 #include "tern/platform/socket_address.hpp"
 
 namespace tern::node {
@@ -124,6 +125,28 @@ std::string format_member_list(const MemberList& members) {
         entries.push_back((needs_ids ? fmt::format("{}=", member.id) : "") + member.endpoint());
     }
     return fmt::format("{}", fmt::join(entries, ","));
+}
+
+std::string aeron_member_string(const MemberList& members) {
+    using enum MemberPort;
+    std::vector<std::string> entries;
+    for (const ListedMember& member : members) {
+        entries.push_back(fmt::format("{},{},{},{},{},{}", member.id, member.endpoint(ingress),
+                                      member.endpoint(consensus), member.endpoint(log),
+                                      member.endpoint(catchup), member.endpoint(archive)));
+    }
+    return fmt::format("{}", fmt::join(entries, "|"));
+}
+
+std::optional<MemberList> member_list_of(std::string_view aeron_members) {
+    try {
+        auto members = cluster::parse_cluster_members(aeron_members);
+        std::ranges::sort(members, {}, &cluster::ClusterMember::id);
+        auto list = parse_member_list(cluster::encode_ingress_endpoints(members));
+        if (aeron_member_string(list) == cluster::encode_cluster_members(members)) return list;
+    } catch (const ConfigurationError&) {  // Its endpoints have been set one by one.
+    }
+    return std::nullopt;
 }
 
 std::int32_t parse_member_id(std::string_view text) {

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -43,6 +44,11 @@ using MemberList = std::vector<ListedMember>;
 [[nodiscard]] MemberList parse_member_list(std::string_view text);
 /// The inverse. It omits the ids if they count from 0.
 [[nodiscard]] std::string format_member_list(const MemberList& members);
+
+/// The same members in the form of aeron.cluster.members.
+[[nodiscard]] std::string aeron_member_string(const MemberList& members);
+/// The inverse. Empty if a member's ports are not those that `--members` derives.
+[[nodiscard]] std::optional<MemberList> member_list_of(std::string_view aeron_members);
 
 /// Throws ConfigurationError unless `text` is a decimal number that is not negative.
 [[nodiscard]] std::int32_t parse_member_id(std::string_view text);

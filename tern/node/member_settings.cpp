@@ -70,17 +70,6 @@ void require_same_member(const MemberRequest& request, const MemberRecord& store
     }
 }
 
-std::string aeron_member_string(const MemberList& members) {
-    using enum MemberPort;
-    std::vector<std::string> entries;
-    for (const ListedMember& member : members) {
-        entries.push_back(fmt::format("{},{},{},{},{},{}", member.id, member.endpoint(ingress),
-                                      member.endpoint(consensus), member.endpoint(log),
-                                      member.endpoint(catchup), member.endpoint(archive)));
-    }
-    return fmt::format("{}", fmt::join(entries, "|"));
-}
-
 void set_default(Properties& properties, std::string_view name, const std::string& value) {
     if (!properties.find(name)) properties.set(name, value);
 }
@@ -136,8 +125,16 @@ MemberRecord choose_member(const MemberRequest& request, const DataDirectoryStat
                            const ThisMachine& machine) {
     const auto& stored = directory.record;
     if (stored && directory.is_in_use) {
-        require_same_member(request, *stored, directory.path);
-        return *stored;
+        auto member = *stored;
+        auto checked = request;
+        if (directory.agreed_members) {
+            checked.members.reset();
+            // The consensus module explains to a member that has been removed why it cannot start.
+            if (std::ranges::count(*directory.agreed_members, member.own()) > 0)
+                member.members = *directory.agreed_members;
+        }
+        require_same_member(checked, *stored, directory.path);
+        return member;
     }
     if (directory.is_in_use && !request.members) {
         throw ConfigurationError(

@@ -28,6 +28,8 @@ struct DataDirectoryState {
     std::optional<MemberRecord> record{};
     /// The member has a log or is running. Until then, other flags may replace its record.
     bool is_in_use = false;
+    /// At level 1, the members that the cluster has agreed on. They replace any other list.
+    std::optional<MemberList> agreed_members{};
 };
 
 struct ThisMachine {

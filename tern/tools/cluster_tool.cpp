@@ -118,6 +118,22 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
                 [](ClusterTool& tool, Arguments) { return tool.mark_recovering(); }},
         Command{"recover", "Go on from this log after losing a quorum (stopped node).",
                 [](ClusterTool& tool, Arguments) { return tool.recover(); }},
+        Command{"raise-level", "Allow membership changes. Aeron then refuses the directories.",
+                [](ClusterTool& tool, Arguments a) { return tool.raise_level(a); }},
+        Command{"add-member", "Add a learner, which does not vote. Takes ID=HOST:PORT.",
+                [](ClusterTool& tool, Arguments a) { return tool.add_member(a); }},
+        Command{"promote", "Make a learner a voter once it has caught up. Takes its id.",
+                [](ClusterTool& tool, Arguments a) {
+                    return tool.change_member(cluster::Change::promote, a);
+                }},
+        Command{"remove-member", "Remove a voter or a learner, which then stops. Takes its id.",
+                [](ClusterTool& tool, Arguments a) {
+                    return tool.change_member(cluster::Change::remove, a);
+                }},
+        Command{"replace-member", "Add, promote, then remove. Takes OLD-ID and ID=HOST:PORT.",
+                [](ClusterTool& tool, Arguments a) { return tool.replace_member(a); }},
+        Command{"lower-level", "Undo raise-level; run it on every member (stopped node).",
+                [](ClusterTool& tool, Arguments) { return tool.lower_level(); }},
     };
     return kCommands;
 }

@@ -22,6 +22,7 @@
 
 #include "tern/base/properties.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/cluster/tool/members_query.hpp"
 #include "tern/cluster/tool/node_controls.hpp"
@@ -73,9 +74,18 @@ class ClusterTool {
     int member_state();
     int recover();
     int mark_recovering();
+    int lower_level();
     // On the running node.
     int bootstrap();
     int transfer_leadership(std::span<const std::string> arguments);
+    int raise_level(std::span<const std::string> arguments);
+    int add_member(std::span<const std::string> arguments);
+    int change_member(cluster::Change change, std::span<const std::string> arguments);
+    int replace_member(std::span<const std::string> arguments);
+    int change_membership(cluster::Change change, const cluster::ClusterMember& member);
+    /// Returns the last answer, if there was one.
+    [[nodiscard]] std::optional<cluster::ChangeAnswer> await_change(
+        cluster::Change change, const cluster::ClusterMember& member);
     int list_members();
     int is_leader();
     int recovery_plan(std::span<const std::string> arguments);

@@ -30,6 +30,12 @@ int ClusterTool::member_state() {
     print(fmt::format("standing            {}", standing));
     json_["identity"] = state.identity.is_set() ? nlohmann::ordered_json(identity) : nullptr;
     json_["standing"] = standing;
+    json_["level"] = state.configuration.id.is_set() ? 1 : 0;
+    if (const auto& configuration = state.configuration; configuration.id.is_set()) {
+        print(fmt::format("membership          version {} ({})", configuration.id.version,
+                          cluster::describe_members(configuration.members())));
+        json_["membership_version"] = configuration.id.version.value();
+    }
     json_["last_term_id"] = -1;
     json_["committed_position"] = file.committed().position;
     if (platform_.storage.exists(
@@ -82,7 +88,10 @@ int ClusterTool::recover() {
     if (is_node_running()) return refuse_while_running(cluster::kMemberStateFileName);
     cluster::accept_loss(platform_, directory_.path());
     const int exit_code = member_state();
-    print("Start this member, and start every other member with empty directories.");
+    print(json_["level"] == 1
+              ? "Start this member, which is now the only one. Add the others with new ids and "
+                "empty directories."
+              : "Start this member, and start every other member with empty directories.");
     return exit_code;
 }
 

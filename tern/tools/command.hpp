@@ -29,6 +29,7 @@ void add_streams_command(Command& tern);
 void add_backlog_command(Command& tern);
 void add_settings_command(Command& tern);
 void add_health_command(Command& tern);
+void add_status_command(Command& tern);
 void add_kv_command(Command& tern);
 void add_counter_command(Command& tern);
 void add_metrics_command(Command& tern);

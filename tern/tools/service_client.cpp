@@ -26,14 +26,14 @@ constexpr std::int64_t kNamedDriverTimeoutMs = 10'000;
 
 }  // namespace
 
-void add_service_options(Command& command, ServiceOptions& options) {
+void add_service_options(Command& command, ServiceOptions& options,
+                         const std::string& timeout_help) {
     command
         .add_option("-e,--endpoints", options.endpoints,
                     fmt::format("Ingress endpoints of the members; default: {}, or {}",
                                 "AERON_CLUSTER_INGRESS_ENDPOINTS", kDefaultEndpoints))
         .value_name("ENDPOINTS");
-    command
-        .add_option("--timeout", options.timeout_s, "Seconds to wait for a leader and its response")
+    command.add_option("--timeout", options.timeout_s, timeout_help)
         .in_range(0.1, 86'400.0)
         .show_default();
     command.add_flag("--json", options.json, "Print one JSON object per line");
@@ -51,60 +51,63 @@ int run_confirmed(const std::function<int()>& action) {
     }
 }
 
-ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answer)
-    : platform_(platform::posix::make_platform()),
-      stop_(platform::posix::ShutdownSignal::of_process()),
-      timeout_ns_(static_cast<std::int64_t>(options.timeout_s * kNanosPerSecond)),
-      last_answer_(last_answer),
-      deadline_ns_(platform_.clock.nano_time() + timeout_ns_),
-      idle_strategy_(platform::make_idle_strategy("backoff")) {
-    Properties properties;
-    properties.set_from_environment(platform_.system.environment());
-    for (const std::string& define : options.where.defines) properties.set_from_define(define);
-    if (!options.endpoints.empty()) properties.set(kEndpointsSetting, options.endpoints);
-    properties.set(kEndpointsSetting, properties.get(kEndpointsSetting, kDefaultEndpoints));
-    if (!options.where.directory.empty()) properties.set("aeron.dir", options.where.directory);
+ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform& platform) {
+    properties_.set_from_environment(platform.system.environment());
+    for (const std::string& define : options.where.defines) properties_.set_from_define(define);
+    if (!options.endpoints.empty()) properties_.set(kEndpointsSetting, options.endpoints);
+    properties_.set(kEndpointsSetting, properties_.get(kEndpointsSetting, kDefaultEndpoints));
+    if (!options.where.directory.empty()) properties_.set("aeron.dir", options.where.directory);
 
-    context_ = cluster::ClusterClientContext::from_properties(properties);
+    context_ = cluster::ClusterClientContext::from_properties(properties_);
     if (context_.ingress_channel.empty()) {
         context_.ingress_channel = fmt::format("aeron:udp?{}", kServiceTermLength);
     }
     if (context_.egress_channel.empty()) {
         context_.egress_channel =
             fmt::format("aeron:udp?endpoint={}|{}",
-                        node::egress_endpoint_for(context_.ingress_endpoints, platform_.network),
+                        node::egress_endpoint_for(context_.ingress_endpoints, platform.network),
                         kServiceTermLength);
     }
     if (context_.client_name.empty()) context_.client_name = "tern";
-    context_.message_timeout_ns = timeout_ns_;
+    context_.message_timeout_ns = static_cast<std::int64_t>(options.timeout_s * kNanosPerSecond);
+    context_.validate();
+    start_driver(platform);
+}
+
+void ClientSetup::start_driver(const platform::Platform& platform) {
+    if (const auto directory = properties_.find("aeron.dir")) {
+        aeron_directory_ = *directory;
+        const auto presence = memory::check_driver_presence(
+            platform.storage, *directory, platform.clock.epoch_ms(), kNamedDriverTimeoutMs);
+        if (presence == memory::DriverPresence::absent) throw Error(no_driver_text(*directory));
+        if (presence != memory::DriverPresence::active) throw Error(dead_driver_text(*directory));
+        return;
+    }
+    aeron_directory_ = driver_.emplace(properties_, platform).directory();
+}
+
+ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answer)
+    : platform_(platform::posix::make_platform()),
+      stop_(platform::posix::ShutdownSignal::of_process()),
+      timeout_ns_(static_cast<std::int64_t>(options.timeout_s * kNanosPerSecond)),
+      last_answer_(last_answer),
+      deadline_ns_(platform_.clock.nano_time() + timeout_ns_),
+      idle_strategy_(platform::make_idle_strategy("backoff")),
+      setup_(options, platform_) {
     context_.listener.on_message = [this](const cluster::EgressMessage& message) {
         if (message.leadership_term_id != term_id_) return;  // of a leader that is not asked
         received_.emplace_back(message.payload.begin(), message.payload.end());
     };
-    context_.validate();
-    start_driver(properties);
     connect();
 }
 
 /// The session closes first, because its listener uses the other members.
 ServiceClient::~ServiceClient() { session_.reset(); }
 
-void ServiceClient::start_driver(const Properties& properties) {
-    if (const auto directory = properties.find("aeron.dir")) {
-        aeron_directory_ = *directory;
-        const auto presence = memory::check_driver_presence(
-            platform_.storage, *directory, platform_.clock.epoch_ms(), kNamedDriverTimeoutMs);
-        if (presence == memory::DriverPresence::absent) throw Error(no_driver_text(*directory));
-        if (presence != memory::DriverPresence::active) throw Error(dead_driver_text(*directory));
-        return;
-    }
-    aeron_directory_ = driver_.emplace(properties, platform_).directory();
-}
-
 void ServiceClient::connect() {
     session_.reset();
     client::Context aeron;
-    aeron.aeron_directory = aeron_directory_;
+    aeron.aeron_directory = setup_.aeron_directory();
     aeron.await_idle = [this] { idle(0); };
     aeron.error_handler = [](const std::exception&) {};  // what matters makes a call fail
     session_ = cluster::ClusterClient::connect(context_, std::move(aeron), platform_,

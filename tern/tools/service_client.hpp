@@ -52,7 +52,28 @@ struct ServiceOptions {
 };
 
 /// Gives the command --endpoints, --timeout, --json, --dir and -D.
-void add_service_options(Command& command, ServiceOptions& options);
+void add_service_options(
+    Command& command, ServiceOptions& options,
+    const std::string& timeout_help = "Seconds to wait for a leader and its response");
+
+/// The client settings that those options stand for, and a media driver: the one that they name, or
+/// an embedded one.
+class ClientSetup {
+  public:
+    ClientSetup(const ServiceOptions& options, const platform::Platform& platform);
+
+    [[nodiscard]] const Properties& properties() const { return properties_; }
+    [[nodiscard]] const cluster::ClusterClientContext& context() const { return context_; }
+    [[nodiscard]] const std::string& aeron_directory() const { return aeron_directory_; }
+
+  private:
+    void start_driver(const platform::Platform& platform);
+
+    Properties properties_;
+    cluster::ClusterClientContext context_;
+    std::string aeron_directory_;
+    std::optional<node::ClientDriver> driver_;  // empty if the driver is another process's
+};
 
 /// Runs the action and returns the exit code: its own, or kExitUnconfirmed with a line on stderr.
 [[nodiscard]] int run_confirmed(const std::function<int()>& action);
@@ -85,7 +106,6 @@ class ServiceClient {
     [[nodiscard]] bool is_interrupted() const noexcept { return stop_.is_raised(); }
 
   private:
-    void start_driver(const Properties& properties);
     void connect();
     void send(ConstBytes message);
     Message ask(ConstBytes question);
@@ -98,9 +118,8 @@ class ServiceClient {
     LastAnswer last_answer_;
     std::int64_t deadline_ns_;
     std::unique_ptr<platform::IdleStrategy> idle_strategy_;
-    std::string aeron_directory_;
-    std::optional<node::ClientDriver> driver_;  // empty: somebody else's
-    cluster::ClusterClientContext context_;
+    ClientSetup setup_;
+    cluster::ClusterClientContext context_ = setup_.context();
     std::unique_ptr<cluster::ClusterClient> session_;
     std::int64_t term_id_ = -1;             // in which the last message was sent
     std::optional<std::uint64_t> changes_;  // of the session, that the service has applied

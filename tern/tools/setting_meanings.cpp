@@ -570,7 +570,8 @@ constexpr SettingMeaning kCluster[] = {
      "The leader takes a snapshot when the last one is this old and the log has grown. 0 turns "
      "that off."},
     {"tern.cluster.retention.snapshots",
-     "Sets how many snapshots a member keeps. It deletes older ones, and the log before the oldest "
+     "Sets how many snapshots a member or backup keeps. It deletes older ones, and the log before "
+     "the oldest "
      "that it keeps. 0 keeps everything."},
     {"tern.cluster.scrub.interval",
      "Sets how often a member reads its whole log and all its snapshots to look for damage. The "

@@ -105,6 +105,8 @@ BackupContext BackupContext::from_properties(const Properties& p) {
     (void)p.get("aeron.cluster.replication.progress.interval", "");  // it is looked at all the time
     text("aeron.cluster.idle.strategy", ctx.idle_strategy);
     duration("tern.cluster.close.timeout", ctx.close_timeout_ns);
+    ctx.retained_snapshots =
+        static_cast<std::int32_t>(p.get_int("tern.cluster.retention.snapshots", 0, 0, INT32_MAX));
     adopt_own_endpoints(ctx, p);
     read_archives(ctx, p);
     return ctx;

@@ -70,6 +70,9 @@ struct BackupContext {
     /// Called while on_close() waits: must give driver and archive a turn if they have no thread of
     /// their own. Empty: the thread pauses.
     std::function<void()> close_idle{};
+    /// Older snapshots, and the log before the oldest that is kept, are deleted. 0 keeps
+    /// everything.
+    std::int32_t retained_snapshots = 0;
 
     /// Everything that upstream's ClusterBackup reads. Throws ConfigurationError.
     [[nodiscard]] static BackupContext from_properties(const Properties& properties);

@@ -25,6 +25,7 @@ void BackupCounters::begin(client::Aeron& aeron, std::int32_t cluster_id) {
     add(types::kClusterBackupLiveLogPosition, "ClusterBackup live log position");
     add(types::kClusterBackupQueryDeadline, "ClusterBackup next query deadline in ms");
     add(types::kClusterBackupSnapshotRetrieveCount, "ClusterBackup snapshots retrieved");
+    add(kRetentionTypeId, "ClusterBackup retention state");
 }
 
 bool BackupCounters::poll() {

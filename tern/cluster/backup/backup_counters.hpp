@@ -19,8 +19,9 @@ enum class BackupCounter : std::uint8_t {
     live_log_position,
     query_deadline,  ///< epoch ms; a tool may write it
     snapshots_retrieved,
+    retention,  ///< Tern's own: a RetentionState
 };
-inline constexpr std::size_t kBackupCounterCount = 5;
+inline constexpr std::size_t kBackupCounterCount = 6;
 
 class BackupCounters {
   public:

@@ -2,6 +2,7 @@
 
 #include "tern/client/context.hpp"
 #include "tern/cluster/mark_file_places.hpp"
+#include "tern/cluster/tool/recording_log_rewrite.hpp"
 
 namespace tern::cluster {
 
@@ -55,6 +56,17 @@ RecordingLog& BackupFiles::make_recording_log() {
                                RecordingLog::Open::create_or_read_write, file_sync_level_);
     }
     return *recording_log_;
+}
+
+void BackupFiles::replace_recording_log(std::span<const RecordingLogEntry> entries) {
+    try {
+        cluster::replace_recording_log(platform_.storage, cluster_directory_, entries);
+        recording_log_.reset();
+        (void)make_recording_log();
+    } catch (
+        const platform::StorageError& failure) {  // The file may be the old one or the new one.
+        throw Error(failure.what(), kGenericError, Severity::fatal);
+    }
 }
 
 void BackupFiles::signal_ready() { mark_file_->signal_ready(platform_.clock.epoch_ms()); }

@@ -10,8 +10,10 @@
 #include "tern/archive/error_codes.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/backup/backup_counters.hpp"
 #include "tern/cluster/backup/backup_files.hpp"
+#include "tern/cluster/backup/backup_retention.hpp"
 #include "tern/cluster/backup/live_log_copy.hpp"
 #include "tern/cluster/backup/member_query.hpp"
 #include "tern/cluster/backup/snapshot_retrieval.hpp"
@@ -100,6 +102,9 @@ class ClusterBackup::Impl {
     int retrieve_snapshots();
     int record_live_log();
     int replay_live_log();
+    [[nodiscard]] bool can_continue_copy();
+    [[nodiscard]] bool is_copy_listed() const;
+    [[nodiscard]] bool is_new_copy_usable();
     [[nodiscard]] std::int64_t first_position() const;
     int update_recording_log();
     void write_rows();
@@ -129,7 +134,10 @@ class ClusterBackup::Impl {
     std::optional<BackupAnswer> answer_;  // of the member that is copied from
     std::optional<SnapshotRetrieval> snapshots_;
     std::optional<LiveLogCopy> live_log_;
+    BackupRetention retention_{std::max(0, ctx_.retained_snapshots)};
     bool is_live_ = false;
+    std::int64_t start_request_id_ = -1;  // to the member's archive: where its log starts
+    bool is_start_checked_ = false;
     std::int64_t copy_id_ = -1;  // the local recording of the log
     std::int64_t live_position_ = -1;
     std::int64_t request_id_ = -1;         // to the local archive, at the start
@@ -414,7 +422,7 @@ void ClusterBackup::Impl::connect_member_archive(const ClusterMember& member) {
 std::vector<RecordingLogEntry> ClusterBackup::Impl::missing_snapshots() const {
     auto missing = answer_->snapshots;
     const auto* log = files_.recording_log();
-    if (log == nullptr) return missing;
+    if (!is_copy_listed()) return missing;
     std::erase_if(missing, [&](const RecordingLogEntry& wanted) {
         return std::ranges::any_of(log->entries(), [&](const RecordingLogEntry& row) {
             return row.is_valid_snapshot() && row.service_id == wanted.service_id &&
@@ -447,13 +455,58 @@ int ClusterBackup::Impl::record_live_log() {
 }
 
 int ClusterBackup::Impl::replay_live_log() {
-    if (!member_archive_->is_connected()) return 0;
+    if (!member_archive_->is_connected() || !can_continue_copy()) return 0;
     if (!live_log_->poll_replay(*member_archive_, *answer_, first_position())) return 0;
     is_live_ = true;
     copy_id_ = live_log_->recording_id();
     target_request_id_ = member_archive_->get_max_recorded_position(answer_->log_recording_id);
     set_state(BackupState::update_recording_log);
     return 1;
+}
+
+/// If the member has deleted what would follow the copy, a new copy begins. The old one stays
+/// listed until the new one can be restored.
+bool ClusterBackup::Impl::can_continue_copy() {
+    if (is_start_checked_ || copy_id_ == -1 || planted(Fault::purged_past_backup_stuck))
+        return true;
+    if (start_request_id_ == -1)
+        start_request_id_ = member_archive_->get_start_position(answer_->log_recording_id);
+    const auto outcome = member_archive_->take_outcome(start_request_id_);
+    if (!outcome) return false;
+    start_request_id_ = -1;
+    if (!outcome->ok()) throw Error("cluster archive error: " + outcome->message);
+    is_start_checked_ = outcome->relevant_id <= live_log_->end_position();
+    if (is_start_checked_) return true;
+    errors_.event(fmt::format(
+        "the backup ends at position {}, and member {} has deleted its log up to {}. The backup "
+        "starts a new copy from that member's snapshot, so its history has a gap",
+        live_log_->end_position(), answer_->member_id, outcome->relevant_id));
+    copy_id_ = -1;
+    release();
+    set_state(BackupState::backup_query);
+    return false;
+}
+
+bool ClusterBackup::Impl::is_copy_listed() const {
+    const auto* term =
+        files_.recording_log() == nullptr ? nullptr : files_.recording_log()->find_last_term();
+    return term != nullptr && term->recording_id == copy_id_;
+}
+
+/// A copy that lacks the start of the log is of no use without a snapshot that lies within it.
+bool ClusterBackup::Impl::is_new_copy_usable() {
+    if (request_id_ == -1) request_id_ = local_->get_start_position(copy_id_);
+    const auto outcome = local_->take_outcome(request_id_);
+    if (!outcome) return false;
+    request_id_ = -1;
+    if (!outcome->ok()) throw Error("local archive: " + outcome->message);
+    const auto snapshot_position =
+        answer_->snapshots.empty() ? 0 : answer_->snapshots.front().log_position;
+    if (snapshot_position >= outcome->relevant_id) return true;
+    throw Error(fmt::format("the copy of the log starts at position {}, but member {} has no "
+                            "snapshot from there on yet",
+                            outcome->relevant_id, answer_->member_id),
+                kGenericError, Severity::warn);
 }
 
 std::int64_t ClusterBackup::Impl::first_position() const {
@@ -490,9 +543,10 @@ int ClusterBackup::Impl::update_recording_log() {
             needed = std::max(needed, snapshot.log_position);
         }
     }
-    if (live_position_ < needed) return 0;
+    if (live_position_ < needed || (!is_copy_listed() && !is_new_copy_usable())) return 0;
     write_rows();
     snapshots_.reset();
+    retention_.begin(*local_, files_.make_recording_log(), copy_id_);
     counters_.at(BackupCounter::query_deadline)
         .set(platform_.clock.epoch_ms() + ctx_.interval_ns / kNanosPerMilli);
     set_state(BackupState::backing_up);
@@ -502,15 +556,25 @@ int ClusterBackup::Impl::update_recording_log() {
 void ClusterBackup::Impl::write_rows() {
     const auto before =
         files_.recording_log() == nullptr ? 0 : files_.recording_log()->entries().size();
+    std::vector<RecordingLogEntry> retrieved;
+    if (snapshots_) retrieved = snapshots_->retrieved();
+    const bool is_replacement = before > 0 && !is_copy_listed();
+    if (is_replacement) {
+        auto entries = retrieved;
+        entries.push_back({.recording_id = copy_id_,
+                           .leadership_term_id = answer_->last_term_id,
+                           .term_base_log_position = answer_->last_term_base_position,
+                           .timestamp = -1});
+        files_.replace_recording_log(entries);
+    }
     auto& log = files_.make_recording_log();
     // Terms that came and went unseen get rows without a length, as a member fills them (CON-6.18).
     log.ensure_coherent(copy_id_, answer_->last_term_id, answer_->last_term_base_position,
                         answer_->last_term_id, answer_->last_term_base_position, kNullPosition, -1);
-    std::vector<RecordingLogEntry> retrieved;
-    if (snapshots_) retrieved = snapshots_->retrieved();
     std::ranges::reverse(
         retrieved);  // the consensus module's row, which makes the set, is the last
     for (const auto& row : retrieved) {
+        if (is_replacement) break;
         log.append_snapshot(row.recording_id, row.leadership_term_id, row.term_base_log_position,
                             row.log_position, row.timestamp, row.service_id);
     }
@@ -530,6 +594,12 @@ int ClusterBackup::Impl::back_up() {
         is_up_to_date_ = true;
         if (ctx_.listener.on_up_to_date) ctx_.listener.on_up_to_date(live_position_);
     }
+    std::string refusal;
+    if (!retention_.poll(refusal)) return 0;
+    if (!refusal.empty())
+        errors_.event("old data cannot be deleted yet, because the archive has refused: " +
+                      refusal);
+    counters_.at(BackupCounter::retention).set(std::to_underlying(retention_.state()));
     if (platform_.clock.epoch_ms() <= counters_.at(BackupCounter::query_deadline).get()) return 0;
     set_state(BackupState::backup_query);
     return 1;
@@ -554,8 +624,10 @@ void ClusterBackup::Impl::release() {
     }
     if (live_log_ && member_archive_) live_log_->stop_replay(*member_archive_);
     live_log_.reset();
-    is_live_ = is_up_to_date_ = false;
-    target_request_id_ = target_position_ = -1;
+    retention_.cancel();
+    if (request_id_ != -1) local_->abandon(std::exchange(request_id_, -1));
+    is_live_ = is_up_to_date_ = is_start_checked_ = false;
+    start_request_id_ = target_request_id_ = target_position_ = -1;
     if (member_archive_) {
         member_archive_->begin_close();
         leaving_.push_back(std::move(member_archive_));
@@ -612,6 +684,7 @@ void ClusterBackup::Impl::close() {
         close_step("state", [&] { set_state(BackupState::closed); });
     }
     // What belongs to the client is given up in any case, and before the client.
+    retention_.cancel();
     snapshots_.reset();
     live_log_.reset();
     member_archive_.reset();

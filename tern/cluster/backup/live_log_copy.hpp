@@ -50,6 +50,8 @@ class LiveLogCopy {
 
     /// -1 while there is none.
     [[nodiscard]] std::int64_t recording_id() const noexcept;
+    /// Where the copy so far ends, once poll_recording() was true; -1 if there is none.
+    [[nodiscard]] std::int64_t end_position() const noexcept { return end_position_; }
     /// nullopt before poll_replay() was true, and when the copy has been interrupted.
     [[nodiscard]] std::optional<std::int64_t> position() const {
         return recording_.append_position();

@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
+#include "tern/cluster/consensus/member_figures.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -27,11 +29,13 @@ struct RequestName {
 RequestName request_name(std::uint16_t template_id) {
     if (template_id == msg::BackupQuery::kId) return {"BACKUP", "BackupQuery"};
     if (template_id == msg::HeartbeatRequest::kId) return {"HEARTBEAT", "Heartbeat"};
+    if (template_id == MemberStatusRequest::kId) return {"STATUS", "MemberStatusRequest"};
     return {"STANDBY_SNAPSHOT", "StandbySnapshot"};
 }
 
-/// Carried by all but HeartbeatRequest.
+/// These two requests carry no version.
 std::int32_t version_of(const msg::HeartbeatRequest&) { return kClientProtocolVersion; }
+std::int32_t version_of(const MemberStatusRequest&) { return kClientProtocolVersion; }
 std::int32_t version_of(const auto& message) { return message.version; }
 
 /// Rows that recording.log could not be read again with are no snapshot.
@@ -106,6 +110,8 @@ bool BackupSessions::on_message(ConstBytes message, const client::Header& header
             return take<msg::HeartbeatRequest>(message, header);
         case msg::StandbySnapshot::kId:
             return take<msg::StandbySnapshot>(message, header);
+        case MemberStatusRequest::kId:
+            return take<MemberStatusRequest>(message, header);
         case msg::ChallengeResponse::kId:
             on_challenge_response(message, header);
             return true;
@@ -120,7 +126,7 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     const bool is_serving = !core_.is_electing() && (core_.state() == ModuleState::active ||
                                                      core_.state() == ModuleState::suspended ||
                                                      core_.state() == ModuleState::snapshot);
-    if (!is_serving) return true;
+    if (!is_serving && Message::kId != MemberStatusRequest::kId) return true;
     const auto name = request_name(Message::kId.id);
     const auto decoded = wire::decode<Message>(message);
     if (!decoded) {
@@ -268,7 +274,7 @@ bool BackupSessions::advance(Request& request, const ClusterNow& now, bool may_s
     if (is_late && !session.response.is_pending()) return true;
     if (!is_connected) return false;
     if (session.state == State::rejected) return tell_rejection(request);
-    if (!may_serve) return false;
+    if (!may_serve && request.template_id != MemberStatusRequest::kId) return false;
     if (session.state == State::connecting) session.state = State::connected;
     authenticate(request, now);
     return session.state == State::authenticated && answer(request, now);
@@ -313,7 +319,9 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
         reject(request, msg::EventCode::error, "Not configured to accept StandbySnapshot");
         return false;
     }
-    if (!core_.ctx.authorisation_service(request.template_id, {}, session.encoded_principal)) {
+    const bool is_status = request.template_id == MemberStatusRequest::kId;
+    const auto action = is_status ? msg::BackupQuery::kId.id : request.template_id;
+    if (!core_.ctx.authorisation_service(action, {}, session.encoded_principal)) {
         reject(request, msg::EventCode::authentication_rejected,
                fmt::format("Not authorised for {}", request_name(request.template_id).refusal));
         return false;
@@ -321,6 +329,11 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
     if (is_notice) {
         notices_.add(std::move(request.rows), now.monotonic_ns);
         return true;
+    }
+    if (is_status) {
+        return egress_.status_response(*session.connected_response(),
+                                       {session.correlation_id, figures_of(core_), label_commit(),
+                                        encode_cluster_members(core_.members)});
     }
     if (request.template_id == msg::BackupQuery::kId) return answer_query(request);
     return egress_.heartbeat_response(*session.connected_response(),

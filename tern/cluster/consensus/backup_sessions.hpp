@@ -7,6 +7,9 @@
 //   HeartbeatRequest  "I am here"
 //   StandbySnapshot   a standby has a snapshot for this member (standby_notices.hpp)
 //
+// `tern status` asks in the same way, also on the ingress stream. It needs the permission for a
+// BackupQuery, and is answered in every state.
+//
 // What cannot be answered now is tried again on the next tick, until the session's time-out: a log
 // without a leadership term yet, for example. Requests that come during an election are dropped, as
 // upstream does; who asks asks again. Bounded: kMaxSessions at a time, more are dropped and told.

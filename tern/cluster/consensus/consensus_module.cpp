@@ -16,6 +16,7 @@
 #include "tern/cluster/consensus/lifecycle/module_connection.hpp"
 #include "tern/cluster/consensus/member_messages.hpp"
 #include "tern/cluster/consensus/member_startup.hpp"
+#include "tern/cluster/consensus/membership/configuration_exchange.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/node_requests.hpp"
 #include "tern/cluster/consensus/peers/status_exchange.hpp"
@@ -56,6 +57,7 @@ class ConsensusModule::Impl {
     void save_committed_position();
     [[nodiscard]] std::optional<StatusExchange::OwnLog> own_log() const;
     [[nodiscard]] RecoveryStage recovery_stage() const;
+    void publish_standing();
     int follow();
     int begin_election();
     void start_election(std::optional<RecoveryPlan> plan, std::int32_t closed_leader_id);
@@ -68,8 +70,11 @@ class ConsensusModule::Impl {
     ModuleCore core_;
     std::string name_ = core_.ctx.name();
     Phase phase_ = Phase::starting;
-    ServiceMessages service_messages_{core_};
-    Ingress ingress_{core_};
+    ServiceMessages service_messages_{
+        core_, [this](const auto& request) { configurations_.on_tool_request(request); }};
+    Ingress ingress_{core_, [this](ConstBytes request, const client::Header& header) {
+                         backups_.on_message(request, header);
+                     }};
     TerminationDuty termination_{core_};
     Snapshotting snapshotting_{core_, termination_};
     LogReader reader_{core_};
@@ -83,6 +88,7 @@ class ConsensusModule::Impl {
     std::unique_ptr<Election> election_;
 
     MemberMessages member_messages_{core_, catchups_, termination_, election_, follower_};
+    ConfigurationExchange configurations_{core_, election_, leader_};
     DataIntegrity integrity_{core_, termination_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
     Retention retention_{core_, integrity_.scrubber()};
@@ -105,7 +111,8 @@ class ConsensusModule::Impl {
 ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
     const auto on_member_message = [this](ConstBytes message, const client::Header& header) {
         if (backups_.on_message(message, header) || core_.is_single_member()) return;
-        if (!exchange_.on_message(message)) member_messages_.on_message(message);
+        if (exchange_.on_message(message) || configurations_.on_message(message)) return;
+        member_messages_.on_message(message);
     };
     const auto on_signal = [this](const archive::RecordingSignal& signal) {
         if (election_ != nullptr) election_->on_recording_signal(signal);
@@ -118,9 +125,12 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
 int ConsensusModule::Impl::recover() {
     service_messages_.poll(connection_.control());
     core_.links->poll_connect(core_.now_ns());
-    const int work = core_.is_single_member() ? 0 : core_.links->poll() + exchange_.poll();
+    const int work = core_.is_single_member()
+                         ? 0
+                         : core_.links->poll() + configurations_.poll() + exchange_.poll();
     report_each_second();
-    core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
+    publish_standing();
+    backups_.process(core_.now(), false);
     if (!requests_.poll_start()) return work;
     if (!startup_) startup_.emplace(core_, cleanup_, integrity_.scrubber());
     if (!startup_->poll()) return work + (integrity_.scrubber().has_just_read() ? 1 : 0);
@@ -194,7 +204,8 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
 /// A member with damaged data replaces it at its next start, once the others can do without it.
 std::string ConsensusModule::Impl::prepare_restart(const std::exception& error) {
     std::string reason = error.what();
-    const bool has_copy = !core_.is_single_member() && !core_.standing.state().accepts_loss;
+    const bool has_copy =
+        core_.standing.peers().other_voter_count() > 0 && !core_.standing.state().accepts_loss;
     if (dynamic_cast<const DamagedData*>(&error) != nullptr && has_copy &&
         !planted(Fault::damage_not_repaired)) {
         try {
@@ -223,7 +234,7 @@ int ConsensusModule::Impl::run() {
     }
     if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
     exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
-    work += exchange_.poll() + integrity_.poll();
+    work += configurations_.poll() + exchange_.poll() + integrity_.poll();
     work += begin_election();
     work += service_messages_.poll(connection_.control());
     work += snapshotting_.poll();
@@ -264,13 +275,15 @@ int ConsensusModule::Impl::slow_tick() {
     } else if (election_ == nullptr) {
         cleanup_.poll();
     }
-    core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
+    publish_standing();
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);
     const bool is_serving = election_ == nullptr && core_.state() == ModuleState::active;
     work += backups_.process(now, is_serving);
     if (is_serving) work += requests_.poll();
-    if (election_ == nullptr && core_.standing.is_voter() && !integrity_.has_damage()) {
+    // A member that lags may need old data to reach the final position of a shutdown.
+    if (election_ == nullptr && core_.standing.is_voter() && !integrity_.has_damage() &&
+        !termination_.is_pending()) {
         work += retention_.poll();
     }
     if (election_ == nullptr) {
@@ -326,6 +339,12 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
     if (!standing.is_voter()) return RecoveryStage::catching_up;
     if (integrity_.has_damage()) return RecoveryStage::damaged;
     return standing.is_unrecognised() ? RecoveryStage::unrecognised : RecoveryStage::voter;
+}
+
+void ConsensusModule::Impl::publish_standing() {
+    core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
+    core_.counters.set(ModuleCounter::voters, std::ssize(core_.voters()));
+    core_.counters.set(ModuleCounter::is_learner, core_.is_learner() ? 1 : 0);
 }
 
 // --- what happens to a running module
@@ -425,6 +444,7 @@ void ConsensusModule::Impl::close() {
     election_.reset();
     startup_.reset();
     integrity_.scrubber().pause();
+    retention_.cancel();
     requests_.cancel();
     snapshotting_.cancel();
     core_.leader_log.reset();
@@ -471,7 +491,10 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
         .is_voter = core_.standing.is_voter(),
         .has_damage = integrity_.has_damage(),
         .scrub_passes = integrity_.scrubber().passes(),
-        .identity = {identity.high, identity.low}};
+        .identity = {identity.high, identity.low},
+        .is_learner = core_.is_learner(),
+        .voter_count = core_.voters().size(),
+        .membership_version = core_.standing.configuration().id.version.value()};
 }
 
 void ConsensusModule::Impl::check_invariants() {

@@ -55,6 +55,9 @@ struct ConsensusModuleStatus {
     bool has_damage = false;  ///< It has found damage, and has not yet replaced its data.
     std::int64_t scrub_passes = 0;
     std::array<std::uint64_t, 2> identity{};  ///< the cluster's; zeros if it has none
+    bool is_learner = false;
+    std::size_t voter_count = 0;
+    std::int64_t membership_version = 0;  ///< 0 until the level is raised
 };
 
 class ConsensusModule final : public Agent {

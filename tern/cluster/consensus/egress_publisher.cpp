@@ -20,6 +20,11 @@ bool EgressPublisher::session_event(client::Publication& to, msg::SessionEvent e
     return send(to, event);
 }
 
+bool EgressPublisher::status_response(client::Publication& to,
+                                      const MemberStatusResponse& response) {
+    return send(to, response);
+}
+
 bool EgressPublisher::new_leader_event(client::Publication& to, std::int64_t leadership_term_id,
                                        std::int64_t session_id, std::int32_t leader_member_id,
                                        std::string_view ingress_endpoints) {

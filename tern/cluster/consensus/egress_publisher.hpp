@@ -11,6 +11,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/client/publication.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/status_messages.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
@@ -33,6 +34,7 @@ class EgressPublisher {
     bool backup_response(client::Publication& to, const wire::cluster::BackupResponse& response);
     bool heartbeat_response(client::Publication& to,
                             const wire::cluster::HeartbeatResponse& response);
+    bool status_response(client::Publication& to, const MemberStatusResponse& response);
 
   private:
     template <typename Message>

@@ -51,7 +51,9 @@ int Follower::report(rules::Term term, rules::Position position, std::uint8_t fl
     if (leader == nullptr) return 0;
     if (core_.state() == ModuleState::snapshot) flags |= append_flags::kBusy;
     const auto now_ns = core_.now_ns();
-    const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns;
+    const auto configuration = core_.standing.configuration().id;
+    const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns ||
+                        configuration != reported_configuration_;
     if (position <= reported_position_ && flags == reported_flags_ && !is_due) return 0;
     const bool is_sent = core_.send(
         *leader,
@@ -62,6 +64,7 @@ int Follower::report(rules::Term term, rules::Position position, std::uint8_t fl
     if (!is_sent) return 0;
     reported_position_ = position;
     reported_flags_ = flags;
+    reported_configuration_ = configuration;
     reported_ns_ = now_ns;
     return 1;
 }

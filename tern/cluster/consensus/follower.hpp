@@ -52,6 +52,7 @@ class Follower final : public CommitSource {
     rules::Position reported_position_{kNullPosition};
     std::int64_t reported_ns_ = 0;
     std::uint8_t reported_flags_ = 0;
+    rules::ConfigurationId reported_configuration_;
     std::optional<std::int64_t> log_inactive_since_ns_;
 };
 

@@ -25,8 +25,11 @@ std::int64_t image_of(const client::Header& header) {
 
 }  // namespace
 
-Ingress::Ingress(ModuleCore& core)
-    : core_(core), network_assembler_(Handler{this}), ipc_assembler_(Handler{this}) {}
+Ingress::Ingress(ModuleCore& core, client::FragmentHandler on_status_request)
+    : core_(core),
+      on_status_request_(std::move(on_status_request)),
+      network_assembler_(Handler{this}),
+      ipc_assembler_(Handler{this}) {}
 
 void Ingress::connect() {
     const auto& ctx = core_.ctx;
@@ -144,6 +147,9 @@ ControlledAction Ingress::on_message(ConstBytes message, const client::Header& h
             break;
         case msg::ChallengeResponse::kId:
             on_challenge_response(message, header);
+            break;
+        case MemberStatusRequest::kId:
+            on_status_request_(message, header);
             break;
         case msg::AdminRequest::kId:
             on_admin_request(message, header);

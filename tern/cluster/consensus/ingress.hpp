@@ -34,7 +34,7 @@ class Ingress {
     static constexpr std::int64_t kClosingPortDelayNs = kNanosPerMilli;
     static constexpr std::int64_t kMaxRetryDelayNs = 5 * kNanosPerSecond;
 
-    explicit Ingress(ModuleCore& core);
+    Ingress(ModuleCore& core, client::FragmentHandler on_status_request);
     Ingress(const Ingress&) = delete;
     Ingress& operator=(const Ingress&) = delete;
 
@@ -93,6 +93,7 @@ class Ingress {
     [[nodiscard]] const Arrival& arrival();
 
     ModuleCore& core_;
+    client::FragmentHandler on_status_request_;
     std::optional<Arrival> arrival_;  // empty until it is asked for
     Entrance network_;
     Entrance ipc_;

@@ -21,11 +21,13 @@ constexpr std::int64_t kSessionCheckIntervalNs = 10'000'000;
 int Leader::work() {
     if (is_log_lost()) return on_log_lost();
     int work = 0;
-    if (core_.state() == ModuleState::active && !is_aborting_ && !transfer_.is_handing_over())
+    if (core_.state() == ModuleState::active && !is_aborting_ && !transfer_.is_handing_over() &&
+        !changes_.is_pausing())
         work = append();
     if (core_.state() == ModuleState::terminating) work = termination_.work();
     work += core_.update_leader_position();
     if (transfer_.is_handing_over()) transfer_.poll();
+    if (changes_.is_pausing()) changes_.poll();
     return work;
 }
 
@@ -114,7 +116,7 @@ void Leader::check_quorum(std::int64_t now_ns) {
     const bool is_stalled = stall_.is_stalled({.now_ns = now_ns,
                                                .quorum_position = recorded_by_quorum.value(),
                                                .log_position = log_position.value()},
-                                              core_.members);
+                                              core_.voters());
     const bool needs_quorum = core_.may_apply() || core_.commit_position() < log_position;
     if (core_.is_single_member() || !needs_quorum || core_.is_in_snapshot_grace()) return;
     if (!core_.has_quorum()) {
@@ -131,7 +133,7 @@ void Leader::check_quorum(std::int64_t now_ns) {
 /// Who cannot be reached by clients lets somebody else lead.
 void Leader::check_ingress(std::int64_t now_ns) {
     const auto patience_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    if (core_.is_single_member() || ingress_.is_connected() ||
+    if (core_.voters().size() == 1 || ingress_.is_connected() ||
         core_.state() != ModuleState::active) {
         deaf_since_ns_.reset();
     } else if (!deaf_since_ns_) {

@@ -10,6 +10,7 @@
 
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/leadership_transfer.hpp"
+#include "tern/cluster/consensus/membership/membership_changes.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/retention/snapshot_schedule.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
@@ -30,6 +31,9 @@ class Leader {
     int slow_tick(const ClusterNow& now);
     /// The member that this leader is about to hand over to, or -1.
     [[nodiscard]] std::int32_t successor_id() const { return transfer_.announced_id(); }
+    [[nodiscard]] ChangeAnswer on_request(const ChangeRequest& request) {
+        return changes_.on_request(request);
+    }
 
   private:
     int append();
@@ -50,6 +54,7 @@ class Leader {
     SnapshotSchedule schedule_{core_.ctx.snapshot_log_length, core_.ctx.snapshot_interval_ns};
     bool was_in_snapshot_ = false;  // at the last slow tick
     LeadershipTransfer transfer_{core_};
+    MembershipChanges changes_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
     std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription

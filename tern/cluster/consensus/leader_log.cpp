@@ -2,6 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <ranges>
+
 #include "tern/base/error.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -15,10 +18,23 @@ LeaderLog::LeaderLog(client::Aeron& aeron, std::int32_t stream_id, const LeaderL
     tagged.channel_tag = channel_tag_ = aeron.next_correlation_id();
     publication_.begin(aeron, aeron.async_add_exclusive_publication(
                                   leader_publication_channel(tagged), stream_id));
+    set_followers(followers);
+}
+
+void LeaderLog::set_followers(const std::vector<std::string>& followers) {
     if (!is_log_mdc(log_channel_)) return;
+    for (auto entry = destinations_.begin(); entry != destinations_.end();) {
+        if (std::ranges::count(followers, entry->first) > 0) {
+            ++entry;
+            continue;
+        }
+        if (auto* publication = publication_.get()) entry->second.remove(*publication);
+        entry = destinations_.erase(entry);
+    }
     const auto channel = wire::ChannelUri::parse(log_channel_);
     for (const auto& endpoint : followers) {
-        destinations_.emplace_back(channel.destination(endpoint).to_string());
+        if (std::ranges::count(destinations_ | std::views::keys, endpoint) > 0) continue;
+        destinations_.emplace_back(endpoint, channel.destination(endpoint).to_string());
     }
 }
 
@@ -38,7 +54,7 @@ bool LeaderLog::poll() {
 void LeaderLog::poll_destinations(std::int64_t now_ns, ModuleErrors& errors) {
     auto* publication = publication_.get();
     if (publication == nullptr) return;
-    for (auto& destination : destinations_) {
+    for (auto& destination : destinations_ | std::views::values) {
         destination.poll(aeron_, *publication, now_ns, errors);
     }
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tern/client/aeron.hpp"
@@ -21,6 +22,9 @@ class LeaderLog {
     /// `spec` without tags, which are drawn here. `followers`: log endpoints of the other members.
     LeaderLog(client::Aeron& aeron, std::int32_t stream_id, const LeaderLogChannel& spec,
               const std::vector<std::string>& followers);
+
+    /// Adds and removes destinations, so that these are the only ones.
+    void set_followers(const std::vector<std::string>& followers);
 
     /// Throws Error when the driver placed it elsewhere than at spec.position.
     [[nodiscard]] bool poll();
@@ -43,7 +47,8 @@ class LeaderLog {
     std::int64_t channel_tag_;
     std::int64_t position_;
     client::AsyncResource<client::ExclusivePublication> publication_;
-    std::vector<LogDestination<client::ExclusivePublication>> destinations_;
+    std::vector<std::pair<std::string, LogDestination<client::ExclusivePublication>>>
+        destinations_;  // with their endpoints
     std::string recording_channel_;
 };
 

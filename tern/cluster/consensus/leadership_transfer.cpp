@@ -12,18 +12,20 @@ void LeadershipTransfer::poll() {
         if (id != -1) begin(id);
         if (step_ == Step::idle) return;
     }
+    const auto* target = find_member(core_.members, target_id_);
+    if (target == nullptr || target->is_learner) return give_up("it is not a voter");
     const auto elapsed_ns = core_.now_ns() - step_begin_ns_;
     if (step_ == Step::await_target) {
-        if (is_target_ready()) return enter(Step::hand_over);
+        if (is_ready(*target)) return enter(Step::hand_over);
         if (elapsed_ns < core_.ctx.leader_heartbeat_timeout_ns) return;
         return give_up(core_.state() == ModuleState::active
                            ? "it is not a voter that keeps up with the log, or it runs Aeron or an "
                              "earlier release"
                            : "the cluster is suspended, taking a snapshot or stopping");
     }
-    if (can_close_log()) {
-        core_.elections.on_successor(target_->id, core_.now_ns());
-        const auto reason = fmt::format("handing the leadership over to member {}", target_->id);
+    if (can_close_log(*target)) {
+        core_.elections.on_successor(target_id_, core_.now_ns());
+        const auto reason = fmt::format("handing the leadership over to member {}", target_id_);
         core_.notify(reason);
         core_.enter_election(reason, core_.ctx.member_id);
     } else if (elapsed_ns >= core_.ctx.election_timeout_ns) {
@@ -34,33 +36,33 @@ void LeadershipTransfer::poll() {
 void LeadershipTransfer::begin(std::int64_t id) {
     const auto found = std::ranges::find(core_.members, id, &ClusterMember::id);
     if (found == core_.members.end() || id == core_.ctx.member_id) return reset();
-    target_ = &*found;
+    target_id_ = found->id;
     if (core_.ctx.appointed_leader_id != -1) {
         return give_up("aeron.cluster.appointed.leader.id is set");
     }
     enter(Step::await_target);
 }
 
-bool LeadershipTransfer::is_target_ready() const {
-    const auto& status = core_.standing.peers().find(target_->id)->status;
-    const auto lag = core_.published_position().value() - target_->progress.match().value();
+bool LeadershipTransfer::is_ready(const ClusterMember& target) const {
+    const auto& status = core_.standing.peers().find(target_id_)->status;
+    const auto lag = core_.published_position().value() - target.progress.match().value();
     return core_.state() == ModuleState::active && status && status->asked_ns >= step_begin_ns_ &&
            status->testimony.standing == rules::Standing::voter &&
            status->testimony.office == rules::Office::follower &&
-           !status->has(status_flags::kDamaged) && !target_->is_busy &&
+           !status->has(status_flags::kDamaged) && !target.is_busy &&
            lag <= near_live_window(core_.leader_log->publication()->term_buffer_length());
 }
 
 /// A reply to a later query shows that its sender has heard the successor's name. A member that has
 /// not replied for two heartbeat intervals is not waited for.
-bool LeadershipTransfer::can_close_log() const {
+bool LeadershipTransfer::can_close_log(const ClusterMember& target) const {
     const auto end = core_.published_position();
     const auto fresh_ns = core_.now_ns() - 2 * core_.ctx.leader_heartbeat_interval_ns;
     const auto is_uninformed = [&](const Peer& peer) {
         return peer.status && peer.status->asked_ns < step_begin_ns_ &&
-               (peer.id == target_->id || peer.status->asked_ns >= fresh_ns);
+               (peer.id == target_id_ || peer.status->asked_ns >= fresh_ns);
     };
-    return core_.commit_position() >= end && target_->progress.match() >= end &&
+    return core_.commit_position() >= end && target.progress.match() >= end &&
            std::ranges::none_of(core_.standing.peers().all(), is_uninformed);
 }
 
@@ -71,7 +73,7 @@ void LeadershipTransfer::enter(Step step) {
 
 void LeadershipTransfer::give_up(const std::string& reason) {
     core_.errors.event(fmt::format("the leadership was not transferred to member {}, because {}",
-                                   target_->id, reason));
+                                   target_id_, reason));
     reset();
 }
 

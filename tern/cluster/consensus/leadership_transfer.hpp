@@ -25,21 +25,21 @@ class LeadershipTransfer {
     void poll();
     /// The leader appends nothing in this time.
     [[nodiscard]] bool is_handing_over() const { return step_ == Step::hand_over; }
-    [[nodiscard]] std::int32_t announced_id() const { return is_handing_over() ? target_->id : -1; }
+    [[nodiscard]] std::int32_t announced_id() const { return is_handing_over() ? target_id_ : -1; }
 
   private:
     enum class Step : std::uint8_t { idle, await_target, hand_over };
 
     void begin(std::int64_t id);
-    [[nodiscard]] bool is_target_ready() const;
-    [[nodiscard]] bool can_close_log() const;
+    [[nodiscard]] bool is_ready(const ClusterMember& target) const;
+    [[nodiscard]] bool can_close_log(const ClusterMember& target) const;
     void enter(Step step);
     void give_up(const std::string& reason);
     void reset();
 
     ModuleCore& core_;
     Step step_ = Step::idle;
-    const ClusterMember* target_ = nullptr;
+    std::int32_t target_id_ = -1;
     std::int64_t step_begin_ns_ = 0;
 };
 

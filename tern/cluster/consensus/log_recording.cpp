@@ -18,6 +18,15 @@ void LogRecording::begin(Spec spec) {
                                                   spec_.stream_id, spec_.source, true);
 }
 
+bool LogRecording::settle() {
+    if (request_id_ == -1) return true;
+    const auto outcome = archive_.take_outcome(request_id_);
+    if (!outcome) return false;
+    request_id_ = -1;
+    if (outcome->ok()) subscription_id_ = outcome->relevant_id;
+    return true;
+}
+
 bool LogRecording::poll() {
     if (request_id_ != -1) {
         const auto outcome = archive_.take_outcome(request_id_);

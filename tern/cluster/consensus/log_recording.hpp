@@ -33,6 +33,9 @@ class LogRecording {
         std::int64_t position = 0;
     };
     void begin(Spec spec);
+    /// True once the archive has answered, so that what it has started can be stopped. A refusal
+    /// is dropped.
+    [[nodiscard]] bool settle();
     /// Throws Error when the recording has ended before its counter was seen.
     [[nodiscard]] bool poll();
     /// The archive's signal; whose it is may not be known yet.

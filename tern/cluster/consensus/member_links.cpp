@@ -13,28 +13,63 @@ namespace tern::cluster {
 
 MemberLinks::MemberLinks(client::Aeron& aeron, const ConsensusModuleContext& context,
                          const ClusterMembers& members, std::size_t own_index, ModuleErrors& errors,
-                         const ClusterIdentity& identity, client::FragmentHandler on_message)
+                         const MemberState& state, client::FragmentHandler on_message)
     : aeron_(aeron),
       ctx_(context),
       errors_(errors),
-      identity_(identity),
+      state_(state),
+      own_endpoint_(members[own_index].endpoints.consensus),
       delay_(1'000'000, members.size() > 1 ? 100'000'000 : 30'000'000'000),
       assembler_(std::move(on_message)) {
-    const auto& own = members[own_index];
     auto channel = wire::ChannelUri::parse(ctx_.consensus_channel);
-    own_channel_ =
-        channel.put_if_absent(wire::uri_key::kEndpoint, own.endpoints.consensus).to_string();
+    own_channel_ = channel.put_if_absent(wire::uri_key::kEndpoint, own_endpoint_).to_string();
+    set_members(members);
+}
+
+std::string MemberLinks::channel_to(const ClusterMember& member) const {
+    return consensus_publication_channel(
+        ctx_.consensus_channel, member.endpoints.consensus,
+        ctx_.is_consensus_control_enabled ? own_endpoint_ : std::string());
+}
+
+void MemberLinks::set_members(const ClusterMembers& members) {
+    links_.remove_if([&](const Link& link) {
+        return link.expiry_ns || std::ranges::none_of(members, [&](const ClusterMember& member) {
+                   return member.id == link.member_id && channel_to(member) == link.channel;
+               });
+    });
     for (const auto& member : members) {
-        if (member.id == own.id) continue;
+        if (member.id == ctx_.member_id ||
+            std::ranges::count(links_, member.id, &Link::member_id) > 0)
+            continue;
         auto& link = links_.emplace_back();
         link.member_id = member.id;
-        link.channel = consensus_publication_channel(
-            ctx_.consensus_channel, member.endpoints.consensus,
-            ctx_.is_consensus_control_enabled ? own.endpoints.consensus : std::string());
+        link.channel = channel_to(member);
     }
 }
 
+void MemberLinks::reach_former_member(const ClusterMember& member, std::int64_t now_ns) {
+    const auto is_in_the_way = [&](const Link& link) {
+        return link.expiry_ns || link.member_id == member.id;
+    };
+    if (member.id == ctx_.member_id || std::ranges::any_of(links_, is_in_the_way)) return;
+    auto& link = links_.emplace_back();
+    link.member_id = member.id;
+    link.channel = channel_to(member);
+    link.expiry_ns = now_ns + ctx_.leader_heartbeat_timeout_ns;
+}
+
+void MemberLinks::append_stamp() {
+    const auto append = [&](const auto& stamp) {
+        scratch_.resize(scratch_.size() + sizeof stamp);
+        store(scratch_.data() + scratch_.size() - sizeof stamp, stamp);
+    };
+    if (!state_.configuration.id.is_set()) return append(Stamp{state_.identity});
+    append(ConfiguredStamp{state_.configuration.id, {state_.identity, ConfiguredStamp::kMagic}});
+}
+
 bool MemberLinks::poll_connect(std::int64_t now_ns) {
+    links_.remove_if([&](const Link& link) { return link.expiry_ns && now_ns >= *link.expiry_ns; });
     for (auto& link : links_) poll_connect(link, now_ns);
     if (subscription_.get() != nullptr) return true;
     if (subscription_.is_idle() && now_ns >= retry_ns_) {

@@ -10,8 +10,9 @@
 // Thread safety: none; the module's thread.
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
+#include <optional>
 #include <vector>
 
 #include "tern/base/retry_delay.hpp"
@@ -30,11 +31,17 @@ class MemberLinks {
     static constexpr int kAttempts = 3;
     static constexpr int kFragmentLimit = 10;
 
-    /// The arguments outlive this object. Every message is stamped with `identity`. `on_message`
+    /// The arguments outlive this object. Every message is stamped from `state`. `on_message`
     /// gets whole messages out of poll().
     MemberLinks(client::Aeron& aeron, const ConsensusModuleContext& context,
                 const ClusterMembers& members, std::size_t own_index, ModuleErrors& errors,
-                const ClusterIdentity& identity, client::FragmentHandler on_message);
+                const MemberState& state, client::FragmentHandler on_message);
+
+    /// Opens and closes links, so that there is one to each other member.
+    void set_members(const ClusterMembers& members);
+    /// Opens a link to a process that is no longer a member, so that send() can tell it so. There
+    /// is one such link at most, and it closes after a heartbeat timeout.
+    void reach_former_member(const ClusterMember& member, std::int64_t now_ns);
 
     /// Adds what is not there yet; true when this member can be told something, or is alone. Throws
     /// Error when it never will.
@@ -51,7 +58,9 @@ class MemberLinks {
     template <typename Message>
     void broadcast(const Message& message) {
         encode(message);
-        for (const auto& link : links_) offer(link);
+        for (const auto& link : links_) {
+            if (!link.expiry_ns) offer(link);
+        }
     }
 
   private:
@@ -61,14 +70,17 @@ class MemberLinks {
         client::AsyncResource<client::ExclusivePublication> publication{};
         RetryDelay delay{1'000'000, 1'000'000'000};
         std::int64_t retry_ns = INT64_MIN;
+        std::optional<std::int64_t> expiry_ns{};  // set for a former member
     };
 
     template <typename Message>
     void encode(const Message& message) {
-        scratch_.resize(wire::encoded_length(message) + sizeof(Stamp));
-        const auto length = wire::encode(scratch_, message);
-        store(scratch_.data() + length, Stamp{identity_});
+        scratch_.resize(wire::encoded_length(message));
+        (void)wire::encode(scratch_, message);
+        append_stamp();
     }
+    void append_stamp();
+    [[nodiscard]] std::string channel_to(const ClusterMember& member) const;
     bool offer(std::int32_t member_id) const;
     bool offer(const Link& link) const;
     void poll_connect(Link& link, std::int64_t now_ns);
@@ -76,8 +88,9 @@ class MemberLinks {
     client::Aeron& aeron_;
     const ConsensusModuleContext& ctx_;
     ModuleErrors& errors_;
-    const ClusterIdentity& identity_;
-    std::deque<Link> links_;  // they do not move
+    const MemberState& state_;
+    std::string own_endpoint_;
+    std::list<Link> links_;  // they do not move
     std::string own_channel_;
     client::AsyncResource<client::Subscription> subscription_;
     RetryDelay delay_;

@@ -45,7 +45,11 @@ void MemberMessages::decode_and_handle(ConstBytes bytes) {
         }
         if (core_.state() == ModuleState::init) return;  // The member is still starting.
         core_.events.on_message(*message);
-        handle(*message);
+        if constexpr (requires { handle(*message, rules::ConfigurationId{}); }) {
+            handle(*message, read_configuration_id(bytes));
+        } else {
+            handle(*message);
+        }
     } else {
         core_.errors.event(fmt::format("message templateId={} from a member is malformed: {}",
                                        Message::kId.id, wire::to_string(message.error())));
@@ -116,12 +120,14 @@ void MemberMessages::join_search(const ClusterMember& searching) {
     const auto silence_ns = follower_->leader_silence_ns();
     const bool is_silent = silence_ns > kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns;
     const bool is_at_work = core_.may_apply() && !termination_.is_pending();
-    if (!is_at_work || !is_silent || searching.id == core_.leader_id()) return;
+    if (!is_at_work || !is_silent || searching.id == core_.leader_id() || searching.is_learner)
+        return;
     core_.enter_election(fmt::format(
         "the leader is silent, and member {} has also started an election", searching.id));
 }
 
-void MemberMessages::handle(const msg::RequestVote& message) {
+void MemberMessages::handle(const msg::RequestVote& message, rules::ConfigurationId configuration) {
+    if (!rules::is_counted(configuration, core_.standing.configuration().id)) return;
     auto* candidate = find_member(core_.members, message.candidate_member_id);
     if (candidate == nullptr || candidate->id == core_.ctx.member_id) return;
     if (election_ != nullptr) return election_->on_request_vote(*candidate, message);
@@ -164,12 +170,13 @@ void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
     }
 }
 
-void MemberMessages::handle(const msg::AppendPosition& message) {
+void MemberMessages::handle(const msg::AppendPosition& message,
+                            rules::ConfigurationId configuration) {
     auto* follower = find_member(core_.members, message.follower_member_id);
     if (follower == nullptr || core_.role() != Role::leader) return;
     const auto own_term = core_.own_member().leadership_term_id;
     if (message.leadership_term_id > own_term) return;
-    core_.on_append_position(*follower, message);
+    core_.on_append_position(*follower, message, configuration);
     catchups_.on_append_position(*follower, message);
 }
 

@@ -36,10 +36,10 @@ class MemberMessages {
     template <typename Message>
     void decode_and_handle(ConstBytes bytes);
     void handle(const wire::cluster::CanvassPosition& message);
-    void handle(const wire::cluster::RequestVote& message);
+    void handle(const wire::cluster::RequestVote& message, rules::ConfigurationId configuration);
     void handle(const wire::cluster::Vote& message);
     void handle(const wire::cluster::NewLeadershipTerm& message);
-    void handle(const wire::cluster::AppendPosition& message);
+    void handle(const wire::cluster::AppendPosition& message, rules::ConfigurationId configuration);
     void handle(const wire::cluster::CommitPosition& message);
     void handle(const wire::cluster::CatchupPosition& message);
     void handle(const wire::cluster::StopCatchup& message);

@@ -75,7 +75,9 @@ void MemberStartup::await_copy() {
         return peer.identity == standing.state().identity && peer.testimony.has_data &&
                peer.testimony.standing != rules::Standing::lost;
     });
-    if (copies >= std::min(peers.quorum(), peers.all().size()) || !standing.is_voter()) {
+    const bool has_copies =
+        copies > 0 && copies >= std::min(peers.quorum(), peers.other_voter_count());
+    if (has_copies || !standing.is_voter()) {
         standing.set_pending(PendingInstall::everything);
         if (is_log_missing_) {  // The archive may be somebody else's, so nothing in it is deleted.
             standing.set_disposable_recordings({});
@@ -181,10 +183,12 @@ std::string MemberStartup::reason_to_wait() const {
                              ? std::string()
                              : fmt::format(" No reply from member {}.", fmt::join(silent, " or "));
     const auto holds_data = [](const PeerStatus& peer) { return peer.testimony.has_data; };
-    if (!standing.has_data() && peers.count(holds_data) == 0) {
+    if (!standing.has_data() && peers.count(holds_data) == 0 &&
+        !standing.configuration().id.is_set()) {
         return fmt::format(
             "this member has no data, and is waiting for the others to start.{} To found a new "
-            "cluster with only a majority of its members, run `tern cluster-tool {} bootstrap`",
+            "cluster with only a majority of its members, run `tern cluster-tool {} bootstrap`. To "
+            "join a running cluster, run `tern cluster-tool DIR add-member` on one of its members",
             missing, core_.files.directory());
     }
     if (standing.is_cluster_mixed()) {
@@ -196,7 +200,8 @@ std::string MemberStartup::reason_to_wait() const {
     const auto is_lost = [](const PeerStatus& peer) {
         return peer.testimony.standing == rules::Standing::lost;
     };
-    const bool is_own_lost = standing.state().standing == rules::Standing::lost;
+    const bool is_own_lost =
+        standing.state().standing == rules::Standing::lost && !core_.is_learner();
     if (peers.count(is_lost) + (is_own_lost ? 1U : 0U) >= peers.quorum()) {
         return "a majority of the members have lost their data, so acknowledged commands may be "
                "gone. To go on from the best remaining log, stop the member that has it and run "

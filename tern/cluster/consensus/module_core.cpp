@@ -22,6 +22,35 @@ void ModuleCore::save_committed_position() {
     standing.on_committed(committed->position, log_extent.start_time_ms(committed->position));
 }
 
+void ModuleCore::adopt(const Configuration& configuration, ClusterIdentity identity) {
+    const auto before = standing.configuration();
+    standing.store(configuration, identity);
+    if (configuration.member_list == before.member_list &&
+        configuration.voter_count == before.voter_count)
+        return;
+    if (!configuration.contains(ctx.member_id)) {
+        notify(
+            "this member has been removed from the cluster, and stops. Its directories can be "
+            "deleted");
+        throw AgentTermination("expected termination", true);
+    }
+    standing.use_configuration();
+    links->set_members(members);
+    if (leader_log) leader_log->set_followers(follower_log_endpoints());
+    if (!is_electing())
+        sessions.set_leadership(term().value(), leader_id(), encode_ingress_endpoints(members));
+    notify(fmt::format("the membership is now at version {} ({})", configuration.id.version,
+                       describe_members(members)));
+}
+
+std::vector<std::string> ModuleCore::follower_log_endpoints() const {
+    std::vector<std::string> endpoints;
+    for (const auto& member : members) {
+        if (member.id != ctx.member_id) endpoints.push_back(member.endpoints.log);
+    }
+    return endpoints;
+}
+
 void ModuleCore::enter_election(std::string reason, std::int32_t closed_leader_id) {
     if (is_electing() || election_cause_) return;
     election_cause_ = ElectionCause{std::move(reason), closed_leader_id};
@@ -62,9 +91,11 @@ int ModuleCore::update_leader_position() {
 }
 
 void ModuleCore::on_append_position(ClusterMember& follower,
-                                    const wire::cluster::AppendPosition& report) {
+                                    const wire::cluster::AppendPosition& report,
+                                    rules::ConfigurationId configuration) {
     follower.update_position(report.leadership_term_id, report.log_position, now_ns());
     follower.is_busy = (report.flags & append_flags::kBusy) != 0;
+    if (!rules::is_counted(configuration, standing.configuration().id)) return;
     const rules::Position position(report.log_position);
     // An Aeron member does not send the flag, so its term has to stand for it.
     const bool has_term_entry =

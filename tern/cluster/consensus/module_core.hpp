@@ -63,11 +63,18 @@ class ModuleCore : public ReplicaState {
     /// Writes that position to tern-state.dat.
     void save_committed_position();
 
+    /// Stores the configuration, and starts to use it. References to members become invalid unless
+    /// the list is the same. Throws AgentTermination if it no longer has this member.
+    void adopt(const Configuration& configuration, ClusterIdentity identity);
+    /// The log endpoints of all other members.
+    [[nodiscard]] std::vector<std::string> follower_log_endpoints() const;
+
     /// The election begins when the part of the module that is running has returned.
     void enter_election(std::string reason, std::int32_t closed_leader_id = -1);
     [[nodiscard]] std::optional<ElectionCause> take_election_cause() {
         return std::exchange(election_cause_, std::nullopt);
     }
+    [[nodiscard]] bool is_election_due() const { return election_cause_.has_value(); }
     void stand_aside() { elections.stand_aside(now_ns()); }
     /// To the event log.
     void tell_of_election(std::string_view reason) const;
@@ -87,7 +94,7 @@ class ModuleCore : public ReplicaState {
     /// already serve this leader's clients, so their sessions must be left alone.
     [[nodiscard]] bool has_quorum() const {
         return is_single_member() ||
-               has_active_quorum(members, now_ns(), ctx.leader_heartbeat_timeout_ns);
+               has_active_quorum(voters(), now_ns(), ctx.leader_heartbeat_timeout_ns);
     }
     /// Leader: takes over what the archive has recorded, and commits what a quorum has (CON-7.7).
     int update_leader_position();
@@ -100,11 +107,12 @@ class ModuleCore : public ReplicaState {
     /// Leader: how much of its log a quorum of active members has reported.
     [[nodiscard]] rules::Position quorum_position(std::int64_t now_ns) const {
         return rules::Position(
-            cluster::quorum_position(members, now_ns, ctx.leader_heartbeat_timeout_ns));
+            cluster::quorum_position(voters(), now_ns, ctx.leader_heartbeat_timeout_ns));
     }
     /// Leader: what a follower has reported; counts for the commit when it is of this term
-    /// (CON-4.3).
-    void on_append_position(ClusterMember& follower, const wire::cluster::AppendPosition& report);
+    /// (CON-4.3), and of this configuration.
+    void on_append_position(ClusterMember& follower, const wire::cluster::AppendPosition& report,
+                            rules::ConfigurationId configuration);
 
     /// What the archive has recorded of the log that this node leads or follows; nullopt while it
     /// does not.

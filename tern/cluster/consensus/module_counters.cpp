@@ -53,6 +53,8 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {commands, kCommandCountTypeId, "Cluster commands appended"},
         {retention, kRetentionTypeId, "Cluster retention state"},
         {successor, kSuccessorTypeId, "Cluster leadership transfer target"},
+        {voters, kVoterCountTypeId, "Cluster voter count"},
+        {is_learner, kLearnerTypeId, "Cluster member is a learner"},
     }};
 }
 

@@ -37,6 +37,8 @@ inline constexpr std::int32_t kDifferingMemberTypeId = 295;
 enum class RetentionState : std::uint8_t { off, bounded, growing };
 inline constexpr std::int32_t kRetentionTypeId = 296;
 inline constexpr std::int32_t kSuccessorTypeId = 297;
+inline constexpr std::int32_t kVoterCountTypeId = 298;
+inline constexpr std::int32_t kLearnerTypeId = 299;
 
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
@@ -63,8 +65,10 @@ enum class ModuleCounter : std::uint8_t {
     commands,                ///< Tern's own
     retention,               ///< Tern's own: a RetentionState
     successor,               ///< Tern's own: the member that an operator wants to lead, or -1
+    voters,                  ///< Tern's own
+    is_learner,              ///< Tern's own
 };
-inline constexpr std::size_t kModuleCounterCount = 23;
+inline constexpr std::size_t kModuleCounterCount = 25;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

@@ -1,12 +1,11 @@
 #include "tern/cluster/consensus/module_files.hpp"
 
-#include <ranges>
-
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/context.hpp"
 #include "tern/cluster/damaged_file.hpp"
 #include "tern/cluster/entry_checksum.hpp"
 #include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/tool/recording_log_rewrite.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/memory/component_files.hpp"
 
@@ -34,6 +33,11 @@ memory::ClusterMarkFields mark_fields(const ConsensusModuleContext& ctx,
             .services_cluster_directory = ctx.services_directory.empty()
                                               ? cluster_directory
                                               : platform.storage.absolute(ctx.services_directory)};
+}
+
+bool has_configuration(platform::Storage& storage, const std::string& directory) {
+    const MemberStateFile file(storage, directory);
+    return file.state() && file.state()->configuration.id.is_set();
 }
 
 }  // namespace
@@ -64,16 +68,23 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     places.keep_previous_errors(storage, *mark_file_, now_ms);
     places.write_link(storage, memory::kClusterMarkLinkName);
     error_log_.emplace(mark_file_->error_log());
+    has_peers_ = has_peers_ || has_configuration(storage, directory_);
     open_or_set_aside(kNodeStateFileName, [&] { node_state_.emplace(storage, directory_); });
+    has_peers_ = has_peers_ || node_state_->is_raised();
     if (!context.delete_directory_on_start) migrate_candidate_term();
     open_or_set_aside(kRecordingLogFileName, [&] {
         recording_log_.emplace(storage, directory_, RecordingLog::Open::create_or_read_write,
                                file_sync_level_);
     });
     if (!has_peers_) return;
+    prepare_for_peers();
+    if (!planted(Fault::damaged_term_end_trusted)) recording_log_->repair_term_ends();
+}
+
+void ModuleFiles::prepare_for_peers() {
     node_state_->keep_copy();
     recording_log_->add_checksums();
-    if (!planted(Fault::damaged_term_end_trusted)) recording_log_->repair_term_ends();
+    has_peers_ = true;
 }
 
 void ModuleFiles::open_or_set_aside(std::string_view name, const std::function<void()>& open) {
@@ -121,34 +132,8 @@ std::vector<std::int64_t> ModuleFiles::listed_recordings() const {
 }
 
 void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entries) {
-    constexpr std::int32_t kSyncWithMetadata = 2;
     auto& storage = platform_.storage;
-    const auto path = platform::join_path(directory_, kRecordingLogFileName);
-    const auto staging = path + ".new";
-    storage.remove_all(staging);
-    storage.create_directories(staging, platform::Visibility::shared);
-    RecordingLog next(storage, staging, RecordingLog::Open::create_or_read_write,
-                      kSyncWithMetadata);
-    for (const auto& entry : entries | std::views::reverse) {
-        if (entry.type == RecordingLogEntry::Type::term) {
-            next.append_term(entry.recording_id, entry.leadership_term_id,
-                             entry.term_base_log_position, entry.timestamp);
-        } else {
-            next.append_snapshot(entry.recording_id, entry.leadership_term_id,
-                                 entry.term_base_log_position, entry.log_position, entry.timestamp,
-                                 entry.service_id);
-        }
-    }
-    next.force();
-    next.close();
-    if (!recording_log_->entries().empty()) {
-        replace_whole_file(storage, directory_, path + ".replaced", read_whole_file(storage, path));
-    } else if (storage.exists(path + ".damaged")) {
-        storage.rename(path + ".damaged", path + ".replaced");
-    }
-    storage.rename(platform::join_path(staging, kRecordingLogFileName), path);
-    storage.sync_directory(directory_);
-    storage.remove_all(staging);
+    cluster::replace_recording_log(storage, directory_, entries);
     // If this throws, the member exits with the old object, which it no longer writes to.
     RecordingLog reopened(storage, directory_, RecordingLog::Open::create_or_read_write,
                           file_sync_level_);

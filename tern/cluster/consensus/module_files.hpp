@@ -34,6 +34,9 @@ class ModuleFiles {
     ModuleFiles& operator=(const ModuleFiles&) = delete;
 
     [[nodiscard]] const std::string& directory() const { return directory_; }
+    /// It also holds at level 1, where a member may get peers at any time.
+    [[nodiscard]] bool has_peers() const { return has_peers_; }
+    void prepare_for_peers();
     /// Only while open.
     [[nodiscard]] NodeStateFile& node_state() { return *node_state_; }
     [[nodiscard]] RecordingLog& recording_log() { return *recording_log_; }

@@ -23,6 +23,13 @@ ConsensusModuleContext validated(ConsensusModuleContext context) {
     return context;
 }
 
+/// A wrong list is refused before any file is created.
+ClusterMembers listed_members(const ConsensusModuleContext& ctx) {
+    auto members = parse_cluster_members(ctx.cluster_members);
+    (void)find_own_member(members, ctx.member_id, ctx.member_endpoints);
+    return members;
+}
+
 std::vector<PendingServiceMessageTracker> make_trackers(std::int32_t service_count) {
     std::vector<PendingServiceMessageTracker> trackers;
     trackers.reserve(static_cast<std::size_t>(service_count));
@@ -44,8 +51,7 @@ ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform ho
     : ctx(validated(std::move(context))),
       platform(host),
       events(ctx),
-      members(parse_cluster_members(ctx.cluster_members)),
-      own_index(find_own_member(members, ctx.member_id, ctx.member_endpoints)),
+      members(listed_members(ctx)),
       files(ctx, host, kFilePageSize, members.size() > 1),
       aeron(ctx.aeron),
       acks(ctx.service_count),
@@ -62,6 +68,17 @@ ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform ho
             damage + ". This member will replace its data with a copy from the other members",
             Severity::error);
     }
+}
+
+void ReplicaState::set_members(ClusterMembers next) {
+    for (auto& member : next) {
+        if (!lists_member(members, member)) continue;
+        const bool is_learner = member.is_learner;
+        member = *find_member(members, member.id);
+        member.is_learner = is_learner;
+    }
+    own_index_ = find_own_member(next, ctx.member_id, "");
+    members = std::move(next);
 }
 
 std::int64_t ReplicaState::cluster_time() const {

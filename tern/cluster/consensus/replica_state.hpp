@@ -7,9 +7,11 @@
 //
 // Thread safety: the module's thread.
 
+#include <algorithm>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -67,8 +69,7 @@ class ReplicaState {
     platform::Platform platform;
     ModuleErrors errors;
     ModuleEvents events;
-    ClusterMembers members;
-    const std::size_t own_index;
+    ClusterMembers members;  ///< The voters come first. Only set_members() changes the list.
     ModuleFiles files;
 
     std::shared_ptr<client::Aeron> aeron;  ///< null until connected
@@ -83,8 +84,16 @@ class ReplicaState {
     LogPublisher log_publisher;  ///< connected while this node leads
     SessionManager sessions;
 
-    [[nodiscard]] ClusterMember& own_member() { return members[own_index]; }
-    [[nodiscard]] bool is_single_member() const noexcept { return members.size() == 1; }
+    [[nodiscard]] std::size_t own_index() const { return own_index_; }
+    [[nodiscard]] ClusterMember& own_member() { return members[own_index_]; }
+    [[nodiscard]] bool is_learner() const { return members[own_index_].is_learner; }
+    [[nodiscard]] std::span<const ClusterMember> voters() const {
+        return {members.begin(), std::ranges::find(members, true, &ClusterMember::is_learner)};
+    }
+    /// It is alone, and holds no ballots. At level 1, even a lone member works like one of many.
+    [[nodiscard]] bool is_single_member() const noexcept { return !files.has_peers(); }
+    /// The list includes this member. What the others have reported is kept.
+    void set_members(ClusterMembers next);
     [[nodiscard]] std::int64_t now_ns() const { return platform.clock.nano_time(); }
     /// Cluster time, in ctx.time_unit.
     [[nodiscard]] std::int64_t cluster_time() const;
@@ -154,6 +163,7 @@ class ReplicaState {
     [[noreturn]] void terminate_unexpectedly(const std::string& reason);
 
   private:
+    std::size_t own_index_ = find_own_member(members, ctx.member_id, ctx.member_endpoints);
     ModuleState state_ = ModuleState::init;
     Role role_ = Role::follower;
     std::int32_t leader_id_ = -1;

@@ -10,10 +10,12 @@ namespace tern::cluster {
 namespace msg = wire::cluster;
 using client::ControlledAction;
 
-ServiceMessages::ServiceMessages(ReplicaState& core)
-    : core_(core), assembler_([this](ConstBytes message, const client::Header&) {
-          return on_message(message);
-      }) {}
+ServiceMessages::ServiceMessages(ReplicaState& core,
+                                 std::function<void(const ChangeRequest&)> on_change_request)
+    : core_(core),
+      on_change_request_(std::move(on_change_request)),
+      assembler_(
+          [this](ConstBytes message, const client::Header&) { return on_message(message); }) {}
 
 int ServiceMessages::poll(client::Subscription& control) {
     core_.set_control_drained(false);  // also when a message is refused
@@ -59,6 +61,9 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
             with.operator()<msg::ClusterMembersQuery>([&](const auto& m) {
                 on_members_query(m.correlation_id, wire::is_true(m.extended));
             });
+            break;
+        case ChangeRequest::kId:
+            with.operator()<ChangeRequest>(on_change_request_);
             break;
         case msg::ServiceAck::kId:
             with.operator()<msg::ServiceAck>([&](const auto& m) {

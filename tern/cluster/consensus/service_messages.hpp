@@ -7,6 +7,8 @@
 //
 // Thread safety: the module's thread.
 
+#include <functional>
+
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 
@@ -16,7 +18,8 @@ class ServiceMessages {
   public:
     static constexpr int kFragmentLimit = 25;
 
-    explicit ServiceMessages(ReplicaState& core);
+    ServiceMessages(ReplicaState& core,
+                    std::function<void(const ChangeRequest&)> on_change_request);
     ServiceMessages(const ServiceMessages&) = delete;
     ServiceMessages& operator=(const ServiceMessages&) = delete;
 
@@ -30,6 +33,7 @@ class ServiceMessages {
     void report_malformed(std::uint16_t template_id);
 
     ReplicaState& core_;
+    std::function<void(const ChangeRequest&)> on_change_request_;
     client::ControlledFragmentAssembler<> assembler_;
 };
 

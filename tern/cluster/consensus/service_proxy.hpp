@@ -11,6 +11,7 @@
 
 #include "tern/client/publication.hpp"
 #include "tern/cluster/cluster_member.hpp"
+#include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/wire/cluster_control_messages.hpp"
 
 namespace tern::cluster {
@@ -38,6 +39,9 @@ class ServiceProxy {
                                    std::int32_t leader_member_id,
                                    std::span<const ClusterMember> members,
                                    std::int64_t monotonic_ns, std::int64_t cluster_time_ns);
+
+    /// A reply that is not sent does no harm, because the tool repeats its request.
+    void change_reply(const ChangeReply& reply);
 
   private:
     template <typename Message>

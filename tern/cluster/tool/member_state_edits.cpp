@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/node_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 
 namespace tern::cluster {
@@ -19,11 +20,34 @@ ClusterIdentity accept_loss(platform::Platform platform, const std::string& dire
             directory));
     }
     MemberStateFile file(storage, directory);
-    const MemberState state{.identity = ClusterIdentity::generate(platform.random),
-                            .is_sealed = true,
-                            .accepts_loss = true};
+    MemberState state{.identity = ClusterIdentity::generate(platform.random),
+                      .is_sealed = true,
+                      .accepts_loss = true};
+    if (const auto before = file.state(); before && before->configuration.id.is_set()) {
+        auto members = before->configuration.members();
+        std::erase_if(members, [&](const auto& member) { return member.id != before->member_id; });
+        if (members.empty())
+            throw Error(fmt::format(
+                "{} belongs to a member that has been removed, and was not changed", directory));
+        members.front().is_learner = false;
+        state.member_id = before->member_id;
+        state.configuration = before->configuration.next(std::move(members));
+    } else if (storage.exists(platform::join_path(directory, kNodeStateFileName))) {
+        NodeStateFile(storage, directory)
+            .set_raised(false);  // Its configuration may have been lost.
+    }
     file.save(state);
     return state.identity;
+}
+
+/// If it is interrupted, the configuration remains, and the next start raises the level again.
+void lower_level(platform::Storage& storage, const std::string& directory) {
+    MemberStateFile file(storage, directory);
+    auto state = file.state().value_or(MemberState{});
+    if (!state.configuration.id.is_set()) return;
+    NodeStateFile(storage, directory).set_raised(false);
+    state.configuration = {};
+    file.save(state);
 }
 
 void mark_recovering(platform::Storage& storage, const std::string& directory) {

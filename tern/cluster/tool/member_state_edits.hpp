@@ -11,8 +11,13 @@
 namespace tern::cluster {
 
 /// Makes this member's log the log of a new cluster, which empty members may join without a quorum.
-/// Returns the new identity, which shuts out the members of the old cluster.
+/// Returns the new identity, which shuts out the members of the old cluster. At level 1, this
+/// member becomes the only one.
 ClusterIdentity accept_loss(platform::Platform platform, const std::string& directory);
+
+/// Returns the directory to level 0, at which Aeron and earlier releases accept it. The member then
+/// goes by its configured list again.
+void lower_level(platform::Storage& storage, const std::string& directory);
 
 /// The directory is an old copy, so its member must catch up before it votes.
 void mark_recovering(platform::Storage& storage, const std::string& directory);

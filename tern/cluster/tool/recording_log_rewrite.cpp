@@ -1,6 +1,7 @@
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <span>
 #include <vector>
 
@@ -71,6 +72,37 @@ void seed_recording_log_from_snapshot(platform::Storage& storage, const std::str
                                row.service_id);
     }
     seeded.force();
+}
+
+void replace_recording_log(platform::Storage& storage, const std::string& directory,
+                           std::span<const RecordingLogEntry> entries) {
+    constexpr std::int32_t kSyncWithMetadata = 2;
+    const auto path = platform::join_path(directory, kRecordingLogFileName);
+    const auto staging = path + ".new";
+    storage.remove_all(staging);
+    storage.create_directories(staging, platform::Visibility::shared);
+    RecordingLog next(storage, staging, RecordingLog::Open::create_or_read_write,
+                      kSyncWithMetadata);
+    for (const auto& entry : entries | std::views::reverse) {
+        if (entry.type == RecordingLogEntry::Type::term) {
+            next.append_term(entry.recording_id, entry.leadership_term_id,
+                             entry.term_base_log_position, entry.timestamp);
+        } else {
+            next.append_snapshot(entry.recording_id, entry.leadership_term_id,
+                                 entry.term_base_log_position, entry.log_position, entry.timestamp,
+                                 entry.service_id);
+        }
+    }
+    next.force();
+    next.close();
+    if (storage.exists(path) && storage.file_size(path) > 0) {
+        replace_whole_file(storage, directory, path + ".replaced", read_whole_file(storage, path));
+    } else if (storage.exists(path + ".damaged")) {
+        storage.rename(path + ".damaged", path + ".replaced");
+    }
+    storage.rename(platform::join_path(staging, kRecordingLogFileName), path);
+    storage.sync_directory(directory);
+    storage.remove_all(staging);
 }
 
 }  // namespace tern::cluster

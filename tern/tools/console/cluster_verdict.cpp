@@ -27,9 +27,9 @@ class VerdictRules {
         : roster_(roster),
           name_(std::move(name)),
           size_(roster.members.size()),
-          quorum_(cluster::quorum_threshold(size_)),
-          available_(roster.count({up, in_contact})),
-          running_(available_ + roster.count({not_ready, cut_off})),
+          quorum_(cluster::quorum_threshold(roster.voter_count())),
+          available_(roster.count_voters({up, in_contact})),
+          running_(roster.count_voters({up, in_contact, not_ready, cut_off})),
           unseen_(roster.count({in_contact, no_contact, unknown})) {}
 
     [[nodiscard]] ClusterVerdict decide() const {
@@ -82,6 +82,10 @@ class VerdictRules {
 
     [[nodiscard]] std::string quorum_rule() const {
         if (size_ == 1) return "The cluster has only one member.";
+        if (const auto voters = roster_.voter_count(); voters < size_) {
+            return fmt::format("A quorum is {} of the {} voters; learners do not count.", quorum_,
+                               voters);
+        }
         return fmt::format("A quorum is {} of the {} members.", quorum_, size_);
     }
 

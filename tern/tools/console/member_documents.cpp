@@ -82,6 +82,8 @@ ordered_json member_json(const std::string& directory, const memory::ClusterMark
             {"state", state_json<cluster::ModuleState>(own, type::kConsensusModuleState)},
             {"election", state_json<cluster::ElectionState>(own, type::kClusterElectionState)},
             {"recovering", is_recovering(own)},
+            {"learner", value_json(own, cluster::kLearnerTypeId) == 1},
+            {"voters", value_json(own, cluster::kVoterCountTypeId)},
             {"elections", value_json(own, type::kClusterElectionCount)},
             {"leadership_term_id", value_json(own, type::kClusterLeadershipTermId)},
             {"commit_position", value_json(own, type::kClusterCommitPosition)},

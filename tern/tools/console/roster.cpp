@@ -129,6 +129,32 @@ std::size_t Roster::count(std::initializer_list<Condition> conditions) const {
     }));
 }
 
+std::size_t Roster::voter_count() const {
+    std::int64_t reported = 0;
+    for (const RosterEntry& member : members) {
+        if (member.report && is_seen_running(*member.report))
+            reported = std::max(reported, member.report->voter_count);
+    }
+    if (leader) reported = leader->voter_count;
+    return reported > 0 ? std::min(members.size(), static_cast<std::size_t>(reported))
+                        : members.size();
+}
+
+std::size_t Roster::count_voters(std::initializer_list<Condition> conditions) const {
+    std::size_t unidentified_learners = members.size() - voter_count();
+    std::size_t certain = 0;
+    std::size_t uncertain = 0;
+    for (const RosterEntry& member : members) {
+        const bool is_identified = member.report && is_seen_running(*member.report);
+        if (is_identified && member.report->is_learner) {
+            if (unidentified_learners > 0) --unidentified_learners;
+        } else if (std::ranges::count(conditions, member.condition) > 0) {
+            ++(is_identified ? certain : uncertain);
+        }
+    }
+    return certain + uncertain - std::min(uncertain, unidentified_learners);
+}
+
 Roster roster_of(std::vector<MemberReport> reports) {
     std::ranges::stable_sort(reports, {}, &MemberReport::member_id);
     Roster roster;

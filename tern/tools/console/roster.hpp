@@ -30,8 +30,10 @@ struct MemberReport {
     bool is_current = true;
     bool is_alive = false;
     bool is_recovering = false;
-    std::string problem = {};  ///< why one of its components is unhealthy
-    std::string role = {};     ///< these three as cluster::to_string() spells them
+    bool is_learner = false;
+    std::int64_t voter_count = 0;  ///< 0 if the member does not say
+    std::string problem = {};      ///< why one of its components is unhealthy
+    std::string role = {};         ///< these three as cluster::to_string() spells them
     std::string election = {};
     std::string state = {};
     std::int64_t term = -1;
@@ -66,6 +68,9 @@ struct Roster {
     std::optional<MemberReport> leader;
 
     [[nodiscard]] std::size_t count(std::initializer_list<Condition> conditions) const;
+    [[nodiscard]] std::size_t voter_count() const;
+    /// At least this many voters are in those conditions. Learners out of sight may be among them.
+    [[nodiscard]] std::size_t count_voters(std::initializer_list<Condition> conditions) const;
 };
 
 /// `reports` are those of one cluster id.

@@ -84,6 +84,7 @@ ordered_json roster_json(const Roster& roster) {
         members.push_back(
             {{"member_id", report ? ordered_json(report->member_id) : ordered_json()},
              {"condition", condition_name(member.condition)},
+             {"learner", report && report->is_learner},
              {"endpoint", text_or_null(member.endpoint)},
              {"peer", report ? text_or_null(report->peer) : ordered_json()},
              {"directory", report ? ordered_json(report->directory) : ordered_json()}});
@@ -104,7 +105,7 @@ ordered_json cluster_json(const AssessedCluster& assessed, const ClusterHistory&
             {"explanation", verdict.explanation},
             {"advice", verdict.advice},
             {"size", if_complete(roster.members.size())},
-            {"quorum", if_complete(cluster::quorum_threshold(roster.members.size()))},
+            {"quorum", if_complete(cluster::quorum_threshold(roster.voter_count()))},
             {"tolerated_failures", or_null(verdict.tolerated_failures)},
             {"leader_member_id",
              roster.leader ? ordered_json(roster.leader->member_id) : ordered_json()},

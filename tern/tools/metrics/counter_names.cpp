@@ -520,6 +520,14 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_leadership_transfer_target", MetricType::gauge,
       "Id of the member that this leader is asked to hand over to, or -1"},
      LabelSource::cluster},
+    {cluster::kVoterCountTypeId,
+     {"aeron_cluster_voters", MetricType::gauge,
+      "Number of members that vote; a quorum is more than half of them"},
+     LabelSource::cluster},
+    {cluster::kLearnerTypeId,
+     {"aeron_cluster_learner", MetricType::gauge,
+      "1 if the member follows the log without a vote, otherwise 0"},
+     LabelSource::cluster},
 });
 
 /// The rows, with what the counters are in each help text.

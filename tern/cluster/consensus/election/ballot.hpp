@@ -11,12 +11,14 @@
 
 namespace tern::cluster {
 
-/// Members are named by their index in the member list.
+/// Members are named by their index in the member list, in which the voters come first. A learner
+/// holds a ballot only to depose a leader that it may not follow, and never wins.
 class Ballot {
   public:
     /// A candidate that is still recovering needs a quorum without its own vote.
-    Ballot(rules::Term term, std::size_t member_count, std::size_t own_index, bool is_voter)
-        : term_(term), voters_(member_count) {
+    Ballot(rules::Term term, std::size_t voter_count, std::size_t own_index, bool is_voter)
+        : term_(term), voters_(voter_count), is_learner_(own_index >= voter_count) {
+        if (is_learner_) return;
         voters_[own_index] = {.is_asked = true,
                               .vote = is_voter ? std::optional(true) : std::nullopt};
     }
@@ -27,12 +29,12 @@ class Ballot {
     void on_vote(std::size_t member, bool is_granted) { voters_[member].vote = is_granted; }
 
     [[nodiscard]] bool has_granted(std::size_t member) const {
-        return voters_[member].vote.value_or(false);
+        return member < voters_.size() && voters_[member].vote.value_or(false);
     }
     /// A single refusal ends the ballot, because a member with a more up-to-date log is alive.
     [[nodiscard]] bool is_refused() const { return count(false) > 0; }
     [[nodiscard]] bool is_won() const {
-        return !is_refused() &&
+        return !is_learner_ && !is_refused() &&
                std::cmp_greater_equal(count(true), rules::quorum_of(voters_.size()));
     }
 
@@ -47,6 +49,7 @@ class Ballot {
 
     rules::Term term_;
     std::vector<Voter> voters_;
+    bool is_learner_;
 };
 
 }  // namespace tern::cluster

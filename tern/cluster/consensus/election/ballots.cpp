@@ -63,26 +63,27 @@ bool Election::may_nominate() const {
     const auto& ctx = core_.ctx;
     if (ctx.appointed_leader_id != -1 && ctx.appointed_leader_id != ctx.member_id) return false;
     const auto now_ns = core_.now_ns();
-    if (core_.elections.is_standing_aside(core_.now_ns()) || !core_.standing.is_voter())
+    if (core_.elections.is_standing_aside(core_.now_ns()) || !core_.standing.is_voter() ||
+        core_.is_learner())
         return false;
     const auto successor_id = core_.elections.successor_id(now_ns);
     if (successor_id != -1 && successor_id != ctx.member_id) return false;
     const auto& own = core_.own_member();
-    if (successor_id != -1 && is_quorum_candidate(core_.members, own)) return true;
-    if (is_unanimous_candidate(core_.members, own, closed_leader_id_)) return true;
+    if (successor_id != -1 && is_quorum_candidate(core_.voters(), own)) return true;
+    if (is_unanimous_candidate(core_.voters(), own, closed_leader_id_)) return true;
     const auto waiting_ns = core_.standing.waiting_since_ns().value_or(state_entry_ns_);
     const bool is_time = is_canvass_extended_
                              ? now_ns >= waiting_ns + ctx.startup_canvass_timeout_ns
                              : core_.elections.is_leader_overdue(now_ns);
     return is_time &&
-           (is_quorum_candidate(core_.members, own) || planted(Fault::vote_for_shorter_log));
+           (is_quorum_candidate(core_.voters(), own) || planted(Fault::vote_for_shorter_log));
 }
 
 /// No other member that was heard has a longer log, or the same and a lower id.
 bool Election::is_first_choice() const {
     const auto& own = core_.own_member();
     if (core_.elections.successor_id(core_.now_ns()) == own.id) return true;
-    return std::ranges::none_of(core_.members, [&](const ClusterMember& other) {
+    return std::ranges::none_of(core_.voters(), [&](const ClusterMember& other) {
         if (other.id == own.id || other.log_position == kNullPosition || other.abstains)
             return false;
         const int compared = compare_log(other.leadership_term_id, other.log_position,
@@ -100,7 +101,7 @@ int Election::nominate() {
     if (core_.now_ns() < nomination_ns_) return publish_canvass();
     const bool is_reused = planted(Fault::candidate_term_reused) && has_lost_ballot_;
     if (!is_reused) core_.terms.nominate(persister());
-    ballot_.emplace(core_.terms.candidate_term(), core_.members.size(), core_.own_index,
+    ballot_.emplace(core_.terms.candidate_term(), core_.voters().size(), core_.own_index(),
                     core_.standing.is_voter());
     core_.set_role(Role::candidate);
     set_state(ElectionState::candidate_ballot);
@@ -109,7 +110,7 @@ int Election::nominate() {
 
 int Election::request_votes() {
     int sent = 0;
-    for (auto& member : core_.members) {
+    for (const auto& member : core_.voters()) {
         if (ballot_->is_asked(index_of(member))) continue;
         const bool is_sent =
             core_.send(member, msg::RequestVote{.log_leadership_term_id = log_.term.value(),
@@ -205,7 +206,7 @@ void Election::on_vote(const msg::Vote& vote) {
     const bool is_of_ballot = rules::Term(vote.candidate_term_id) == ballot_->term();
     if (!is_of_ballot && !planted(Fault::late_vote_counted)) return;
     auto* member = find_member(core_.members, vote.follower_member_id);
-    if (member == nullptr || ballot_->has_granted(index_of(*member))) return;
+    if (member == nullptr || member->is_learner || ballot_->has_granted(index_of(*member))) return;
     ballot_->on_vote(index_of(*member), wire::is_true(vote.vote));
     member->update_position(vote.log_leadership_term_id, vote.log_position, core_.now_ns());
 }

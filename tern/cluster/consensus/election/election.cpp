@@ -63,7 +63,7 @@ void Election::set_state(ElectionState next, std::string_view reason) {
     if (next == state_) return;
     if (state_ == ElectionState::canvass) is_canvass_extended_ = false;
     const auto before = std::exchange(state_, next);
-    const auto followed_id = following_ ? following_->leader->id : -1;
+    const auto followed_id = following_ ? following_->leader.id : -1;
     const auto catchup_position = following_ ? following_->catchup_join_position : std::nullopt;
     core_.events.on_change(
         before, next,
@@ -147,6 +147,16 @@ void Election::on_error(const std::exception& error) {
     retry_ns_ = core_.now_ns() + core_.elections.next_retry_delay_ns(core_.now_ns());
 }
 
+void Election::on_configuration() {
+    reported_ns_ = INT64_MIN;
+    if (state_ == ElectionState::init) return;
+    if (leading_) return restart("a later term has issued another configuration");
+    if (following_ && !lists_member(core_.members, following_->leader))
+        return begin_anew("the leader is no longer a member");
+    if (ballot_ || state_ == ElectionState::nominate) begin_canvass();
+    update_own_position(log_.term);
+}
+
 /// Nothing has failed, but somebody else leads, or may soon.
 void Election::restart(const std::string& reason) {
     core_.errors.event(reason);
@@ -176,7 +186,7 @@ void Election::check_join() {
     if (!core_.join.is_awaited() || !has_log_to_join_ended()) return join_deadline_ns_.reset();
     const auto now_ns = core_.now_ns();
     if (!join_deadline_ns_) join_deadline_ns_ = now_ns + core_.ctx.leader_heartbeat_timeout_ns;
-    if (now_ns < *join_deadline_ns_) return;
+    if (now_ns < *join_deadline_ns_ || planted(Fault::ended_log_awaited)) return;
     throw RestartNeeded("the log ended before its services had joined it");
 }
 
@@ -278,6 +288,8 @@ int Election::init() {
 
 int Election::withdraw() {
     if (core_.join.is_awaited() && !core_.join.poll()) return 0;  // the services need the log
+    if (core_.recording && !planted(Fault::unanswered_recording_left) && !core_.recording->settle())
+        return 0;
     state_entry_ns_ = std::max(core_.now_ns(), retry_ns_);
     core_.set_role(Role::follower);
     parts_.ingress.disconnect();

@@ -67,6 +67,8 @@ class Election {
     void on_new_leadership_term(ClusterMember& leader,
                                 const wire::cluster::NewLeadershipTerm& message);
     void on_commit_position(const wire::cluster::CommitPosition& message);
+    /// This member has adopted another member's configuration.
+    void on_configuration();
     void on_recording_signal(const archive::RecordingSignal& signal);
     /// Where this member's log ends; empty while that is being determined or changed.
     [[nodiscard]] std::optional<rules::LogEnd> known_log_end() const {
@@ -112,6 +114,7 @@ class Election {
 
     // Leader.
     void begin_leading();
+    void claim_configuration();
     void count_votes();
     [[nodiscard]] rules::Position match_limit(rules::Term log_term) const;
     [[nodiscard]] bool is_leading() const noexcept;
@@ -216,7 +219,7 @@ class Election {
         bool has_seen_later_term = false;  // in a request for votes
     };
     struct Following {
-        ClusterMember* leader;
+        ClusterMember leader;
         std::int64_t recording_id;
         std::int32_t session_id;
         bool is_startup;

@@ -30,7 +30,7 @@ void Election::on_new_leadership_term(ClusterMember& leader,
             return restart(fmt::format("new leader detected: memberId={} leadershipTermId={}",
                                        leader.id, leader_term));
         }
-        if (following_ && following_->leader == &leader && leader_term == term()) {
+        if (following_ && following_->leader.id == leader.id && leader_term == term()) {
             following_->heard_ns = core_.now_ns();
             core_.terms.on_commit_position(rules::Position(message.commit_position));
         }
@@ -49,7 +49,7 @@ void Election::on_new_leadership_term(ClusterMember& leader,
 }
 
 void Election::on_commit_position(const msg::CommitPosition& message) {
-    if (following_ && message.leader_member_id == following_->leader->id) {
+    if (following_ && message.leader_member_id == following_->leader.id) {
         following_->heard_ns = core_.now_ns();
         core_.terms.on_commit_position(rules::Position(message.log_position));
     } else if (rules::Term(message.leadership_term_id) > term() &&
@@ -98,7 +98,7 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
     core_.terms.on_commit_position(rules::Position(message.commit_position));
     if (planted(Fault::former_word_kept)) core_.terms.on_commit_position(notified_before);
     ballot_.reset();
-    following_ = Following{.leader = &leader,
+    following_ = Following{.leader = leader,
                            .recording_id = message.leader_recording_id,
                            .session_id = message.log_session_id,
                            .is_startup = wire::is_true(message.is_startup),
@@ -220,7 +220,7 @@ int Election::follower_log_replication() {
             return 1;
         }
         following_->replication =
-            std::make_unique<LogReplication>(core_, *following_->leader, following_->recording_id,
+            std::make_unique<LogReplication>(core_, following_->leader, following_->recording_id,
                                              log_.position.value(), following_->step.stop.value());
         return 1;
     }
@@ -254,7 +254,7 @@ void Election::end_replication() {
         return fmt::format(
             "purpose=ELECTION channel={} srcRecordingId={} dstRecordingId={} position={} "
             "hasSynced={}",
-            following_->leader->endpoints.archive, following_->recording_id,
+            following_->leader.endpoints.archive, following_->recording_id,
             core_.log_recording_id(), log_.position, log_.position >= following_->step.stop);
     });
     following_->replication.reset();
@@ -281,7 +281,7 @@ int Election::report_append_position() {
         return 0;
     }
     const bool is_sent = core_.send(
-        *following_->leader,
+        following_->leader,
         msg::AppendPosition{.leadership_term_id = term().value(),
                             .log_position = log_.position.value(),
                             .follower_member_id = core_.ctx.member_id,
@@ -337,7 +337,7 @@ int Election::follower_catchup_init() {
     core_.follower_log->poll(core_.now_ns(), core_.errors);
     const auto endpoint = core_.follower_log->catchup_endpoint();
     const bool is_sent = core_.follower_log->is_catchup_ready() && !endpoint.empty() &&
-                         core_.send(*following_->leader,
+                         core_.send(following_->leader,
                                     msg::CatchupPosition{.leadership_term_id = term().value(),
                                                          .log_position = applied_.value(),
                                                          .follower_member_id = core_.ctx.member_id,
@@ -354,7 +354,7 @@ int Election::follower_catchup_init() {
 bool Election::restart_if_log_has_ended() {
     const auto* image = core_.follower_log->image();
     if (image == nullptr || image->end_of_stream_position() == INT64_MAX) return false;
-    closed_leader_id_ = following_->leader->id;
+    closed_leader_id_ = following_->leader.id;
     begin_anew("the leader has closed its log");
     return true;
 }

@@ -14,6 +14,7 @@ namespace tern::cluster {
 namespace msg = wire::cluster;
 
 void Election::begin_leading() {
+    claim_configuration();
     core_.terms.lead();
     core_.set_leader(core_.ctx.member_id);
     count_votes();
@@ -26,6 +27,13 @@ void Election::begin_leading() {
                         2 * std::max(heartbeat_ns, core_.ctx.archive.message_timeout_ns)}};
     set_state(ElectionState::leader_log_replication,
               core_.is_single_member() ? "single-node cluster leader" : "quorum leader");
+}
+
+void Election::claim_configuration() {
+    auto configuration = core_.standing.configuration();
+    if (!configuration.id.is_set() || planted(Fault::configuration_not_claimed)) return;
+    configuration.id = configuration.id.claimed_in(core_.terms.candidate_term());
+    core_.adopt(configuration, core_.standing.state().identity);
 }
 
 void Election::count_votes() {
@@ -55,19 +63,15 @@ bool Election::is_leading() const noexcept {
 }
 
 void Election::begin_leader_log() {
-    std::vector<std::string> followers;
-    for (const auto& member : core_.members) {
-        if (member.id != core_.ctx.member_id) followers.push_back(member.endpoints.log);
-    }
     core_.leader_log.emplace(
         *core_.aeron, core_.ctx.log_stream_id,
         LeaderLogChannel{.log_channel = core_.ctx.log_channel,
                          .own_log_endpoint = core_.own_member().endpoints.log,
                          .is_log_control_enabled = core_.ctx.is_log_control_enabled,
-                         .is_single_member = core_.is_single_member(),
+                         .is_single_member = core_.voters().size() == 1,
                          .log = plan_.log,
                          .position = log_.position.value()},
-        followers);
+        core_.follower_log_endpoints());
 }
 
 rules::Position Election::counted_quorum() const {
@@ -116,7 +120,7 @@ bool Election::is_replication_stalled() {
     return leading_->stall.is_stalled({.now_ns = core_.now_ns(),
                                        .quorum_position = counted_quorum().value(),
                                        .log_position = log_.position.value()},
-                                      core_.members);
+                                      core_.voters());
 }
 
 /// Members that have voted in a later term cannot follow this leader. If it is still short of a
@@ -206,7 +210,7 @@ void Election::write_row() {
 /// The term's row is written when a quorum has joined, right before the term's first entry.
 int Election::leader_ready() {
     const int work = core_.update_leader_position() + announce();
-    if (!has_joined_quorum(core_.members, applied_.value(), core_.now_ns(),
+    if (!has_joined_quorum(core_.voters(), applied_.value(), core_.now_ns(),
                            core_.ctx.leader_heartbeat_timeout_ns) &&
         !planted(Fault::first_entry_unproved)) {
         return restart_if_outvoted() ? 1 : work;

@@ -34,7 +34,7 @@ class SnapshotInstallation {
     void report_progress();
 
     ModuleCore& core_;
-    const ClusterMember& member_;
+    ClusterMember member_;
     PeerStatus source_;
     std::vector<RecordingLogEntry> entries_;  // what the new recording.log will list
     std::optional<RecordingReplication> replication_;

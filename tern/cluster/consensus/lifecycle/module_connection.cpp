@@ -83,8 +83,8 @@ void ModuleConnection::open_resources() {
     service_publication_.begin(
         aeron, aeron.async_add_publication(ctx.control_channel, ctx.service_stream_id));
     core_.links =
-        std::make_unique<MemberLinks>(aeron, ctx, core_.members, core_.own_index, core_.errors,
-                                      core_.standing.state().identity, handlers_.on_member_message);
+        std::make_unique<MemberLinks>(aeron, ctx, core_.members, core_.own_index(), core_.errors,
+                                      core_.standing.state(), handlers_.on_member_message);
 }
 
 /// The module cannot run without them, so a refusal ends it.

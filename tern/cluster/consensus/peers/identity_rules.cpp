@@ -40,7 +40,7 @@ Enrolment cluster_to_join(const OwnView& own, const PeerTable& peers) {
 
 std::optional<Enrolment> enrol_as_founder(const OwnView& own, const PeerTable& peers,
                                           Founders founders) {
-    if (own.has_data) return std::nullopt;
+    if (own.has_data || own.state.configuration.id.is_set()) return std::nullopt;
     const auto testimonies = peers.testimonies(any_status);
     auto admission = rules::admit_by_best(testimonies, kEmptyLog);
     admission.floor = kEmptyLog;
@@ -65,12 +65,15 @@ std::optional<Enrolment> enrol_as_founder(const OwnView& own, const PeerTable& p
 
 std::optional<Enrolment> enrol_safely(const OwnView& own, const PeerTable& peers) {
     auto enrolment = cluster_to_join(own, peers);
-    const auto testimonies = peers.testimonies([&](const PeerStatus& status) {
-        return status.identity == enrolment.identity ||
-               (!has_identity(status) && status.testimony.standing != rules::Standing::voter);
-    });
-    auto admission = rules::admit_by_leader(testimonies);
-    if (!admission) admission = rules::admit_by_all(own.state.standing, testimonies, kEmptyLog);
+    const auto is_witness = [&](const PeerStatus& status) {
+        if (!has_identity(status) && status.testimony.standing != rules::Standing::voter)
+            return true;
+        return status.identity == enrolment.identity &&
+               rules::is_counted(status.configuration, own.state.configuration.id);
+    };
+    const auto admission =
+        rules::admit(own.state.standing, peers.is_learner(), peers.testimonies(is_witness),
+                     peers.testimonies(is_witness, true), kEmptyLog);
     if (!admission) return std::nullopt;
     enrolment.admission = *admission;
     return enrolment;

@@ -54,15 +54,64 @@ MemberStanding::MemberStanding(ReplicaState& replica)
     auto& storage = replica_.platform.storage;
     storage.remove(platform::join_path(replica_.files.directory(), kBootstrapFileName));
     file_.emplace(storage, replica_.files.directory());
-    if (file_->is_damaged()) {
+    if (is_state_lost()) {
         replica_.errors.event(
-            fmt::format("{} is damaged, so this member cannot tell whose data it holds. It will "
-                        "replace its data with a copy from the other members",
-                        file_->path()),
+            fmt::format(
+                "{} is damaged or missing, so this member cannot tell whose data it holds. It will "
+                "replace its data with a copy from the other members",
+                file_->path()),
             Severity::error);
     }
     state_ = state_at_start();
+    if (configuration().id.is_set()) use_configuration();
     file_->save(state_);
+    if (configuration().id.is_set()) replica_.files.node_state().set_raised(true);
+}
+
+/// At level 1, the file is the only record of who the members are.
+bool MemberStanding::is_state_lost() const {
+    return file_->is_damaged() || (replica_.files.node_state().is_raised() &&
+                                   !(file_->state() && file_->state()->configuration.id.is_set()));
+}
+
+void MemberStanding::store(const Configuration& configuration, ClusterIdentity identity) {
+    if (!file_) {  // A file that is left from an earlier cluster says nothing about this one.
+        auto& storage = replica_.platform.storage;
+        storage.remove(platform::join_path(replica_.files.directory(), kMemberStateFileName));
+        file_.emplace(storage, replica_.files.directory());
+        state_ = state_at_start();
+    }
+    change([&](MemberState& state) {
+        state.configuration = configuration;
+        state.identity = identity;
+        state.is_sealed = true;
+    });
+    try {
+        replica_.files.prepare_for_peers();
+        replica_.files.node_state().set_raised(true);
+    } catch (const platform::StorageError& failure) {  // The next start completes the change.
+        throw fatal_error(failure.what());
+    }
+}
+
+void MemberStanding::use_configuration() {
+    auto members = configuration().members();
+    const auto& own = replica_.own_member();
+    const auto* listed = find_member(members, own.id);
+    if (listed == nullptr) {
+        throw fatal_error(fmt::format(
+            "member {} has been removed from the cluster whose data is in {}. To use this machine "
+            "again, add it with a new id, and start it with empty directories",
+            own.id, replica_.files.directory()));
+    }
+    if (listed->endpoints != own.endpoints) {
+        throw fatal_error(
+            fmt::format("the cluster knows member {} by the endpoints {}, but it was started with "
+                        "{}. To move a member, run `tern cluster-tool DIR replace-member`",
+                        own.id, listed->endpoints.mandatory(), own.endpoints.mandatory()));
+    }
+    peers_.set_members(members, own.id);
+    replica_.set_members(std::move(members));
 }
 
 MemberState MemberStanding::state_at_start() const {
@@ -74,7 +123,7 @@ MemberState MemberStanding::state_at_start() const {
         state.standing = std::max(state.standing, standing);
     };
     if (planted(Fault::standing_forgotten)) state.standing = Standing::voter;
-    if (file_->is_damaged()) state.pending = PendingInstall::everything;
+    if (is_state_lost()) state.pending = PendingInstall::everything;
     const bool is_log_gone = log.is_new() || !file_->state() || file_->committed().position > 0;
     if (state.pending == PendingInstall::everything || (!has_data() && is_log_gone)) {
         demote(Standing::lost);
@@ -142,7 +191,7 @@ bool MemberStanding::accepts(std::int32_t sender_id, std::optional<ClusterIdenti
         return false;
     }
     const auto* peer = peers_.find(sender_id);
-    if (peer == nullptr) return false;
+    if (peer == nullptr || replica_.files.node_state().is_raised()) return false;
     const auto now_ns = replica_.now_ns();
     const auto fresh_ns = kFreshReplyIntervals * replica_.ctx.leader_heartbeat_interval_ns;
     if (peer->status && now_ns - peer->status->asked_ns < fresh_ns) return false;
@@ -185,15 +234,21 @@ void MemberStanding::update(rules::LogEnd log, std::optional<rules::LogEnd> comm
     if (is_voter() || state_.pending != PendingInstall::none) return;
     if (admission_->is_caught_up(log, committed)) {
         change([](MemberState& state) { state.standing = Standing::voter; });
-        if (has_data()) replica_.notify("this member has caught up, and is a voter");
+        if (has_data()) {
+            replica_.notify(replica_.is_learner()
+                                ? "this learner has caught up, and can be promoted"
+                                : "this member has caught up, and is a voter");
+        }
     }
 }
 
 void MemberStanding::check_identity() {
     if (planted(Fault::foreign_message_accepted)) return;
     if (gives_up_identity(view(), peers_)) {
+        replica_.files.node_state().set_raised(false);
         change([](MemberState& state) {
             state.identity = {};
+            state.configuration = {};
             state.standing = Standing::lost;
         });
         admission_.reset();
@@ -337,7 +392,7 @@ void MemberStanding::check_is_own(const archive::RecordingDescriptor& log) const
 
 /// The position stays, because it shows that the member has had a log.
 void MemberStanding::forget_log() {
-    if (!file_ || committed_recording_id() == -1) return;
+    if (!file_ || committed_recording_id() == -1 || planted(Fault::replaced_log_remembered)) return;
     file_->save(CommittedLog{.position = file_->committed().position});
     file_->sync();
 }

@@ -2,7 +2,7 @@
 // Which cluster this member belongs to, and whether it may vote (CON-19). This class owns
 // tern-state.dat, and applies the rules of identity and admission to what the peers report.
 //
-// The member of a single-member cluster has no such file, and is always a voter.
+// The member of a single-member cluster has no such file at level 0, and is always a voter.
 //
 // Thread safety: the module's thread.
 
@@ -29,10 +29,13 @@ class MemberStanding {
     explicit MemberStanding(ReplicaState& replica);
 
     [[nodiscard]] const MemberState& state() const { return state_; }
+    /// Its id is not set at level 0.
+    [[nodiscard]] const Configuration& configuration() const { return state_.configuration; }
     [[nodiscard]] const PeerTable& peers() const { return peers_; }
     /// Increases with every change that the peers should learn about at once.
     [[nodiscard]] std::int32_t revision() const { return revision_; }
     [[nodiscard]] bool has_data() const;
+    /// Whether it has forgotten nothing. The configuration may still list it as a learner.
     [[nodiscard]] bool is_voter() const { return state_.standing == rules::Standing::voter; }
     /// Whether it may start its services and look for a leader.
     [[nodiscard]] bool is_admitted() const { return is_voter() || admission_; }
@@ -59,6 +62,11 @@ class MemberStanding {
     /// Throws a fatal Error if this member's data is another cluster's, and RestartNeeded.
     void update(rules::LogEnd log, std::optional<rules::LogEnd> committed);
 
+    /// Durable. It raises the directory to level 1, in the cluster that has this identity.
+    void store(const Configuration& configuration, ClusterIdentity identity);
+    /// Makes the stored configuration the member list. Throws Error if it lacks this member.
+    void use_configuration();
+
     /// Durable. A member that is to replace `everything` is no longer a voter.
     void set_pending(PendingInstall pending);
     void set_disposable_recordings(std::vector<std::int64_t> ids);
@@ -81,6 +89,7 @@ class MemberStanding {
     void close();
 
   private:
+    [[nodiscard]] bool is_state_lost() const;
     [[nodiscard]] MemberState state_at_start() const;
     [[nodiscard]] OwnView view() const;
     [[nodiscard]] Founders founders();

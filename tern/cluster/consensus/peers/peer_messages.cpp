@@ -35,16 +35,30 @@ bool is_installable(const PeerStatus& status) {
            first.log_position % kLogFrameAlignment == 0;
 }
 
+/// The end of the message, if there is room for a `Trailer` after its block.
+template <typename Trailer>
+std::optional<Trailer> read_trailer(ConstBytes message) {
+    const auto header = wire::MessageHeader::read(message);
+    if (!header ||
+        message.size() < wire::MessageHeader::kLength + header->block_length + sizeof(Trailer)) {
+        return std::nullopt;
+    }
+    return load<Trailer>(message.last(sizeof(Trailer)).data());
+}
+
 }  // namespace
 
 std::optional<ClusterIdentity> read_stamp(ConstBytes message) {
-    const auto header = wire::MessageHeader::read(message);
-    if (!header ||
-        message.size() < wire::MessageHeader::kLength + header->block_length + sizeof(Stamp)) {
-        return std::nullopt;
-    }
-    const auto stamp = load<Stamp>(message.last(sizeof(Stamp)).data());
-    return stamp.magic == Stamp::kMagic ? std::optional(stamp.identity) : std::nullopt;
+    const auto stamp = read_trailer<Stamp>(message);
+    const bool is_stamp =
+        stamp && (stamp->magic == Stamp::kMagic || stamp->magic == ConfiguredStamp::kMagic);
+    return is_stamp ? std::optional(stamp->identity) : std::nullopt;
+}
+
+rules::ConfigurationId read_configuration_id(ConstBytes message) {
+    const auto trailer = read_trailer<ConfiguredStamp>(message);
+    const bool is_stamp = trailer && trailer->stamp.magic == ConfiguredStamp::kMagic;
+    return is_stamp ? trailer->configuration : rules::ConfigurationId{};
 }
 
 std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity identity) {

@@ -20,6 +20,16 @@ struct Stamp {
     std::uint64_t magic = kMagic;
 };
 
+/// At level 1, the stamp also says which configuration the sender has stored.
+struct ConfiguredStamp {
+    static constexpr std::uint64_t kMagic = 0x3250'5453'4E52'4554;  // "TERNSTP2"
+
+    rules::ConfigurationId configuration;
+    Stamp stamp;
+};
+
+/// Not set if the sender has no configuration.
+[[nodiscard]] rules::ConfigurationId read_configuration_id(ConstBytes message);
 /// Empty if the sender runs Aeron, or a release of Tern that does not stamp its messages.
 [[nodiscard]] std::optional<ClusterIdentity> read_stamp(ConstBytes message);
 
@@ -116,6 +126,8 @@ struct SnapshotDigest {
 struct PeerStatus {
     ClusterIdentity identity{};
     rules::Testimony testimony{};
+    rules::ConfigurationId configuration{};
+    bool has_same_list = false;  ///< At level 0: it was started with this member's list.
     std::int64_t nonce = 0;
     std::int64_t asked_ns = 0;
     std::uint8_t flags = 0;

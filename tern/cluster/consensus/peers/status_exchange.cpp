@@ -29,10 +29,15 @@ bool StatusExchange::on_message(ConstBytes message) {
         return false;
     }
     const auto stamp = read_stamp(message);
+    const auto configuration = read_configuration_id(message);
+    // At level 1 the members agree on a configuration, whatever lists they were started with.
+    const bool is_raised = configuration.is_set() || core_.standing.configuration().id.is_set();
     if (const auto query = wire::decode<StatusQuery>(message); query && stamp) {
-        if (accepts_list(query->member_id, query->members_digest)) on_query(*query, *stamp);
+        if (is_raised || accepts_list(query->member_id, query->members_digest))
+            on_query(*query, *stamp);
     } else if (const auto reply = wire::decode<StatusReply>(message); reply && stamp) {
-        if (accepts_list(reply->member_id, reply->members_digest)) on_reply(*reply, *stamp);
+        if (is_raised || accepts_list(reply->member_id, reply->members_digest))
+            on_reply(*reply, *stamp, configuration);
     } else {
         core_.errors.event("ignoring a malformed status message from another member");
     }
@@ -122,7 +127,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .snapshot = snapshot});
 }
 
-void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp) {
+void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
+                              rules::ConfigurationId configuration) {
     auto* member = find_member(core_.members, reply.member_id);
     const bool is_for_us = reply.query_nonce == nonce_ && reply.query_sent_ns >= start_ns_ &&
                            reply.query_sent_ns <= core_.now_ns();
@@ -132,6 +138,8 @@ void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp) {
         return core_.errors.event(
             fmt::format("ignoring the status of member {}, which has invalid values", member->id));
     }
+    status->configuration = configuration;
+    status->has_same_list = reply.members_digest == members_digest_;
     // While a cluster is being founded, its first election waits for every member.
     member->abstains = status->has(status_flags::kAbstains) && core_.standing.has_data();
     core_.standing.on_status(member->id, std::move(*status));
@@ -161,7 +169,10 @@ std::int64_t StatusExchange::query_interval_ns() const {
 }
 
 int StatusExchange::poll() {
-    if (core_.is_single_member()) return 0;
+    if (core_.is_single_member()) {
+        if (core_.ctx.retained_snapshots > 0) core_.log_extent.poll();
+        return 0;
+    }
     const bool is_due = core_.now_ns() >= next_query_ns_;
     if (is_due) next_query_ns_ = core_.now_ns() + query_interval_ns();
     if (std::exchange(has_news_, false) || is_due) {

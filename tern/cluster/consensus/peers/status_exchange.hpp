@@ -40,7 +40,8 @@ class StatusExchange {
   private:
     [[nodiscard]] bool accepts_list(std::int32_t sender_id, std::int64_t members_digest);
     void on_query(const StatusQuery& query, ClusterIdentity stamp);
-    void on_reply(const StatusReply& reply, ClusterIdentity stamp);
+    void on_reply(const StatusReply& reply, ClusterIdentity stamp,
+                  rules::ConfigurationId configuration);
     void answer(const ClusterMember& member, const StatusQuery& query, const OwnLog& own);
     [[nodiscard]] StatusQuery query() const;
     [[nodiscard]] bool is_looking() const;

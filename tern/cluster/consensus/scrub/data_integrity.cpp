@@ -62,7 +62,7 @@ void DataIntegrity::repair() {
         std::max(since_ns, core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns);
     const auto& peers = core_.standing.peers();
     const auto is_voter = [&](const Peer& peer) {
-        return peer.status && peer.status->asked_ns >= fresh_ns &&
+        return !peer.is_learner && peer.status && peer.status->asked_ns >= fresh_ns &&
                peer.status->identity == core_.standing.state().identity &&
                peer.status->testimony.standing == rules::Standing::voter;
     };

@@ -1,0 +1,61 @@
+// The leader stops just when a follower is joining its log.
+
+#include <gtest/gtest.h>
+
+#include "sim/scenarios/trio.hpp"
+
+namespace tern::sim::interrupted_join {
+namespace {
+
+constexpr std::int64_t kStallNs = 400 * kNanosPerMilli;
+
+/// Causes an election, and returns when `follower` is about to join the next leader's log.
+StagedMember& await_join(Trio& trio, StagedMember& follower) {
+    trio.await_voters();
+    auto& leader = trio.await_leader();
+    auto& successor = &leader == trio.leader ? *trio.first : *trio.leader;
+    trio.run.await("the transfer", kStoryPatienceNs,
+                   [&] { return trio.request_transfer(leader, successor.id); });
+    const auto deadline_ns = trio.run.now_ns() + kStoryPatienceNs;
+    while (follower.node->node()->module()->status().election_state !=
+               cluster::ElectionState::follower_log_await &&
+           trio.run.now_ns() < deadline_ns) {
+        trio.run.world().scheduler().run_round();
+    }
+    return successor;
+}
+
+void fall_silent(Trio& trio) {
+    for (auto& client : trio.clients()) client->ask_to_end();
+    trio.pass(kNanosPerSecond);
+}
+
+TEST(AServiceThatMissesItsLog, IsRestarted) {
+    expect_to_depend_on(Fault::ended_log_awaited, [](sim::Run& run) {
+        Trio trio(run);
+        fall_silent(trio);
+        auto& leader = await_join(trio, *trio.second);
+        trio.second->node->stall_container(10 * kStallNs);
+        trio.pass(kStallNs);
+        trio.stop(leader);
+        trio.end();
+    });
+}
+
+TEST(ARecordingThatTheArchiveHasNotConfirmed, IsStoppedWhenTheElectionStartsOver) {
+    expect_to_depend_on(Fault::unanswered_recording_left, [](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = 2 * kNanosPerSecond,
+                        .settings = {{"aeron.archive.max.concurrent.recordings", "2"}}});
+        fall_silent(trio);
+        for (int round = 0; round < 3; ++round) {
+            auto& leader = await_join(trio, *trio.second);
+            trio.second->node->stall_archive(2 * kStallNs);
+            trio.pass(kStallNs / 2);
+            trio.stop(leader);
+        }
+        trio.end();
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim::interrupted_join

@@ -1,0 +1,11 @@
+#pragma once
+// What a member reports to `tern status`. Thread safety: the module's thread.
+
+#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/status_messages.hpp"
+
+namespace tern::cluster {
+
+[[nodiscard]] MemberFigures figures_of(const ModuleCore& core);
+
+}  // namespace tern::cluster

@@ -1,0 +1,128 @@
+#include "tern/cluster/consensus/membership/configuration_exchange.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+namespace tern::cluster {
+namespace {
+
+/// A peer that has not replied for this many heartbeat intervals may no longer know this member.
+constexpr std::int64_t kIntervalsWithoutReply = 3;
+
+}  // namespace
+
+bool ConfigurationExchange::on_message(ConstBytes message) {
+    const auto header = wire::MessageHeader::read(message);
+    if (!header || header->template_id < ConfigurationMessage::kId ||
+        header->template_id > ChangeReply::kId)
+        return false;
+    const auto identity = read_stamp(message).value_or(ClusterIdentity{});
+    if (!identity.is_set()) return true;
+    if (const auto offered = wire::decode<ConfigurationMessage>(message)) {
+        on_configuration(*offered, read_configuration_id(message), identity);
+    } else if (identity != core_.standing.state().identity) {
+        return true;
+    } else if (const auto request = wire::decode<ChangeRequest>(message)) {
+        answer(*request);
+    } else if (const auto reply = wire::decode<ChangeReply>(message)) {
+        core_.services.change_reply(*reply);
+    }
+    return true;
+}
+
+void ConfigurationExchange::on_configuration(const ConfigurationMessage& message,
+                                             rules::ConfigurationId id, ClusterIdentity identity) {
+    const auto own_id = core_.standing.configuration().id;
+    if (id == own_id || core_.is_single_member()) return;
+    const Configuration offered{id, message.next_member_id, message.voter_count,
+                                std::string(message.member_list)};
+    if (!offered.problem().empty())
+        return core_.errors.event("ignoring an invalid configuration from another member");
+    if (!is_own_cluster(offered, identity)) return;
+    auto members = offered.members();
+    if (id < own_id) {
+        const auto* sender = find_member(members, message.member_id);
+        if (sender == nullptr) return;
+        core_.links->reach_former_member(*sender, core_.now_ns());
+        return send_configuration(*sender);
+    }
+    if (offered.contains(core_.ctx.member_id) && !lists_member(members, core_.own_member())) {
+        return core_.errors.event(
+            fmt::format("the cluster knows member {} by the endpoints {}, but this process was "
+                        "started with {}. Correct its id or its member list",
+                        core_.ctx.member_id,
+                        find_member(members, core_.ctx.member_id)->endpoints.mandatory(),
+                        core_.own_member().endpoints.mandatory()),
+            Severity::error);
+    }
+    // A configuration from before this member was added says nothing about it.
+    if (core_.ctx.member_id >= offered.next_member_id) return;
+    core_.adopt(offered, identity);
+    if (election_ != nullptr) {
+        election_->on_configuration();
+    } else if (leader_ ||
+               (core_.state() != ModuleState::init && !offered.contains(core_.leader_id()))) {
+        core_.enter_election("a later term has issued another configuration");
+    }
+}
+
+/// A member that does not know its cluster trusts one that has a member from its own list.
+bool ConfigurationExchange::is_own_cluster(const Configuration& offered, ClusterIdentity identity) {
+    const auto& state = core_.standing.state();
+    if (state.identity.is_set()) return state.identity == identity;
+    if (core_.standing.is_voter()) return false;
+    const auto members = offered.members();
+    return std::ranges::any_of(core_.members, [&](const ClusterMember& known) {
+        // A raised directory has belonged to such a cluster, whose other members may all be new.
+        const bool is_evidence =
+            known.id != core_.ctx.member_id || core_.files.node_state().is_raised();
+        return is_evidence && lists_member(members, known);
+    });
+}
+
+void ConfigurationExchange::on_tool_request(ChangeRequest request) {
+    request.relay_id = core_.ctx.member_id;
+    const auto* leader = find_member(core_.members, core_.leader_id());
+    if (leader_ || election_ != nullptr || leader == nullptr) return answer(request);
+    core_.send(*leader, request);
+}
+
+void ConfigurationExchange::answer(const ChangeRequest& request) {
+    if (find_member(core_.members, request.relay_id) == nullptr) return;
+    const auto answer = leader_ && !core_.is_election_due()
+                            ? leader_->on_request(request)
+                            : ChangeAnswer{ChangeState::waiting, "this member has no leader"};
+    const ChangeReply reply{request.correlation_id, std::to_underlying(answer.state), answer.text};
+    if (request.relay_id == core_.ctx.member_id) {
+        core_.services.change_reply(reply);
+    } else if (const auto* relay = find_member(core_.members, request.relay_id)) {
+        core_.send(*relay, reply);
+    }
+}
+
+int ConfigurationExchange::poll() {
+    const auto id = core_.standing.configuration().id;
+    if (!id.is_set()) return 0;
+    const auto now_ns = core_.now_ns();
+    if (std::exchange(sent_id_, id) == id && now_ns < next_send_ns_) return 0;
+    next_send_ns_ = now_ns + core_.ctx.election_status_interval_ns;
+    const auto fresh_ns = now_ns - kIntervalsWithoutReply * core_.ctx.leader_heartbeat_interval_ns;
+    int sent = 0;
+    for (const auto& peer : core_.standing.peers().all()) {
+        if (peer.status && peer.status->configuration == id && peer.status->asked_ns >= fresh_ns)
+            continue;
+        send_configuration(*find_member(core_.members, peer.id));
+        ++sent;
+    }
+    return sent;
+}
+
+void ConfigurationExchange::send_configuration(const ClusterMember& to) {
+    const auto& own = core_.standing.configuration();
+    core_.send(to, ConfigurationMessage{core_.ctx.member_id, own.next_member_id, own.voter_count,
+                                        own.member_list});
+}
+
+}  // namespace tern::cluster
