@@ -34,9 +34,11 @@ TEST(AServiceThatMissesItsLog, IsRestarted) {
     expect_to_depend_on(Fault::ended_log_awaited, [](sim::Run& run) {
         Trio trio(run);
         fall_silent(trio);
+        // No follower can join, so the successor's log ends without a single entry.
+        for (auto* follower : {trio.leader, trio.second})
+            follower->node->stall_container(10 * kStallNs);
         auto& leader = await_join(trio, *trio.second);
-        trio.second->node->stall_container(10 * kStallNs);
-        trio.pass(kStallNs);
+        trio.pass(kStallNs / 2);
         trio.stop(leader);
         trio.end();
     });

@@ -53,6 +53,11 @@ void MembershipOperator::want(Change change, std::int32_t member_id) {
     wanted_ = {change, member_id,
                change == Change::add ? entry_of(member(member_id)).endpoints.mandatory() : ""};
     tool_.reset();
+    if (change != Change::add) return;
+    auto listed = entries_inside();
+    listed.push_back(entry_of(member(member_id)));
+    member(member_id).node->kill();  // It may be running with a list of members that are all gone.
+    member(member_id).node->set("aeron.cluster.members", cluster::encode_cluster_members(listed));
 }
 
 void MembershipOperator::begin(Change change, std::int32_t member_id, MembersStage::Member& via) {
@@ -91,13 +96,17 @@ void MembershipOperator::on_done() {
     if (done.change != Change::add) return;
     learners_.insert(changed.id);
     next_id_ = changed.id + 1;
-    changed.node->kill();  // It may have been started with a list of members that are all gone.
-    changed.node->start();
+    if (!changed.node->is_running()) changed.node->start();
+}
+
+cluster::ClusterMembers MembershipOperator::entries_inside() const {
+    cluster::ClusterMembers listed;
+    for (const auto id : ids_inside(stage_)) listed.push_back(entry_of(member(id)));
+    return listed;
 }
 
 void MembershipOperator::update_start_commands() {
-    cluster::ClusterMembers listed;
-    for (const auto id : ids_inside(stage_)) listed.push_back(entry_of(member(id)));
+    const auto listed = entries_inside();
     for (const auto& entry : listed)
         member(entry.id).node->set("aeron.cluster.members",
                                    cluster::encode_cluster_members(listed));
@@ -140,6 +149,7 @@ bool MembershipOperator::can_spare(const MembersStage::Member& lost) const {
     return std::ranges::all_of(ids, [&](std::int32_t id) {
         const auto& node = *member(id).node;
         return id == lost.id ||
+               (learners_.contains(id) && !(wanted_ && wanted_->member_id == id)) ||
                (node.is_voter && node.identity == member(ids.front()).node->identity);
     });
 }
@@ -147,6 +157,11 @@ bool MembershipOperator::can_spare(const MembersStage::Member& lost) const {
 void MembershipOperator::settle() {
     run_.await("the last membership changes", kChangedWithinNs, [&] {
         stage_.start_all();
+        // If one of two voters has lost its disk, it asks for the new learner too.
+        if (wanted_ && wanted_->change == Change::add &&
+            !member(wanted_->member_id).node->is_running()) {
+            member(wanted_->member_id).node->start();
+        }
         if (!follow_up()) return false;
         if (!is_raised_) {
             want(Change::raise_level, -1);

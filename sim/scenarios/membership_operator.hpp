@@ -39,6 +39,7 @@ class MembershipOperator {
     bool follow_up();
     void on_done();
     void want_any();
+    [[nodiscard]] cluster::ClusterMembers entries_inside() const;
     void update_start_commands();
 
     Run& run_;

@@ -38,6 +38,17 @@ void split(sim::Run& run, MembersStage& stage, const std::set<const StagedMember
     }
 }
 
+/// Asks for a removal, and lets the leader see that all members are alive, but not act on it yet.
+void prepare_removal(sim::Run& run, MembersStage& stage, MembershipOperator& admin,
+                     StagedMember& leader, std::int32_t id) {
+    for (auto& client : stage.clients()) client->set_quiet(true);
+    stage.pass(2 * kNanosPerSecond);
+    admin.begin(Change::remove, id, leader);
+    run.await("an answer", kStoryPatienceNs, [&] { return !admin.answer().text.empty(); });
+    admin.interrupt();
+    stage.pass(kLongTimeoutNs / 7);
+}
+
 TEST(MembershipScenario, IsGood) {
     for (std::uint64_t seed = 1; seed <= 4; ++seed)
         TestRuns("membership", 8 * kNanosPerSecond).expect_good(seed);
@@ -100,7 +111,6 @@ TEST(Membership, ReplacesADeadMemberButRefusesWhatWouldStopTheCluster) {
         cluster.await_all_active();
         make(run, admin, Change::raise_level);
         cluster.lose(cluster.members()[1], true);
-        cluster.pass(kNanosPerSecond);
         EXPECT_TRUE(refusal(Change::remove, 2).contains("the cluster would stop"));
         EXPECT_TRUE(refusal(Change::promote, 7).contains("there is no member 7"));
         EXPECT_EQ(status_of(cluster.await_leader()).membership_version, 1);
@@ -160,12 +170,11 @@ TEST(ALeaderThatIsCutOff, CannotRemoveTheOthers) {
         Trio trio(run, {.heartbeat_timeout_ns = kLongTimeoutNs});
         MembershipOperator admin(run, trio);
         make(run, admin, Change::raise_level);
-        for (auto& client : trio.clients()) client->set_quiet(true);
-        trio.pass(kNanosPerSecond);
+        prepare_removal(run, trio, admin, *trio.leader, trio.first->id);
         split(run, trio, {trio.leader});
         for (const auto* other : {trio.first, trio.second}) {
             admin.begin(Change::remove, other->id, *trio.leader);
-            trio.pass(500 * kNanosPerMilli);
+            trio.pass(40 * kNanosPerMilli);  // The tool sends one request.
         }
         admin.interrupt();
         for (auto& client : trio.clients()) client->set_quiet(false);
@@ -185,7 +194,7 @@ TEST(AVoter, IsNotRemovedWhileTheOthersLackWhatItHelpedToCommit) {
         trio.serve_again("without one follower");
         trio.serve_again("without one follower");
         admin.begin(Change::remove, trio.second->id, *trio.leader);
-        trio.pass(250 * kNanosPerMilli);
+        trio.pass(kLongTimeoutNs / 5);
         admin.interrupt();
         trio.wipe(*trio.leader);
         trio.bring_back();
@@ -196,14 +205,13 @@ TEST(AVoter, IsNotRemovedWhileTheOthersLackWhatItHelpedToCommit) {
 
 TEST(AnAbandonedChange, DoesNotOutrankALaterLeaders) {
     expect_to_depend_on(Fault::configuration_not_claimed, [](sim::Run& run) {
-        ServingCluster cluster(run, {.members = 4, .heartbeat_timeout_ns = kLongTimeoutNs / 2});
+        ServingCluster cluster(run, {.members = 4, .heartbeat_timeout_ns = kLongTimeoutNs});
         MembershipOperator admin(run, cluster);
         cluster.await_all_active();
         make(run, admin, Change::raise_level);
         const auto demote = [&](StagedMember& leader, StagedMember& other,
                                 const std::set<const StagedMember*>& side) {
-            for (auto& client : cluster.clients()) client->set_quiet(true);
-            cluster.pass(kNanosPerSecond);
+            prepare_removal(run, cluster, admin, leader, other.id);
             split(run, cluster, side);
             admin.begin(Change::remove, other.id, leader);
             run.await("the demotion", kStoryPatienceNs,

@@ -66,12 +66,34 @@ TEST_F(MemberStateFileTest, IsDamagedWhenItIsShort) {
     EXPECT_TRUE(reopen(ConstBytes(bytes_).first(40)).is_damaged());
 }
 
+TEST_F(MemberStateFileTest, GoesToVersion2WithAConfigurationAndBackWithoutIt) {
+    auto raised = state_;
+    raised.configuration = {
+        {rules::Term(5), rules::Version(7)}, 4, 1, "2,a:1,a:2,a:3,a:4,a:5|3,b:1,b:2,b:3,b:4,b:5"};
+    MemberStateFile(storage_, "/c").save(raised);
+    const auto bytes = read_whole_file(storage_, "/c/tern-state.dat");
+    EXPECT_EQ(load<std::uint32_t>(bytes.data() + 4), 2U);
+    EXPECT_EQ(load<std::int64_t>(bytes.data() + 8200), 5);
+    EXPECT_EQ(load<std::int64_t>(bytes.data() + 8208), 7);
+    EXPECT_EQ(as_text(ConstBytes(bytes).subspan(8224)), raised.configuration.member_list);
+    for (std::size_t at = 8192; at < bytes.size(); ++at) {
+        auto flipped = bytes;
+        flipped[at] ^= static_cast<std::byte>(1U << (at % 8));
+        ASSERT_TRUE(reopen(flipped).is_damaged()) << at;
+        ASSERT_TRUE(reopen(ConstBytes(bytes).first(at)).is_damaged()) << at;
+    }
+    auto file = reopen(bytes);
+    EXPECT_EQ(file.state(), raised);
+    file.save(state_);
+    EXPECT_EQ(read_whole_file(storage_, file.path()), bytes_);
+}
+
 TEST_F(MemberStateFileTest, RefusesALaterVersion) {
-    store(bytes_.data() + 4, std::uint32_t{2});
+    store(bytes_.data() + 4, std::uint32_t{3});
     store(bytes_.data(), archive::compute_checksum(archive::Checksum::crc32c,
                                                    ConstBytes(bytes_).subspan(4, 4092)));
     EXPECT_THAT([&] { reopen(bytes_); },
-                ::testing::ThrowsMessage<Error>(::testing::HasSubstr("has format version 2")));
+                ::testing::ThrowsMessage<Error>(::testing::HasSubstr("has format version 3")));
 }
 
 }  // namespace

@@ -70,6 +70,7 @@ ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform
     }
     if (context_.client_name.empty()) context_.client_name = "tern";
     context_.message_timeout_ns = static_cast<std::int64_t>(options.timeout_s * kNanosPerSecond);
+    context_.listener.on_message = [](const cluster::EgressMessage&) {};
     context_.validate();
     start_driver(platform);
 }

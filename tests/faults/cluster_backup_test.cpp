@@ -66,6 +66,64 @@ TEST_F(ClusterBackupOnTheMachine, a_lost_cluster_comes_back_from_the_copy) {
     rig_.expect_same_snapshots();
 }
 
+TEST_F(ClusterBackupOnTheMachine,
+       deletes_old_data_and_recovers_when_the_members_have_purged_past_it) {
+    const auto has_first_segment = [&](const MemberFiles& files) {
+        return rig_.platform().storage.exists(files.archive_directory() + "/0-0.rec");
+    };
+    rig_.set("tern.cluster.snapshot.log.length", "512k");
+    rig_.set("tern.cluster.retention.snapshots", "1");
+    backup_.set("tern.cluster.retention.snapshots", "1");
+    backup_.set("aeron.cluster.backup.interval", "200ms");
+    backup_.start();
+    backup_.await_line("up to date at");
+    backup_.end();
+    EXPECT_TRUE(has_first_segment(backup_.files()));
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        rig_.terminate(id);
+        rig_.start(id);
+        rig_.await_all_in_office();
+    }
+    const auto log_starts_beyond = [&](const MemberFiles& files, std::int64_t position) {
+        const cluster::RecordingLog log(rig_.platform().storage, files.cluster_directory(),
+                                        cluster::RecordingLog::Open::read_only, 0);
+        const auto prefix = fmt::format("{}-", log.find_last_term()->recording_id);
+        return std::ranges::none_of(rig_.platform().storage.list(files.archive_directory()),
+                                    [&](const std::string& name) {
+                                        return name.starts_with(prefix) &&
+                                               std::stoll(name.substr(prefix.size())) <= position;
+                                    });
+    };
+    const auto committed = [&] {
+        return rig_.member(0).files.counter(memory::counter_type::kClusterCommitPosition);
+    };
+    const auto stopped_at = committed();
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        rig_.await("the members to purge their logs",
+                   [&] { return log_starts_beyond(rig_.member(id).files, stopped_at); });
+    }
+
+    backup_.start();
+    backup_.await_line("starts a new copy");
+    backup_.await_line("up to date at");
+    const auto restarted_at = committed();
+    rig_.await("the backup to delete both old copies and old segments", [&] {
+        while (backup_.process().read_line(0)) {
+        }
+        return !has_first_segment(backup_.files()) &&
+               log_starts_beyond(backup_.files(), restarted_at);
+    });
+    finish_copy();
+    lose_cluster();
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        backup_.restore_to(rig_.member(id).files);
+        rig_.start(id);
+    }
+    rig_.await_all_in_office();
+    rig_.user().open();
+    rig_.count(100);
+}
+
 TEST_F(ClusterBackupOnTheMachine, one_member_alone_comes_back_from_the_copy) {
     backup_.start();
     backup_.await_line("up to date at");

@@ -1,8 +1,11 @@
-// Tern's own additions between members: the stamp, a status reply, and tern-state.dat.
+// Tern's own additions between members: the stamp, status replies, configurations, requests for a
+// membership change, and tern-state.dat.
 
 #include "tern/archive/checksum.hpp"
 #include "tern/cluster/consensus/install/snapshot_sources.hpp"
+#include "tern/cluster/consensus/membership/change_plan.hpp"
 #include "tern/cluster/consensus/peers/identity_rules.hpp"
+#include "tern/cluster/tool/status_poll.hpp"
 #include "tests/fuzz/scratch_file.hpp"
 
 using namespace tern;
@@ -25,6 +28,26 @@ void read_reply(ConstBytes message) {
     }
     static_cast<void>(cluster::enrol_as_founder(own, peers, cluster::Founders::majority));
     static_cast<void>(cluster::is_before_log_of(*status, cluster::kEmptyLog));
+}
+
+void read_membership(ConstBytes message) {
+    static_cast<void>(cluster::read_member_status(message));
+    if (const auto sent = wire::decode<cluster::ConfigurationMessage>(message)) {
+        const cluster::Configuration offered{cluster::read_configuration_id(message),
+                                             sent->next_member_id, sent->voter_count,
+                                             std::string(sent->member_list)};
+        if (offered.problem().empty()) fuzz::require(!offered.members().front().is_learner);
+    }
+    const auto request = wire::decode<cluster::ChangeRequest>(message);
+    if (!request) return;
+    const auto members =
+        cluster::parse_cluster_members("0,a:1,a:2,a:3,a:4,a:5|1,b:1,b:2,b:3,b:4,b:5");
+    cluster::LeaderView view{.leader_id = 0,
+                             .configuration = cluster::Configuration{}.next(members)};
+    for (const auto& member : members)
+        view.members.push_back({member, true, true, true, true, true, true});
+    const auto plan = cluster::plan_change(*request, view);
+    if (plan.next) fuzz::require(plan.next->problem().empty() && plan.next->voter_count >= 1);
 }
 
 /// The checksum is made right, so that the fields behind it are reached.
@@ -51,6 +74,7 @@ void read_state(ConstBytes input) {
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     read_reply(fuzz::input(data, size));
+    read_membership(fuzz::input(data, size));
     read_state(fuzz::input(data, size));
     return 0;
 }

@@ -1,22 +1,11 @@
 // Members that are started with --data, as real processes on hosts of a private network.
 
-#include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <map>
-#include <memory>
-#include <optional>
 #include <string>
-#include <vector>
 
-#include "tern/cluster/service/data_directory.hpp"
-#include "tern/platform/posix/platform.hpp"
-#include "tern/platform/property_text.hpp"
-#include "tern/test_paths.hpp"
-#include "tests/support/private_network.hpp"
-#include "tests/support/scratch_directory.hpp"
-#include "tests/support/tern_process.hpp"
+#include "tests/support/member_hosts.hpp"
 
 namespace tern::integration {
 namespace {
@@ -26,88 +15,13 @@ using support::expect_exit;
 using ::testing::AllOf;
 using ::testing::HasSubstr;
 
-class OneCommand : public ::testing::Test {
+class OneCommand : public support::MemberHosts {
   protected:
-    using Words = std::vector<std::string>;
-    using Child = std::unique_ptr<platform::posix::Process>;
-
     static constexpr int kHosts = 3;
     static constexpr const char* kList = "10.77.0.1:9000,10.77.0.2:9000,10.77.0.3:9000";
 
-    void SetUp() override {
-        if (const auto reason = support::PrivateNetwork::why_not(); !reason.empty()) {
-            GTEST_SKIP() << reason;
-        }
-        network_.emplace(kHosts);
-    }
-    void TearDown() override {
-        for (int host = 0; host < kHosts; ++host) {
-            members_.erase(host);
-            platform_.storage.remove_all(driver_directory(host));
-        }
-    }
+    OneCommand() : MemberHosts(kHosts) {}
 
-    [[nodiscard]] std::string data(int host) const {
-        return fmt::format("{}/{}/data", scratch_.path(), host);
-    }
-    [[nodiscard]] std::string driver_directory(int host) const {
-        Properties properties;
-        properties.set(cluster::kDataDirectorySetting, data(host));
-        cluster::apply_data_directory(properties, platform_);
-        return properties.get("aeron.dir", "");
-    }
-    [[nodiscard]] std::string member_file(int host) const {
-        return platform::read_property_text(data(host) + "/member.conf", platform_.storage);
-    }
-
-    /// The first word is `tern` or an example. It runs on the clients' host, unless on_host() says
-    /// otherwise.
-    [[nodiscard]] static Child spawn(Words words) {
-        const std::string tern = TERN_BINARY;
-        words.front() = tern.substr(0, tern.rfind('/') + 1) + words.front();
-        platform::posix::ProcessOptions options;
-        options.arguments = std::move(words);
-        options.output = platform::posix::Output::pipe;
-        return std::make_unique<platform::posix::Process>(options);
-    }
-    [[nodiscard]] Child spawn_on(int host, const Words& words) const {
-        Child child;
-        network_->on_host(host, [&] { child = spawn(words); });
-        return child;
-    }
-    static std::string run(const Words& words) { return expect_exit(*spawn(words), 0); }
-    std::string run_on(int host, const Words& words, int exit_code = 0) const {
-        return expect_exit(*spawn_on(host, words), exit_code);
-    }
-
-    void start(int host, const Words& flags, Words program = {"tern", "node"}) {
-        program.insert(program.end(), {"--data", data(host)});
-        program.insert(program.end(), flags.begin(), flags.end());
-        members_[host] = spawn_on(host, program);
-    }
-    void await_log(int host, std::string_view text) { await_line(*members_.at(host), text); }
-    void await_health(int host) const {
-        run({"tern", "health", data(host), "--wait", "--timeout", "100"});
-    }
-    void stop(int host) {
-        members_.at(host)->terminate();
-        expect_exit(*members_.at(host), 0);
-        members_.erase(host);
-    }
-    void stop_all() {
-        while (!members_.empty()) stop(members_.begin()->first);
-    }
-    [[nodiscard]] int leader() const {
-        const std::int64_t deadline_ns = platform_.clock.nano_time() + support::kPatienceNs;
-        while (platform_.clock.nano_time() < deadline_ns) {
-            for (const auto& [host, process] : members_) await_health(host);
-            for (const auto& [host, process] : members_) {
-                const auto tool = spawn({"tern", "cluster-tool", data(host), "is-leader"});
-                if (tool->wait(support::kPatienceNs) == 0) return host;
-            }
-        }
-        throw Error("no member is the leader");
-    }
     static std::string add(int number) {
         return run({"tern", "counter", "add", std::to_string(number), "--endpoints", kList});
     }
@@ -134,11 +48,6 @@ EOF)");
                 host, "nft list counter inet firewall refused | grep 'packets 0 '"));
         }
     }
-
-    platform::Platform platform_ = platform::posix::make_platform();
-    support::ScratchDirectory scratch_{platform_};
-    std::optional<support::PrivateNetwork> network_;
-    std::map<int, Child> members_;
 };
 
 TEST_F(OneCommand, MembersFailOverCatchUpAndRejoinWithinTheirPortRange) {

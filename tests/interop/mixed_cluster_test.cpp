@@ -10,7 +10,9 @@
 #include <memory>
 #include <string>
 
+#include <csignal>
 #include "java_driver.hpp"
+
 #include "java_member.hpp"
 #include "tern/base/duration.hpp"
 #include "tests/support/cluster_rig.hpp"
@@ -126,6 +128,39 @@ TEST_F(MixedCluster, upstreams_cluster_moves_to_tern_member_by_member_and_one_mo
     move(0, MemberKind::java);
     rig_.expect_same_snapshots();
     end();
+}
+
+TEST_F(MixedCluster, level_1_shuts_upstream_out_until_it_is_lowered) {
+    const auto tool = [&](std::int32_t id, const char* command, int exit_code) {
+        const auto process = support::start_tern(
+            {"cluster-tool", rig_.member(id).files.cluster_directory(), command});
+        rig_.await(command, [&] { return !process->is_running(); });
+        return support::expect_exit(*process, exit_code);
+    };
+    start_all({MemberKind::tern, MemberKind::tern, MemberKind::java});
+    make_leader(0);
+    EXPECT_TRUE(tool(1, "raise-level", 255).contains("member 2 is down, or runs Aeron"));
+    rig_.terminate(2);
+    kinds_[2] = MemberKind::tern;
+    start(2);
+    rig_.await_all_in_office();
+    tool(1, "raise-level", 0);
+    count();
+    end();
+
+    const auto java = launch_java_member(rig_.member(2));
+    rig_.await_output(2, "major version 127");
+    java.front()->signal(SIGKILL);
+    (void)java.front()->wait(support::kPatienceNs);
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        std::filesystem::remove(rig_.member(id).files.cluster_directory() + "/cluster-mark.dat");
+        tool(id, "lower-level", 0);
+    }
+    kinds_[2] = MemberKind::java;
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id);
+    rig_.await_all_in_office();
+    rig_.user().open();
+    rig_.count(100);
 }
 
 // Tern has written all of this member's files, with its default checksums, and its log starts at

@@ -52,6 +52,11 @@ class BackupProcess {
 
     [[nodiscard]] const Settings& settings() const noexcept { return settings_; }
 
+    /// Takes effect at its next start.
+    void set(const std::string& name, const std::string& value) {
+        settings_.emplace_back(name, value);
+    }
+
     /// Another backup with the same settings, and its output on a pipe.
     void adopt(std::unique_ptr<platform::posix::Process> process) { process_ = std::move(process); }
     [[nodiscard]] platform::posix::Process& process() noexcept { return *process_; }

@@ -115,6 +115,20 @@ TEST_F(ClusterStatus, SaysHowManyFailuresAHealthyClusterTolerates) {
     EXPECT_EQ(headline(), "The cluster is serving. It cannot tolerate a member failure.");
 }
 
+TEST_F(ClusterStatus, DoesNotCountLearners) {
+    const auto member = [](int id, const char* role, bool is_learner,
+                           const std::set<int>& silent = {}) {
+        return changed(running_member(id, role, 5, silent),
+                       {{"voters", 3}, {"learner", is_learner}});
+    };
+    observe({member(0, "LEADER", false)});
+    EXPECT_EQ(cluster()["tolerated_failures"], 1);
+    EXPECT_THAT(text_of("explanation"), HasSubstr("A quorum is 2 of the 3 voters"));
+    observe({member(0, "LEADER", false, {2}), member(1, "FOLLOWER", false, {2}), dead_member(2, 5),
+             member(3, "FOLLOWER", true, {2}), member(4, "FOLLOWER", true, {2})});
+    EXPECT_EQ(cluster()["tolerated_failures"], 0);
+}
+
 TEST_F(ClusterStatus, GroupsTheSymptomsOfADeadMember) {
     observe({running_member(0, "LEADER", 3, {1}), dead_member(1, 3),
              running_member(2, "FOLLOWER", 3, {1})},

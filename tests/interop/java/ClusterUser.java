@@ -16,7 +16,7 @@ import java.util.concurrent.locks.LockSupport;
  * upper half of the service's total, so that another client can count in the lower one. What is on its way when a
  * leader dies may be lost; what was answered may not: each total has to be higher than the one before, and no higher
  * than what was sent.
- * Arguments: aeron directory, ingress endpoints.
+ * Arguments: aeron directory, ingress endpoints, and optionally the host that responses go to.
  * Prints {@code ANSWERS <count so far>} after each ten, and {@code CLOSED} at the end.
  */
 public final class ClusterUser
@@ -70,7 +70,7 @@ public final class ClusterUser
                 .messageTimeoutNs(PATIENCE_NS)
                 .ingressChannel("aeron:udp?term-length=64k")
                 .ingressEndpoints(args[1])
-                .egressChannel("aeron:udp?term-length=64k|endpoint=localhost:0")))
+                .egressChannel("aeron:udp?term-length=64k|endpoint=" + (args.length > 2 ? args[2] : "localhost") + ":0")))
         {
             long termId = cluster.leadershipTermId();
             long keepAliveNs = System.nanoTime() + KEEP_ALIVE_INTERVAL_NS;

@@ -153,7 +153,7 @@ void Election::on_configuration() {
     if (leading_) return restart("a later term has issued another configuration");
     if (following_ && !lists_member(core_.members, following_->leader))
         return begin_anew("the leader is no longer a member");
-    if (ballot_ || state_ == ElectionState::nominate) begin_canvass();
+    if (ballot_) begin_canvass();
     update_own_position(log_.term);
 }
 

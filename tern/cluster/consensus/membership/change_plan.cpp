@@ -138,7 +138,7 @@ class ChangePlanner {
             if (find_member(members_, one.member.id)->is_learner) continue;
             ++voters;
             if (one.is_in_contact) ++in_contact;
-            if (one.is_up_to_date) up_to_date.push_back(one.member.id);
+            if (one.is_up_to_date && one.has_just_replied) up_to_date.push_back(one.member.id);
         }
         if (voters == 0) return refuse(fmt::format("member {} is the only voter", id_));
         const auto quorum = rules::quorum_of(voters);
@@ -148,7 +148,8 @@ class ChangePlanner {
                             "would be running. Start or remove the members that are down first",
                             quorum, voters, in_contact));
         }
-        if (up_to_date.size() < quorum) return wait("a quorum of the future voters is catching up");
+        if (up_to_date.size() < quorum)
+            return wait("a quorum of the future voters has not confirmed that it is up to date");
         if (id_ != view_.leader_id) return issue();
         auto plan = wait(fmt::format("member {} is handing its leadership over", id_));
         plan.successor_id = up_to_date.back();

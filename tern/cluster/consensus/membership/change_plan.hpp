@@ -13,7 +13,8 @@ namespace tern::cluster {
 struct MemberCondition {
     ClusterMember member;
     bool is_in_contact = false;
-    bool is_up_to_date = false;  ///< It is intact, and follows the log closely.
+    bool is_up_to_date = false;     ///< It is intact, and follows the log closely.
+    bool has_just_replied = false;  ///< It has replied since the operator asked.
     bool has_same_list = false;
     bool is_raised = false;
     bool has_configuration = false;  ///< as in rules::ChangeReport

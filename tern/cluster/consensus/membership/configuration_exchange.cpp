@@ -18,10 +18,10 @@ bool ConfigurationExchange::on_message(ConstBytes message) {
     if (!header || header->template_id < ConfigurationMessage::kId ||
         header->template_id > ChangeReply::kId)
         return false;
-    const auto identity = read_stamp(message).value_or(ClusterIdentity{});
-    if (!identity.is_set()) return true;
+    const auto identity = read_stamp(message);
+    if (!identity) return true;
     if (const auto offered = wire::decode<ConfigurationMessage>(message)) {
-        on_configuration(*offered, read_configuration_id(message), identity);
+        on_configuration(*offered, read_configuration_id(message), *identity);
     } else if (identity != core_.standing.state().identity) {
         return true;
     } else if (const auto request = wire::decode<ChangeRequest>(message)) {
@@ -35,7 +35,7 @@ bool ConfigurationExchange::on_message(ConstBytes message) {
 void ConfigurationExchange::on_configuration(const ConfigurationMessage& message,
                                              rules::ConfigurationId id, ClusterIdentity identity) {
     const auto own_id = core_.standing.configuration().id;
-    if (id == own_id || core_.is_single_member()) return;
+    if (id == own_id || !identity.is_set() || core_.is_single_member()) return;
     const Configuration offered{id, message.next_member_id, message.voter_count,
                                 std::string(message.member_list)};
     if (!offered.problem().empty())

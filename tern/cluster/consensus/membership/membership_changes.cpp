@@ -21,9 +21,16 @@ ChangeAnswer MembershipChanges::on_request(const ChangeRequest& request) {
         return {ChangeState::waiting,
                 "the leader is busy with a snapshot, a transfer or another change"};
     }
+    const auto now_ns = core_.now_ns();
+    if (!asked_ns_ || now_ns - *asked_ns_ > core_.ctx.leader_heartbeat_timeout_ns / 2)
+        asked_ns_ = now_ns;
     auto plan = plan_change(request, view());
+    if (plan.answer.state != ChangeState::waiting) asked_ns_.reset();
     if (plan.successor_id != -1) (void)successor.compare_and_set(-1, plan.successor_id);
     if (!plan.next) return plan.answer;
+    if (!core_.is_single_member() && !core_.standing.state().identity.is_set()) {
+        return {ChangeState::waiting, "the members have not chosen the cluster's identity yet"};
+    }
     if (std::cmp_equal(plan.next->voter_count, core_.voters().size())) {
         issue(*plan.next);
     } else {
@@ -52,11 +59,9 @@ LeaderView MembershipChanges::view() const {
 }
 
 MemberCondition MembershipChanges::condition_of(const ClusterMember& member) const {
-    if (member.id == core_.ctx.member_id) return {member, true, true, true, true, true};
+    if (member.id == core_.ctx.member_id) return {member, true, true, true, true, true, true};
     const auto& status = core_.standing.peers().find(member.id)->status;
-    if (!status || !status->identity.is_set() ||
-        status->identity != core_.standing.state().identity)
-        return {member};
+    if (!status || status->identity != core_.standing.state().identity) return {member};
     const auto& testimony = status->testimony;
     const bool is_in_contact =
         status->asked_ns > core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
@@ -66,9 +71,10 @@ MemberCondition MembershipChanges::condition_of(const ClusterMember& member) con
     const auto max_lag = near_live_window(core_.leader_log->publication()->term_buffer_length());
     return {.member = member,
             .is_in_contact = is_in_contact,
-            .is_up_to_date =
-                is_in_contact && is_follower && testimony.standing == rules::Standing::voter &&
-                !status->has(status_flags::kDamaged) && !member.is_busy && lag <= max_lag,
+            .is_up_to_date = is_follower && testimony.standing == rules::Standing::voter &&
+                             !status->has(status_flags::kDamaged) && !member.is_busy &&
+                             lag <= max_lag,
+            .has_just_replied = asked_ns_ && status->asked_ns >= *asked_ns_,
             .has_same_list = status->has_same_list,
             .is_raised = status->configuration.is_set(),
             .has_configuration =

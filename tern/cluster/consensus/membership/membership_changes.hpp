@@ -31,6 +31,7 @@ class MembershipChanges {
     ModuleCore& core_;
     std::optional<Configuration> pending_;
     std::int64_t pause_end_ns_ = 0;
+    std::optional<std::int64_t> asked_ns_;  // Only later replies show that a member is still alive.
 };
 
 }  // namespace tern::cluster

@@ -52,5 +52,32 @@ TEST(IdentityOfAnEmptyMember, YieldsToTheLowerIdentityOfAnotherEmptyMember) {
     EXPECT_FALSE(gives_up({without_data(kHigher), kSilent}));
 }
 
+TEST(AdmissionAtLevel1, NeedsWitnessesWithTheSameConfiguration) {
+    const auto members =
+        parse_cluster_members("0,a:1,a:2,a:3,a:4,a:5|1,b:1,b:2,b:3,b:4,b:5|2,c:1,c:2,c:3,c:4,c:5");
+    const MemberState state{.member_id = 0,
+                            .identity = kOwn,
+                            .standing = rules::Standing::lost,
+                            .configuration = Configuration{}.next(members)};
+    const auto is_admitted = [&](rules::ConfigurationId of_follower) {
+        PeerTable peers({1, 2});
+        const auto status = [](rules::Office office, rules::ConfigurationId configuration) {
+            return PeerStatus{.identity = kOwn,
+                              .testimony = {.is_given = true,
+                                            .is_after_wait = true,
+                                            .has_data = true,
+                                            .office = office},
+                              .configuration = configuration};
+        };
+        peers.on_status(1, status(rules::Office::leader, state.configuration.id));
+        peers.on_status(2, status(rules::Office::follower, of_follower));
+        return enrol_safely(
+                   {.member_id = 0, .state = state, .has_data = false, .fresh_since_ns = 0}, peers)
+            .has_value();
+    };
+    EXPECT_TRUE(is_admitted(state.configuration.id));
+    EXPECT_FALSE(is_admitted(state.configuration.id.next()));
+}
+
 }  // namespace
 }  // namespace tern::cluster
