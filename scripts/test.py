@@ -33,7 +33,24 @@ SKIPPED = 77
 QUICK_ASAN = {"ASAN_OPTIONS": "detect_stack_use_after_return=0"}
 # The simulator's tests that are not worth a sanitizer's time: that planted faults, mistakes made on
 # purpose, are found, that seeds which failed once are good, and that a seed is a run.
-WITHOUT_SANITIZER = "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
+# The long scripts after these repeat one story many times, over code that the scenarios' seeds run
+# under the sanitizer too.
+WITHOUT_SANITIZER = ":".join(
+    [
+        "*Planted*",
+        "*Regressions*",
+        "*IsTheSameForTheSameSeed*",
+        "*/EveryWrite.*",
+        "*/ElectionStories.*",
+        "Pains.*",
+        "MembersDamage.*",
+        "SevenMembers.*",
+        "ASplitElection.*",
+        "AnAbandonedChange.*",
+        "ARecordingThatTheArchiveHasNotConfirmed.*",
+        "BackupScenario.*",
+    ]
+)
 
 
 # The tests of a suite share upstream's processes, so that suites run whole. These take longest, and

@@ -1,5 +1,5 @@
 #pragma once
-// The messages of `tern status` (CLF-23.5). Aeron ignores them.
+// The messages of `tern status` (CLF-23.2). Aeron ignores them.
 
 #include <cstdint>
 #include <string_view>

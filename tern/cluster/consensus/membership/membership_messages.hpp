@@ -1,5 +1,5 @@
 #pragma once
-// The messages of membership changes (CLF-23.4). Aeron ignores them.
+// The messages of membership changes (CLF-23.1). Aeron ignores them.
 
 #include <cstdint>
 #include <string>
