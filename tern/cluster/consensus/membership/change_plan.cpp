@@ -59,6 +59,7 @@ class ChangePlanner {
             return fmt::format("member {} has not confirmed level 1", late->member.id);
         }
         std::vector<rules::ChangeReport> reports;
+        reports.reserve(view_.members.size());
         for (const auto& one : view_.members) {
             reports.push_back(
                 {.is_voter = !one.member.is_learner, .has_configuration = one.has_configuration});
