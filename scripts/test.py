@@ -35,21 +35,10 @@ QUICK_ASAN = {"ASAN_OPTIONS": "detect_stack_use_after_return=0"}
 # purpose, are found, that seeds which failed once are good, and that a seed is a run.
 # The long scripts after these repeat one story many times, over code that the scenarios' seeds run
 # under the sanitizer too.
-WITHOUT_SANITIZER = ":".join(
-    [
-        "*Planted*",
-        "*Regressions*",
-        "*IsTheSameForTheSameSeed*",
-        "*/EveryWrite.*",
-        "*/ElectionStories.*",
-        "Pains.*",
-        "MembersDamage.*",
-        "SevenMembers.*",
-        "ASplitElection.*",
-        "AnAbandonedChange.*",
-        "ARecordingThatTheArchiveHasNotConfirmed.*",
-        "BackupScenario.*",
-    ]
+WITHOUT_SANITIZER = (
+    "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
+    ":*/EveryWrite.*:*/ElectionStories.*:Pains.*:MembersDamage.*:SevenMembers.*:ASplitElection.*"
+    ":AnAbandonedChange.*:ARecordingThatTheArchiveHasNotConfirmed.*:BackupScenario.*"
 )
 
 
