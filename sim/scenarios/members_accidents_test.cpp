@@ -429,6 +429,17 @@ TEST(ALostArchive, DoesNotMakeItsMemberRefuseTheLogThatItCopies) {
     });
 }
 
+TEST(ACatalogRecord, WithTwoFlippedBitsAndAWrongStartTimeIsReplaced) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.pass(2 * kNanosPerSecond);
+        trio.stop(*trio.first);
+        for (const int offset : {89, 90}) flip(*trio.first, "archive/archive.catalog", offset);
+        trio.end();
+        EXPECT_TRUE(has_segments(*trio.first, 0));
+    });
+}
+
 TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
     expect_to_depend_on(Fault::foreign_archive_accepted, [](sim::Run& run) {
         Trio trio(run);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
@@ -18,6 +19,8 @@ constexpr const char* kBootIdPath = "/proc/sys/kernel/random/boot_id";
 constexpr std::int64_t kElectionTimeoutsToWait = 2;
 /// A peer that has replied within this many heartbeat intervals is still the same process.
 constexpr std::int64_t kFreshReplyIntervals = 3;
+/// A start time that differs in so few bits is taken for a damaged one.
+constexpr int kMaxFlippedTimeBits = 2;
 
 /// Where the kernel does not say, a power failure cannot be told from a crash of the process.
 std::string read_boot_id(platform::Platform platform) {
@@ -382,6 +385,9 @@ void MemberStanding::check_is_own(const archive::RecordingDescriptor& log) const
         own.start_time == static_cast<std::int32_t>(log.start_timestamp_ms)) {
         return;
     }
+    // The catalog may be damaged beyond its own repair. Either way the recording is left alone.
+    const auto difference = static_cast<std::uint32_t>(own.start_time ^ log.start_timestamp_ms);
+    if (std::popcount(difference) <= kMaxFlippedTimeBits) throw MissingRecording(log.recording_id);
     throw fatal_error(fmt::format(
         "the archive holds another member's log: its recording {} was not started at the same time "
         "as the log that belongs to {}. Nothing was changed. Check aeron.archive.dir, and that the "

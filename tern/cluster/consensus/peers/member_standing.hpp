@@ -77,7 +77,8 @@ class MemberStanding {
     void check_log_length(rules::Position position);
     /// `start_time_ms` is that of the log's recording, if it is known and final.
     void on_committed(rules::Position position, std::optional<std::int64_t> start_time_ms);
-    /// Throws a fatal Error if this is not the log that was committed under its recording id.
+    /// Throws a fatal Error if this is not the log that was committed under its recording id, or
+    /// MissingRecording if damage can explain the difference.
     void check_is_own(const archive::RecordingDescriptor& log) const;
     /// The recording that the committed position refers to, or -1.
     [[nodiscard]] std::int64_t committed_recording_id() const {
