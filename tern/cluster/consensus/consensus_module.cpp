@@ -272,7 +272,8 @@ int ConsensusModule::Impl::slow_tick() {
     integrity_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
-    } else if (election_ == nullptr) {
+    } else if (election_ == nullptr && !snapshotting_.has_unlisted_recordings()) {
+        // An archive that was lost or rolled back gives a disposable id to a new recording.
         cleanup_.poll();
     }
     publish_standing();

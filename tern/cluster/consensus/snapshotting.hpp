@@ -29,6 +29,10 @@ class Snapshotting {
     Snapshotting& operator=(const Snapshotting&) = delete;
 
     int poll();  ///< returns work done
+    /// Whether recordings may exist that recording.log is yet to list.
+    [[nodiscard]] bool has_unlisted_recordings() const {
+        return core_.state() == ModuleState::snapshot || !taken_.empty();
+    }
     /// Abandons the snapshot in progress, because the module is closing.
     void cancel() noexcept { taker_.reset(); }
 
