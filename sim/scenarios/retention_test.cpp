@@ -37,11 +37,15 @@ TEST(Retention, BoundsTheFilesAndLetsAnAbsentMemberReturn) {
         Trio trio(run, keeping("2"));
         trio.lose(*trio.second, true);
         write_log(run, trio, 1500 * 1024);
-        EXPECT_GE(taken_by(*trio.leader), 10);
+        run.await("ten snapshots", kStoryPatienceNs, [&] { return taken_by(*trio.leader) >= 10; });
         EXPECT_FALSE(std::ranges::count(segment_files(*trio.leader), "0-0.rec"));
         EXPECT_LT(segment_files(*trio.leader).size(), 20U);
-        EXPECT_EQ(trio.counter(*trio.leader, cluster::kRetentionTypeId),
-                  std::to_underlying(RetentionState::bounded));
+        // These clients write faster than snapshots may follow each other, so one is often overdue.
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        run.await("the disk use to be reported as bounded", kStoryPatienceNs, [&] {
+            return trio.counter(*trio.leader, cluster::kRetentionTypeId) ==
+                   std::to_underlying(RetentionState::bounded);
+        });
         trio.bring_back();
         trio.await_voters();
         EXPECT_TRUE(has_line(trio.second->node->notices, "copying the snapshot"));

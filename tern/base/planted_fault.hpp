@@ -230,6 +230,12 @@
     X(successor_ignored, "cluster", "another member than the chosen one takes over")               \
     X(outvoted_leader_stays, "cluster", "a leader that a quorum cannot join waits for ever")       \
     X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \
+    X(damaged_tag_hides_damage, "cluster", "a flipped tag turns off an entry's checksum")          \
+    X(empty_log_blocks_founding, "cluster", "an empty log counts as data that may have been lost") \
+    X(retrying_follower_taken_for_absent, "cluster", "a leader with an unreadable log stays")      \
+    X(busy_member_counted_as_spare, "cluster", "a snapshot goes to a follower that is needed")     \
+    X(delegated_snapshot_not_copied, "cluster", "only the member that took a snapshot has it")     \
+    X(copied_snapshot_compared, "cluster", "copies of one snapshot count as agreement")            \
     X(replaced_log_remembered, "cluster", "a member takes its own new log for another member's")   \
     X(ended_log_awaited, "cluster", "services wait for ever for a log that has ended")             \
     X(unanswered_recording_left, "cluster", "an interrupted election leaves a recording behind")   \

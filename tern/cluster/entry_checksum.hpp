@@ -8,10 +8,12 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <cstdint>
 
 #include "tern/archive/checksum.hpp"
 #include "tern/base/bytes.hpp"
+#include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
 
@@ -21,6 +23,9 @@ inline constexpr std::size_t kType = 44;
 inline constexpr std::size_t kFieldsEnd = 48;
 inline constexpr std::size_t kTag = 52;
 inline constexpr std::size_t kChecksum = 56;
+inline constexpr std::uint32_t kLength = 64;
+/// A tag that is wrong in so few bits is taken for a damaged one.
+inline constexpr int kMaxFlippedTagBits = 3;
 
 [[nodiscard]] inline std::uint32_t tag(std::int64_t offset) {
     return 0x4E52'4554U ^ static_cast<std::uint32_t>(offset);  // "TERN"
@@ -46,13 +51,23 @@ inline void seal_entry(Bytes slot, std::int64_t offset) {
     store(&slot[entry_layout::kChecksum], entry_layout::checksum(slot));
 }
 
-[[nodiscard]] inline EntryCheck check_entry(ConstBytes slot, std::int64_t offset) {
-    if (load<std::uint32_t>(&slot[entry_layout::kTag]) != entry_layout::tag(offset)) {
-        return EntryCheck::absent;
-    }
-    return load<std::int32_t>(&slot[entry_layout::kChecksum]) == entry_layout::checksum(slot)
-               ? EntryCheck::right
-               : EntryCheck::wrong;
+[[nodiscard]] inline bool has_tag(ConstBytes slot, std::int64_t offset) {
+    return load<std::uint32_t>(&slot[entry_layout::kTag]) == entry_layout::tag(offset);
+}
+
+/// Damage to the tag does not hide damage to the fields, unless it makes the tag that of another
+/// entry in the file. If only the tag is damaged, the checksum counts as absent, and is renewed.
+[[nodiscard]] inline EntryCheck check_entry(ConstBytes slot, std::int64_t offset,
+                                            std::int64_t file_size) {
+    using namespace entry_layout;
+    const bool is_right = load<std::int32_t>(&slot[kChecksum]) == checksum(slot);
+    if (has_tag(slot, offset)) return is_right ? EntryCheck::right : EntryCheck::wrong;
+    const auto found = load<std::uint32_t>(&slot[kTag]);
+    const auto named_offset = found ^ tag(0);
+    const bool is_stale = named_offset % kLength == 0 && named_offset < file_size;
+    const bool is_damaged = std::popcount(found ^ tag(offset)) <= kMaxFlippedTagBits &&
+                            !planted(Fault::damaged_tag_hides_damage);
+    return is_damaged && !is_stale && !is_right ? EntryCheck::wrong : EntryCheck::absent;
 }
 
 }  // namespace tern::cluster

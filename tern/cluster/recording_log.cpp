@@ -157,6 +157,7 @@ void RecordingLog::load() {
         const auto type =
             static_cast<std::int32_t>(static_cast<std::uint32_t>(raw_type) & ~kInvalidFlag);
         if (raw_type != kRemoved && type == static_cast<std::int32_t>(Type::standby_snapshot)) {
+            if (has_tag(window, offset)) refuse_damaged(file_->path(), offset, "wrong type");
             const auto endpoint = field<std::int32_t>(window, kEndpointLengthOffset);
             if (endpoint <= 0 || endpoint > kMaxEndpointLength) {
                 refuse_damaged(file_->path(), offset,
@@ -167,7 +168,7 @@ void RecordingLog::load() {
             if (length > available) break;
         }
         if (raw_type != kRemoved && type != static_cast<std::int32_t>(Type::standby_snapshot)) {
-            const auto check = check_entry(window.first(kSlotLength), offset);
+            const auto check = check_entry(window.first(kSlotLength), offset, size);
             if (check == EntryCheck::absent) unchecked_offsets_.push_back(offset);
             if (check == EntryCheck::wrong) refuse_damaged(file_->path(), offset, "wrong checksum");
         }

@@ -124,7 +124,7 @@ std::vector<std::int64_t> ModuleFiles::listed_recordings() const {
     constexpr auto kSlot = RecordingLog::kSlotLength;
     for (std::int64_t offset = 0; offset + kSlot <= std::ssize(bytes); offset += kSlot) {
         const auto slot = ConstBytes(bytes).subspan(static_cast<std::size_t>(offset), kSlot);
-        if (check_entry(slot, offset) == EntryCheck::right) {
+        if (check_entry(slot, offset, std::ssize(bytes)) == EntryCheck::right) {
             ids.push_back(load<std::int64_t>(slot.data()));
         }
     }

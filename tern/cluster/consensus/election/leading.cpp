@@ -22,8 +22,11 @@ void Election::begin_leading() {
     begin_leader_log();
     parts_.termination.cancel();  // an earlier leader's request no longer applies
     // A follower retries a fetch after the longer of these timeouts; it gets two attempts.
+    // After a failed one, it is silent for up to an election timeout.
     const auto heartbeat_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    leading_ = Leading{{core_.ctx.member_id, heartbeat_ns,
+    const auto silence_ns =
+        planted(Fault::retrying_follower_taken_for_absent) ? 0 : core_.ctx.election_timeout_ns;
+    leading_ = Leading{{core_.ctx.member_id, heartbeat_ns + 2 * silence_ns,
                         2 * std::max(heartbeat_ns, core_.ctx.archive.message_timeout_ns)}};
     set_state(ElectionState::leader_log_replication,
               core_.is_single_member() ? "single-node cluster leader" : "quorum leader");

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "tern/base/planted_fault.hpp"
+
 namespace tern::cluster {
 namespace {
 
@@ -34,6 +36,22 @@ Enrolment cluster_to_join(const OwnView& own, const PeerTable& peers) {
     if (guide == nullptr) guide = peers.first(holds_data);
     if (guide == nullptr) return {};
     return {{}, guide->identity, guide->has(status_flags::kSealed)};
+}
+
+/// The first election of a cluster can end with an empty log on its winner, and with voters that
+/// have given up the identity in the meantime. As when all members are empty, nothing can be lost.
+bool is_founding_stuck(const OwnView& own, const PeerTable& peers, auto&& is_witness) {
+    const auto is_voter = [](const PeerStatus& status) {
+        return status.testimony.standing == rules::Standing::voter;
+    };
+    const auto has_no_entries = [&](const PeerStatus& status) {
+        return is_witness(status) &&
+               (!holds_data(status) || (is_voter(status) && status.snapshot.empty() &&
+                                        status.testimony.log.position == kEmptyLog.position));
+    };
+    return !own.has_data && !own.state.configuration.id.is_set() && peers.count(holds_data) > 0 &&
+           peers.are_all(has_no_entries) && peers.count(is_voter) < peers.quorum() &&
+           !planted(Fault::empty_log_blocks_founding);
 }
 
 }  // namespace
@@ -71,9 +89,12 @@ std::optional<Enrolment> enrol_safely(const OwnView& own, const PeerTable& peers
         return status.identity == enrolment.identity &&
                rules::is_counted(status.configuration, own.state.configuration.id);
     };
-    const auto admission =
+    auto admission =
         rules::admit(own.state.standing, peers.is_learner(), peers.testimonies(is_witness),
                      peers.testimonies(is_witness, true), kEmptyLog);
+    if (!admission && is_founding_stuck(own, peers, is_witness)) {
+        admission = rules::admit_by_best(peers.testimonies(is_witness), kEmptyLog);
+    }
     if (!admission) return std::nullopt;
     enrolment.admission = *admission;
     return enrolment;
