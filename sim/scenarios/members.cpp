@@ -27,6 +27,7 @@ constexpr std::uint32_t kLostByDeathPpm = 600'000;
 constexpr std::uint32_t kAllOperationsPpm = 500'000;
 constexpr std::uint32_t kLargeDatagramsLostPpm = 300'000;
 constexpr std::uint32_t kRetentionPpm = 500'000;
+constexpr std::uint32_t kSnapshotOnFollowerPpm = 600'000;
 constexpr std::uint32_t kFinalShutdownPpm = 500'000;
 /// A disk is lost so soon that the cluster may still be founding, or a member still recovering.
 constexpr std::uint32_t kQuickLossPpm = 400'000;
@@ -148,8 +149,11 @@ void MembersScenario::draw_retention() {
     if (!prng.chance(kRetentionPpm)) return;
     const auto length = prng.between({16, 128}) * 1024;
     const auto count = prng.between({1, 3});
-    run_.note_option(fmt::format("a snapshot every {} bytes, {} kept", length, count));
+    const bool is_on_follower = prng.chance(kSnapshotOnFollowerPpm);
+    run_.note_option(fmt::format("a snapshot every {} bytes{}, {} kept", length,
+                                 is_on_follower ? " on a follower" : "", count));
     for (auto& member : stage_.members()) {
+        member.node->set("tern.cluster.snapshot.on.follower", is_on_follower ? "true" : "false");
         member.node->set("tern.cluster.snapshot.log.length", std::to_string(length));
         member.node->set("tern.cluster.retention.snapshots", std::to_string(count));
         member.node->set("aeron.archive.segment.file.length", "64k");

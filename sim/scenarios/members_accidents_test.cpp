@@ -335,12 +335,40 @@ TEST(ADamagedSmallFile, IsSetAsideAndTheMemberReplacesItsData) {
     });
 }
 
+TEST(AnEntryOfRecordingLog, WithAFlipInItsTypeAndOneInItsTagIsNotTrusted) {
+    expect_to_depend_on(Fault::damaged_tag_hides_damage, [](sim::Run& run) {
+        Trio trio(run);
+        trio.leave_second_behind();
+        trio.lose(*trio.leader, true);
+        trio.first->node->kill();
+        flip(*trio.first, "cluster/recording.log", 47, 3);
+        flip(*trio.first, "cluster/recording.log", 54);
+        trio.expect_no_leader("without the acknowledged entries");
+        trio.end();
+    });
+}
+
 TEST(ADamagedEndOfATerm, IsTakenFromTheNextTerm) {
     expect_to_depend_on(Fault::damaged_term_end_trusted, [](sim::Run& run) {
         Trio trio(run);
         trio.fail_over([&]() -> auto& { return *trio.leader; });
         trio.stop(*trio.first);
         flip(*trio.first, "cluster/recording.log", 28);
+        trio.end();
+    });
+}
+
+TEST(ADamagedEntry, ThatOnlyTheNextLeaderHasDoesNotStopTheOthers) {
+    expect_to_depend_on(Fault::retrying_follower_taken_for_absent, [](sim::Run& run) {
+        Trio trio(run, {.settings = {{"aeron.cluster.election.timeout", "1s"}}});
+        for (auto* follower : {trio.first, trio.second}) follower->node->kill();
+        const auto end = trio.leader->node->node()->module()->status().append_position;
+        run.await("entries that only the leader has", kStoryPatienceNs, [&] {
+            return trio.leader->node->node()->module()->status().append_position > end;
+        });
+        trio.stop(*trio.leader);
+        trio.leader->node->set_may_fail(true);
+        flip(*trio.leader, "archive/0-0.rec", static_cast<int>(end) + 40);
         trio.end();
     });
 }

@@ -162,6 +162,10 @@ void MembershipOperator::settle() {
             !member(wanted_->member_id).node->is_running()) {
             member(wanted_->member_id).node->start();
         }
+        if (auto* leader = stage_.leader();
+            leader != nullptr && tool_ && answer().text.contains("DIR resume")) {
+            stage_.request(*leader, cluster::ControlToggle::resume);
+        }
         if (!follow_up()) return false;
         if (!is_raised_) {
             want(Change::raise_level, -1);

@@ -569,6 +569,9 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.snapshot.interval",
      "The leader takes a snapshot when the last one is this old and the log has grown. 0 turns "
      "that off."},
+    {"tern.cluster.snapshot.on.follower",
+     "If true, one follower or learner takes each automatic snapshot while clients are served, and "
+     "the other members copy it. Such a snapshot is not compared between members."},
     {"tern.cluster.retention.snapshots",
      "Sets how many snapshots a member or backup keeps. It deletes older ones, and the log before "
      "the oldest "

@@ -1,4 +1,4 @@
-// Runs the checksum and join benchmarks at their smallest sizes. Speeds are not checked.
+// Runs the checksum, join and snapshot benchmarks at their smallest sizes. Speeds are not checked.
 
 #include <gtest/gtest.h>
 
@@ -49,6 +49,13 @@ TEST_F(ClusterBenchmarks, JoinComparesAnInstallationWithACopyAndALoad) {
     EXPECT_NEAR(value("ratio"), value("join_ms") / (value("copy_ms") + value("load_ms")), 1e-6);
     EXPECT_GT(value("longest_wait_in_join_ms"), 0);
     EXPECT_GT(value("longest_wait_without_join_ms"), 0);
+}
+
+TEST_F(ClusterBenchmarks, SnapshotComparesOneFollowerWithAllMembers) {
+    const auto result = run({"bench", "snapshot", "--state", "2m", "--rounds", "1"});
+    for (const char* name : {"on_follower_ms", "on_all_ms", "without_snapshot_ms"}) {
+        EXPECT_GT(result.at(name).at(0).get<double>(), 0) << name;
+    }
 }
 
 TEST(RatioEstimate, IsTheGeometricMeanWithStudentsInterval) {

@@ -34,6 +34,9 @@ class ClusterRetention : public ::testing::Test {
         rig_.set("aeron.archive.catalog.file.sync.level", "1");
         rig_.set("tern.cluster.snapshot.log.length", "64k");
         rig_.set("tern.cluster.retention.snapshots", "3");
+        // With odd seeds, a follower takes the snapshots whenever one can be spared.
+        rig_.set("tern.cluster.snapshot.on.follower",
+                 soak_number("TERN_SOAK_SEED", 1) % 2 == 1 ? "true" : "false");
         for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.start(id);
         await_voters();
         rig_.user().set_max_unanswered(64);

@@ -1,9 +1,10 @@
-// Snapshot installation in a cluster of Tern nodes whose services run in Aeron's Java containers.
+// Snapshots that are copied between Tern nodes whose services run in Aeron's Java containers.
 
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <filesystem>
@@ -15,6 +16,7 @@
 
 #include "java_driver.hpp"
 #include "tern/base/duration.hpp"
+#include "tern/memory/counter_types.hpp"
 #include "tern/test_paths.hpp"
 #include "tests/support/cluster_rig.hpp"
 
@@ -137,6 +139,35 @@ TEST_F(JavaServicesInCluster, AServiceExitsAndIsRestartedWhenItsMemberIsBehindEv
     EXPECT_THAT(reported(second_, "SNAPSHOT "), IsEmpty());
     rig_.count(100);
     rig_.expect_same_snapshots();
+}
+
+class JavaServicesWithSnapshotsOnAFollower : public JavaServicesInCluster {
+  protected:
+    JavaServicesWithSnapshotsOnAFollower() {
+        rig_.set("tern.cluster.snapshot.on.follower", "true");
+        rig_.set("tern.cluster.snapshot.interval", "2s");
+    }
+};
+
+TEST_F(JavaServicesWithSnapshotsOnAFollower, OneServiceTakesItAndTheLeaderRestartsFromTheCopy) {
+    const auto copies = [&] {
+        return rig_.member(leader_).files.counter(memory::counter_type::kClusterSnapshotCount);
+    };
+    // The first snapshot may be due before every service has started.
+    const auto before = copies();
+    const auto taken_by_leader = reported(leader_, "SNAPSHOT ");
+    rig_.await("two more snapshots", [&] { return copies() >= before + 2; });
+    EXPECT_THAT(rig_.output(leader_), HasSubstr("copying the snapshot at position"));
+    EXPECT_EQ(reported(leader_, "SNAPSHOT "), taken_by_leader);
+
+    rig_.terminate(leader_);
+    auto taken = reported(first_, "SNAPSHOT ");
+    std::ranges::copy(reported(second_, "SNAPSHOT "), std::back_inserter(taken));
+    start(leader_);
+    rig_.await_all_in_office();
+    EXPECT_THAT(reported(leader_, "START "), ElementsAre(::testing::AnyOfArray(taken)));
+    rig_.count(100);
+    rig_.shut_down();
 }
 
 }  // namespace

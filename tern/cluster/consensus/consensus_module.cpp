@@ -10,6 +10,7 @@
 #include "tern/cluster/consensus/backup_sessions.hpp"
 #include "tern/cluster/consensus/election/election.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
+#include "tern/cluster/consensus/install/snapshot_fetch.hpp"
 #include "tern/cluster/consensus/invariants.hpp"
 #include "tern/cluster/consensus/leader.hpp"
 #include "tern/cluster/consensus/lifecycle/close_steps.hpp"
@@ -80,6 +81,7 @@ class ConsensusModule::Impl {
     LogReader reader_{core_};
     CatchupReplays catchups_{core_};
     RecordingCleanup cleanup_{core_};
+    SnapshotFetch fetch_{core_};
 
     // Each of these exists only while the member has that role.
     std::optional<MemberStartup> startup_;
@@ -118,6 +120,7 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
         if (election_ != nullptr) election_->on_recording_signal(signal);
         if (startup_) startup_->on_signal(signal);
         requests_.on_signal(signal);
+        fetch_.on_signal(signal);
     };
     return {on_member_message, on_signal, [this](std::int64_t id) { on_service_gone(id); }};
 }
@@ -242,7 +245,8 @@ int ConsensusModule::Impl::run() {
         work += election_->do_work();
         if (election_->is_closed()) {
             election_.reset();
-            if (core_.role() == Role::leader) leader_.emplace(core_, ingress_, termination_);
+            if (core_.role() == Role::leader)
+                leader_.emplace(core_, ingress_, termination_, fetch_);
         }
     } else {
         work += leader_ ? leader_->work() : follow();
@@ -273,8 +277,9 @@ int ConsensusModule::Impl::slow_tick() {
     if (!core_.standing.is_voter()) {
         exchange_.review();
     } else if (election_ == nullptr && !snapshotting_.has_unlisted_recordings()) {
+        fetch_.poll();
         // An archive that was lost or rolled back gives a disposable id to a new recording.
-        cleanup_.poll();
+        if (!fetch_.is_copying()) cleanup_.poll();
     }
     publish_standing();
     int work = core_.sessions.process_turned_away(now);
@@ -356,11 +361,12 @@ int ConsensusModule::Impl::begin_election() {
     const auto reachable = follower_ ? follower_->reachable_position() : core_.commit_position();
     if (termination_.is_irrevocable(reachable)) return 0;
     // A leader that tells the end of its log leaves as it should.
-    if (cause->closed_leader_id == -1) core_.errors.event(cause->reason);
+    if (cause->closed_leader_id == -1 && !cause->is_expected) core_.errors.event(cause->reason);
     core_.tell_of_election(cause->reason);
     save_committed_position();
     termination_.cancel();
     retention_.cancel();
+    fetch_.cancel();
     start_election(std::nullopt, cause->closed_leader_id);
     leader_.reset();  // Only now, so that a tool that awaits a transfer sees the election.
     return 1;
@@ -418,6 +424,7 @@ void ConsensusModule::Impl::leave_log() {
         startup_.reset();
         integrity_.scrubber().pause();
         cleanup_.cancel();
+        fetch_.cancel();
         retention_.cancel();
         core_.log_extent.cancel();
         requests_.cancel();
@@ -446,6 +453,7 @@ void ConsensusModule::Impl::close() {
     startup_.reset();
     integrity_.scrubber().pause();
     retention_.cancel();
+    fetch_.cancel();
     requests_.cancel();
     snapshotting_.cancel();
     core_.leader_log.reset();

@@ -166,6 +166,7 @@ void read_limits(ConsensusModuleContext& ctx, const Properties& p) {
     duration("aeron.cluster.wheel.tick.resolution", ctx.wheel_tick_resolution_ns);
     duration("tern.cluster.scrub.interval", ctx.scrub_interval_ns);
     duration("tern.cluster.snapshot.interval", ctx.snapshot_interval_ns);
+    ctx.is_snapshot_on_follower = p.get_bool("tern.cluster.snapshot.on.follower", false);
     duration("tern.cluster.close.timeout", ctx.close_timeout_ns);
     ctx.is_standby_snapshot_accepted = p.get_bool("aeron.cluster.accept.standby.snapshots", false);
     duration("aeron.cluster.standby.snapshot.notification.processing.delay",

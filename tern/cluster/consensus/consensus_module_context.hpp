@@ -164,6 +164,8 @@ struct ConsensusModuleContext {
     /// has grown at all and this much time has passed. 0 turns either off.
     std::int64_t snapshot_log_length = 0;
     std::int64_t snapshot_interval_ns = 0;
+    /// One follower takes such a snapshot while the others serve, and they then copy it.
+    bool is_snapshot_on_follower = false;
     /// The member keeps this many snapshots, and the log from the oldest of them. 0 keeps all.
     std::int32_t retained_snapshots = 0;
 

@@ -37,6 +37,11 @@ rules::Position Follower::reachable_position() const {
 int Follower::work() {
     recorded_position_ = core_.append_position().value_or(recorded_position_);
     const int applied = apply();
+    if (core_.state() == ModuleState::snapshot) {
+        is_behind_for_snapshot_ = core_.snapshot_action().is_delegated;
+    } else if (recorded_position_ >= core_.terms.notified_commit_position()) {
+        is_behind_for_snapshot_ = false;
+    }
     look_for_end();
     return applied + report();
 }
@@ -78,7 +83,7 @@ void Follower::look_for_end() {
     if (position && !is_over && !image.is_closed()) return;
     const bool has_closed = image.end_of_stream_position() != INT64_MAX;
     core_.enter_election(fmt::format("log recording stopped: eos={}", has_closed),
-                         has_closed ? core_.leader_id() : -1);
+                         has_closed ? core_.leader_id() : -1, is_behind_for_snapshot_);
 }
 
 void Follower::check_leader() {
@@ -101,10 +106,13 @@ void Follower::check_live_log() {
     if (!log_inactive_since_ns_) log_inactive_since_ns_ = core_.now_ns();
     const bool is_lost = core_.now_ns() - *log_inactive_since_ns_ >= kInactiveLogTimeoutNs;
     if (!is_lost || !core_.may_apply() || !consumer_.is_idle()) return;
-    core_.enter_election(fmt::format(
-        "this member fell behind the live log at position {} and will catch up from the leader's "
-        "archive. If this happens often, check the speed of its services, disk and network",
-        recorded_position_));
+    core_.enter_election(
+        fmt::format(
+            "this member fell behind the live log at position {} and will catch up from the "
+            "leader's "
+            "archive. If this happens often, check the speed of its services, disk and network",
+            recorded_position_),
+        -1, is_behind_for_snapshot_);
 }
 
 }  // namespace tern::cluster

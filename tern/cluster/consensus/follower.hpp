@@ -54,6 +54,8 @@ class Follower final : public CommitSource {
     std::uint8_t reported_flags_ = 0;
     rules::ConfigurationId reported_configuration_;
     std::optional<std::int64_t> log_inactive_since_ns_;
+    /// The leader has gone on during a snapshot that it delegated to this member.
+    bool is_behind_for_snapshot_ = false;
 };
 
 }  // namespace tern::cluster

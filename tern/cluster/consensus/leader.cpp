@@ -87,9 +87,8 @@ int Leader::on_log_lost() {
 int Leader::slow_tick(const ClusterNow& now) {
     transfer_.poll();
     if (transfer_.is_handing_over()) return 0;
-    if (schedule_.is_on()) check_schedule(now);
+    snapshots_.poll(now);
     int work = check_control_toggle();
-    was_in_snapshot_ = core_.state() == ModuleState::snapshot;
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_ingress(now.monotonic_ns);
@@ -143,28 +142,6 @@ void Leader::check_ingress(std::int64_t now_ns) {
         core_.stand_aside();
         core_.enter_election("no client can reach this leader");
     }
-}
-
-/// A snapshot that is due goes through the toggle, so that it takes turns with operators' requests.
-void Leader::check_schedule(const ClusterNow& now) {
-    const auto epoch_ns = now.epoch_ms * kNanosPerMilli;
-    if (core_.state() != ModuleState::active) return;
-    if (was_in_snapshot_) {
-        const auto& action = core_.snapshot_action();
-        schedule_.on_snapshot({action.position, epoch_ns}, now.monotonic_ns - action.begin_ns,
-                              now.monotonic_ns);
-    }
-    const auto& log = core_.files.recording_log();
-    const auto snapshots = log.latest_snapshots(core_.ctx.service_count);
-    const auto& last = snapshots.empty() ? log.entries().front() : snapshots.front();
-    const auto unit_ns = nanos_per(core_.ctx.time_unit);
-    const SnapshotSchedule::Point since{
-        rules::Position(snapshots.empty() ? 0 : last.log_position),
-        std::clamp<std::int64_t>(last.timestamp, 0, INT64_MAX / unit_ns) * unit_ns};
-    if (!schedule_.is_due(since, {core_.commit_position(), epoch_ns}, now.monotonic_ns)) return;
-    (void)core_.counters.at(ModuleCounter::control_toggle)
-        .compare_and_set(std::to_underlying(ControlToggle::neutral),
-                         std::to_underlying(ControlToggle::snapshot));
 }
 
 bool Leader::append_action(msg::ClusterAction action, std::int32_t flags) {

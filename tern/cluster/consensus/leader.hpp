@@ -12,7 +12,7 @@
 #include "tern/cluster/consensus/leadership_transfer.hpp"
 #include "tern/cluster/consensus/membership/membership_changes.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
-#include "tern/cluster/consensus/retention/snapshot_schedule.hpp"
+#include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
 
@@ -20,12 +20,14 @@ namespace tern::cluster {
 
 class Leader {
   public:
-    Leader(ModuleCore& core, Ingress& ingress, TerminationDuty& termination)
+    Leader(ModuleCore& core, Ingress& ingress, TerminationDuty& termination,
+           const SnapshotFetch& fetch)
         : core_(core),
           ingress_(ingress),
           termination_(termination),
           stall_(core.ctx.member_id, core.ctx.leader_heartbeat_timeout_ns,
-                 core.ctx.leader_heartbeat_timeout_ns) {}
+                 core.ctx.leader_heartbeat_timeout_ns),
+          snapshots_(core, fetch) {}
 
     int work();
     int slow_tick(const ClusterNow& now);
@@ -43,7 +45,6 @@ class Leader {
                                                        std::int64_t timestamp);
     void check_quorum(std::int64_t now_ns);
     void check_ingress(std::int64_t now_ns);
-    void check_schedule(const ClusterNow& now);
     int check_control_toggle();
     bool append_action(wire::cluster::ClusterAction action, std::int32_t flags);
 
@@ -51,8 +52,7 @@ class Leader {
     Ingress& ingress_;
     TerminationDuty& termination_;
     StallDetector stall_;
-    SnapshotSchedule schedule_{core_.ctx.snapshot_log_length, core_.ctx.snapshot_interval_ns};
-    bool was_in_snapshot_ = false;  // at the last slow tick
+    AutomaticSnapshots snapshots_;
     LeadershipTransfer transfer_{core_};
     MembershipChanges changes_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed

@@ -45,12 +45,8 @@ void LeadershipTransfer::begin(std::int64_t id) {
 
 bool LeadershipTransfer::is_ready(const ClusterMember& target) const {
     const auto& status = core_.standing.peers().find(target_id_)->status;
-    const auto lag = core_.published_position().value() - target.progress.match().value();
-    return core_.state() == ModuleState::active && status && status->asked_ns >= step_begin_ns_ &&
-           status->testimony.standing == rules::Standing::voter &&
-           status->testimony.office == rules::Office::follower &&
-           !status->has(status_flags::kDamaged) && !target.is_busy &&
-           lag <= near_live_window(core_.leader_log->publication()->term_buffer_length());
+    return core_.state() == ModuleState::active && core_.keeps_up(target) &&
+           status->asked_ns >= step_begin_ns_;
 }
 
 /// A reply to a later query shows that its sender has heard the successor's name. A member that has

@@ -7,6 +7,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/delegation_flags.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -27,6 +28,17 @@ Message decode_log_message(ConstBytes bytes) {
                     kGenericError, Severity::fatal);
     }
     return *message;
+}
+
+/// Clears the flags of an action in this member's image of the log, so that its services take the
+/// snapshot in any language. Nobody else reads the frame now: the archive has recorded it, the
+/// services may not pass the commit position, and a driver never writes a frame twice.
+/// Returns false if the message was assembled from fragments, and so is not in the image.
+bool show_as_ordinary(ConstBytes action, const client::Header& frame) {
+    constexpr std::size_t kFlagsOffset = wire::MessageHeader::kLength + 28;
+    if (action.data() != frame.bytes().data() + frame.bytes().size()) return false;
+    store(const_cast<std::byte*>(action.data()) + kFlagsOffset, kActionFlagsDefault);
+    return true;
 }
 
 }  // namespace
@@ -72,7 +84,7 @@ ControlledAction LogReader::on_message(ConstBytes message, const client::Header&
             on_session_close(message);
             break;
         case msg::ClusterActionRequest::kId:
-            on_cluster_action(message);
+            on_cluster_action(message, frame);
             has_acted_ = true;
             return ControlledAction::break_;
         case msg::NewLeadershipTermEvent::kId:
@@ -131,7 +143,7 @@ void LogReader::on_session_close(ConstBytes message) {
 
 /// Of whatever term: a member that was about to lead a later one may still have it to read, and its
 /// services take the snapshot.
-void LogReader::on_cluster_action(ConstBytes message) {
+void LogReader::on_cluster_action(ConstBytes message, const client::Header& frame) {
     const auto action = decode_log_message<msg::ClusterActionRequest>(message);
     if (planted(Fault::older_action_ignored) &&
         rules::Term(action.leadership_term_id) != core_.term()) {
@@ -145,6 +157,14 @@ void LogReader::on_cluster_action(ConstBytes message) {
                action.flags == kActionFlagsDefault) {
         core_.begin_snapshot(rules::Term(action.leadership_term_id),
                              rules::Position(action.log_position));
+    } else if (action.action == msg::ClusterAction::snapshot && is_delegation(action.flags)) {
+        core_.on_delegation(action.log_position);
+        // A member that is catching up is late, and the leader has probably asked another.
+        if (taker_of(action.flags) == core_.ctx.member_id && !core_.is_electing() &&
+            show_as_ordinary(message, frame)) {
+            core_.begin_snapshot(rules::Term(action.leadership_term_id),
+                                 rules::Position(action.log_position), /*is_delegated=*/true);
+        }
     }
 }
 

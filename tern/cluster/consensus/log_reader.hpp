@@ -62,7 +62,7 @@ class LogReader {
     [[nodiscard]] bool on_timer(ConstBytes message, const client::Header& frame);
     void on_session_open(ConstBytes message, std::int64_t log_position);
     void on_session_close(ConstBytes message);
-    void on_cluster_action(ConstBytes message);
+    void on_cluster_action(ConstBytes message, const client::Header& frame);
     void on_new_leadership_term(ConstBytes message);
 
     ReplicaState& core_;

@@ -39,6 +39,7 @@ struct ElectionCause {
     std::string reason;
     /// The leader that has closed its log; the others need not wait for it. -1: none has.
     std::int32_t closed_leader_id = -1;
+    bool is_expected = false;  ///< It is not logged as an error.
 };
 
 class ModuleCore : public ReplicaState {
@@ -70,7 +71,8 @@ class ModuleCore : public ReplicaState {
     [[nodiscard]] std::vector<std::string> follower_log_endpoints() const;
 
     /// The election begins when the part of the module that is running has returned.
-    void enter_election(std::string reason, std::int32_t closed_leader_id = -1);
+    void enter_election(std::string reason, std::int32_t closed_leader_id = -1,
+                        bool is_expected = false);
     [[nodiscard]] std::optional<ElectionCause> take_election_cause() {
         return std::exchange(election_cause_, std::nullopt);
     }
@@ -96,6 +98,8 @@ class ModuleCore : public ReplicaState {
         return is_single_member() ||
                has_active_quorum(voters(), now_ns(), ctx.leader_heartbeat_timeout_ns);
     }
+    /// Leader: this other member is intact, and follows the log closely.
+    [[nodiscard]] bool keeps_up(const ClusterMember& member) const;
     /// Leader: takes over what the archive has recorded, and commits what a quorum has (CON-7.7).
     int update_leader_position();
     /// Leader: makes the next update send the commit position, even if it has not changed.

@@ -175,14 +175,25 @@ void ReplicaState::restore_uncommitted() {
     sessions.prepare_for_new_leadership(committed);
 }
 
-void ReplicaState::begin_snapshot(rules::Term term, rules::Position position) {
-    snapshot_action_ = {term, position, now_ns()};
+void ReplicaState::begin_snapshot(rules::Term term, rules::Position position, bool is_delegated) {
+    snapshot_action_ = {term, position, now_ns(), is_delegated};
     set_state(ModuleState::snapshot);
 }
 
-void ReplicaState::on_snapshot_listed() {
+void ReplicaState::on_snapshot_listed(std::optional<std::int64_t> taken_position) {
+    taken_position_ = taken_position.value_or(taken_position_);
     ++snapshot_count_;
     counters.at(ModuleCounter::snapshot_count).increment();
+}
+
+std::int64_t ReplicaState::latest_snapshot_position() const {
+    const auto entries = files.recording_log().latest_snapshots(ctx.service_count);
+    return entries.empty() ? kNullPosition : entries.front().log_position;
+}
+
+bool ReplicaState::may_be_copy(std::int64_t snapshot_position) const {
+    return snapshot_position != taken_position_ && !planted(Fault::copied_snapshot_compared) &&
+           (ctx.is_snapshot_on_follower || delegated_position_ != kNullPosition);
 }
 
 bool ReplicaState::is_in_snapshot_grace() const {

@@ -59,6 +59,7 @@ struct SnapshotAction {
     rules::Term term;
     rules::Position position;  ///< where the entry ends
     std::int64_t begin_ns = 0;
+    bool is_delegated = false;  ///< No other member takes this snapshot.
 };
 
 class ReplicaState {
@@ -140,13 +141,21 @@ class ReplicaState {
     void restore_uncommitted();
 
     /// Enters the state SNAPSHOT.
-    void begin_snapshot(rules::Term term, rules::Position position);
+    void begin_snapshot(rules::Term term, rules::Position position, bool is_delegated = false);
     [[nodiscard]] const SnapshotAction& snapshot_action() const noexcept {
         return snapshot_action_;
     }
     /// The number of snapshots that this process has added to recording.log.
     [[nodiscard]] std::int64_t snapshot_count() const noexcept { return snapshot_count_; }
-    void on_snapshot_listed();
+    /// The position is empty if the snapshot is a copy of another member's.
+    void on_snapshot_listed(std::optional<std::int64_t> taken_position);
+    /// The position of the latest snapshot in recording.log, or kNullPosition.
+    [[nodiscard]] std::int64_t latest_snapshot_position() const;
+    /// Whether the snapshot at this position may be a copy, which says nothing about this member.
+    [[nodiscard]] bool may_be_copy(std::int64_t snapshot_position) const;
+    /// The end of the latest action that delegates a snapshot, or kNullPosition.
+    [[nodiscard]] std::int64_t delegated_position() const noexcept { return delegated_position_; }
+    void on_delegation(std::int64_t position) noexcept { delegated_position_ = position; }
     /// Whether the other members may still be writing a snapshot that this member has finished. A
     /// node on one thread sends nothing while that thread waits for its service or its disk.
     [[nodiscard]] bool is_in_snapshot_grace() const;
@@ -174,6 +183,8 @@ class ReplicaState {
     std::int64_t log_recording_id_ = -1;
     SnapshotAction snapshot_action_;
     std::int64_t snapshot_count_ = 0;
+    std::int64_t taken_position_ = kNullPosition;
+    std::int64_t delegated_position_ = kNullPosition;
     std::int64_t snapshot_grace_end_ns_ = INT64_MIN;
     // These outlive the leadership, because the next election undoes them.
     UncommittedQueue<FiredTimer> uncommitted_timers_;

@@ -138,7 +138,7 @@ void Snapshotting::append_rows(const Taken& snapshot) {
     }
     append(snapshot.recording_id, kConsensusModuleServiceId);
     log.force();
-    core_.on_snapshot_listed();
+    core_.on_snapshot_listed(snapshot.log_position);
 }
 
 void Snapshotting::finish() {
@@ -146,7 +146,9 @@ void Snapshotting::finish() {
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);
     const auto duration_ns = now_ns - std::max(core_.snapshot_action().begin_ns, uncommitted_ns_);
-    core_.set_snapshot_grace_end(now_ns + kSnapshotGraceFactor * duration_ns);
+    if (!core_.snapshot_action().is_delegated) {
+        core_.set_snapshot_grace_end(now_ns + kSnapshotGraceFactor * duration_ns);
+    }
     // A follower may know of the shutdown while it is still taking an earlier snapshot. It returns
     // to its log, and terminates when it has applied that up to the final position.
     const bool is_last =

@@ -8,8 +8,9 @@
 namespace tern::cluster {
 
 bool StallDetector::is_stalled(const Sample& sample, std::span<const ClusterMember> members) {
-    const bool has_advanced =
-        sample.quorum_position > std::exchange(quorum_position_, sample.quorum_position);
+    // The position falls while a member is silent. Its return to where it was is no progress.
+    const bool has_advanced = sample.quorum_position > quorum_position_;
+    quorum_position_ = std::max(quorum_position_, sample.quorum_position);
     if (has_advanced || sample.quorum_position >= sample.log_position ||
         !can_others_serve(sample.now_ns, members)) {
         stalled_since_ns_.reset();

@@ -297,11 +297,9 @@ void print_join_json(const JoinFigures& figures) {
 }
 
 void measure_join(const JoinOptions& options) {
-    constexpr auto kMaxStateBytes = 1'070'000'000;  // leaves room for the keys
-    static_assert(kMaxStateBytes < node::KvState::kMaxTotalLength);
-    if (options.state_bytes > kMaxStateBytes) {
-        throw ConfigurationError(
-            fmt::format("--state is too large: the kv service holds {} bytes", kMaxStateBytes));
+    if (options.state_bytes > KvLoad::kMaxStateBytes) {
+        throw ConfigurationError(fmt::format("--state is too large: the kv service holds {} bytes",
+                                             KvLoad::kMaxStateBytes));
     }
     JoinBench bench(options, platform::posix::make_platform());
     JoinFigures figures;

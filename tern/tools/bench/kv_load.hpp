@@ -17,6 +17,9 @@ namespace tern::tools::bench {
 
 class KvLoad {
   public:
+    static constexpr std::int64_t kMaxStateBytes = 1'070'000'000;  ///< leaves room for the keys
+    static_assert(kMaxStateBytes < node::KvState::kMaxTotalLength);
+
     KvLoad(ClusterProcesses& cluster, std::int64_t puts_per_second,
            const platform::Platform& platform)
         : clock_(platform.clock),

@@ -10,8 +10,7 @@
 #include <vector>
 
 #include "tern/client/async_resource.hpp"
-#include "tern/cluster/consensus/module_core.hpp"
-#include "tern/cluster/recording_replication.hpp"
+#include "tern/cluster/consensus/install/snapshot_copy.hpp"
 
 namespace tern::cluster {
 
@@ -23,26 +22,19 @@ class SnapshotInstallation {
     SnapshotInstallation(const SnapshotInstallation&) = delete;
     SnapshotInstallation& operator=(const SnapshotInstallation&) = delete;
 
-    void on_signal(const archive::RecordingSignal& signal);
+    void on_signal(const archive::RecordingSignal& signal) { copy_.on_signal(signal); }
     /// Returns true when recording.log has been replaced.
     [[nodiscard]] bool poll();
 
   private:
-    [[nodiscard]] bool copy_next_recording();
     [[nodiscard]] bool start_log();
-    void stage(std::int64_t recording_id);
-    void report_progress();
 
     ModuleCore& core_;
-    ClusterMember member_;
     PeerStatus source_;
-    std::vector<RecordingLogEntry> entries_;  // what the new recording.log will list
-    std::optional<RecordingReplication> replication_;
+    SnapshotCopy copy_;
     client::AsyncResource<client::ExclusivePublication> log_publication_;
     std::optional<LogRecording> log_recording_;
     std::int64_t log_deadline_ns_ = 0;
-    std::int64_t copied_bytes_ = 0;
-    std::int64_t next_report_ns_;
 };
 
 /// Replaces recording.log. The recordings that it listed are deleted once the member has caught up.

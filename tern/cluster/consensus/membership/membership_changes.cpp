@@ -26,6 +26,11 @@ ChangeAnswer MembershipChanges::on_request(const ChangeRequest& request) {
         asked_ns_ = now_ns;
     auto plan = plan_change(request, view());
     if (plan.answer.state != ChangeState::waiting) asked_ns_.reset();
+    if (plan.successor_id != -1 && core_.state() == ModuleState::suspended) {
+        return {ChangeState::waiting,
+                "the leader cannot hand over while the cluster is suspended. Run `tern "
+                "cluster-tool DIR resume`"};
+    }
     if (plan.successor_id != -1) (void)successor.compare_and_set(-1, plan.successor_id);
     if (!plan.next) return plan.answer;
     if (!core_.is_single_member() && !core_.standing.state().identity.is_set()) {
@@ -67,13 +72,9 @@ MemberCondition MembershipChanges::condition_of(const ClusterMember& member) con
         status->asked_ns > core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
     const bool is_follower =
         testimony.office == rules::Office::follower && testimony.log.term == core_.term();
-    const auto lag = core_.published_position().value() - member.progress.match().value();
-    const auto max_lag = near_live_window(core_.leader_log->publication()->term_buffer_length());
     return {.member = member,
             .is_in_contact = is_in_contact,
-            .is_up_to_date = is_follower && testimony.standing == rules::Standing::voter &&
-                             !status->has(status_flags::kDamaged) && !member.is_busy &&
-                             lag <= max_lag,
+            .is_up_to_date = core_.keeps_up(member),
             .has_just_replied = asked_ns_ && status->asked_ns >= *asked_ns_,
             .has_same_list = status->has_same_list,
             .is_raised = status->configuration.is_set(),

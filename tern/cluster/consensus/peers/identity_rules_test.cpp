@@ -6,6 +6,8 @@
 #include <optional>
 #include <vector>
 
+#include "tern/base/planted_fault.hpp"
+
 namespace tern::cluster {
 namespace {
 
@@ -50,6 +52,28 @@ TEST(IdentityOfAnEmptyMember, IsGivenUpIfEmptyMembersCouldOutvoteTheOneWithData)
 TEST(IdentityOfAnEmptyMember, YieldsToTheLowerIdentityOfAnotherEmptyMember) {
     EXPECT_TRUE(gives_up({without_data(kLower), kSilent}));
     EXPECT_FALSE(gives_up({without_data(kHigher), kSilent}));
+}
+
+TEST(AMemberThatGaveUpItsIdentity, FollowsTheWinnerOfTheFirstElectionOnlyIfItsLogIsEmpty) {
+    const auto is_admitted = [](std::int64_t winners_position) {
+        PeerTable peers({1, 2});
+        peers.on_status(
+            1, {.identity = kOwn,
+                .testimony = {.is_given = true,
+                              .has_data = true,
+                              .log = {rules::Term(0), rules::Position(winners_position)}}});
+        peers.on_status(2, {.testimony = {.is_given = true, .standing = rules::Standing::lost}});
+        const MemberState state{.member_id = 0, .standing = rules::Standing::lost};
+        return enrol_safely(
+                   {.member_id = 0, .state = state, .has_data = false, .fresh_since_ns = 0}, peers)
+            .has_value();
+    };
+    EXPECT_TRUE(is_admitted(0));
+    EXPECT_FALSE(is_admitted(96));
+#ifdef TERN_PLANTED_FAULTS
+    const PlantedFault planted(Fault::empty_log_blocks_founding);
+    EXPECT_FALSE(is_admitted(0));
+#endif
 }
 
 TEST(AdmissionAtLevel1, NeedsWitnessesWithTheSameConfiguration) {

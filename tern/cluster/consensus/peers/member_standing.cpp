@@ -348,6 +348,14 @@ void MemberStanding::set_disposable_recordings(std::vector<std::int64_t> ids) {
     change([&](MemberState& state) { state.disposable_recordings = std::move(ids); });
 }
 
+void MemberStanding::add_disposable_recording(std::int64_t id) {
+    const auto& known = state_.disposable_recordings;
+    if (id == -1 || std::ranges::find(known, id) != known.end()) return;
+    auto ids = known;
+    ids.push_back(id);
+    set_disposable_recordings(std::move(ids));
+}
+
 rules::Position MemberStanding::committed_position() const {
     if (!file_ || planted(Fault::committed_position_forgotten)) return {};
     const auto committed = file_->committed();

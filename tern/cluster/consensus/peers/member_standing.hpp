@@ -70,6 +70,7 @@ class MemberStanding {
     /// Durable. A member that is to replace `everything` is no longer a voter.
     void set_pending(PendingInstall pending);
     void set_disposable_recordings(std::vector<std::int64_t> ids);
+    void add_disposable_recording(std::int64_t id);  ///< Ignores -1.
 
     /// The log is known to be committed up to this position, from this run or an earlier one.
     [[nodiscard]] rules::Position committed_position() const;

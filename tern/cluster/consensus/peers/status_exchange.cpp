@@ -89,7 +89,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                             const OwnLog& own) {
     const auto& extent = core_.log_extent.get();
     std::vector<wire::cluster::SnapshotEntry> snapshot;
-    if (query.is_looking != 0) {
+    if (query.is_looking != 0 || core_.ctx.is_snapshot_on_follower ||
+        core_.delegated_position() != kNullPosition) {
         for (const auto& entry :
              core_.files.recording_log().latest_snapshots(core_.ctx.service_count)) {
             if (entry.log_position > 0 && extent.recording_id == -1) break;
@@ -101,7 +102,7 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                                 .service_id = entry.service_id});
         }
     }
-    const auto digest = integrity_.scrubber().digest();
+    const auto digest = integrity_.own_digest();
     const auto flags = core_.standing.status_flags_for(query.nonce) |
                        (integrity_.has_damage() ? status_flags::kDamaged : 0);
     core_.send(member,

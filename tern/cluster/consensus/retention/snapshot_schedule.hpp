@@ -24,14 +24,16 @@ class SnapshotSchedule {
 
     [[nodiscard]] bool is_on() const { return log_length_ > 0 || interval_ns_ > 0; }
 
-    /// `last` is the latest snapshot, or else the start of the log.
-    [[nodiscard]] bool is_due(Point last, Point now, std::int64_t now_ns) const {
+    /// `last` is the latest snapshot, or else the start of the log. `times` scales both limits.
+    [[nodiscard]] bool is_due(Point last, Point now, std::int64_t now_ns,
+                              std::int64_t times = 1) const {
         if (now_ns < not_before_ns_) return false;
         // A snapshot that has failed is not repeated at once.
         if (attempt_.position > last.position) last = attempt_;
         const auto growth = now.position.value() - last.position.value();
-        return (log_length_ > 0 && growth >= log_length_) ||
-               (interval_ns_ > 0 && growth > 0 && now.epoch_ns - last.epoch_ns >= interval_ns_);
+        return (log_length_ > 0 && growth / times >= log_length_) ||
+               (interval_ns_ > 0 && growth > 0 &&
+                (now.epoch_ns - last.epoch_ns) / times >= interval_ns_);
     }
 
     /// A snapshot has ended, whoever asked for it and whether or not it was stored.

@@ -84,8 +84,13 @@ void DataIntegrity::repair() {
     }
 }
 
+SnapshotDigest DataIntegrity::own_digest() {
+    if (!core_.may_be_copy(scrubber_.digest().position)) own_digest_ = scrubber_.digest();
+    return own_digest_;
+}
+
 void DataIntegrity::compare() {
-    const auto next = compare_snapshots(core_.ctx.member_id, scrubber_.digest(),
+    const auto next = compare_snapshots(core_.ctx.member_id, own_digest(),
                                         core_.standing.state().identity, core_.standing.peers());
     const bool is_news =
         next && next != comparison_ && !planted(Fault::snapshot_difference_ignored);

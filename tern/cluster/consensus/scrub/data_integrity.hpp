@@ -30,6 +30,8 @@ class DataIntegrity {
 
     [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
     [[nodiscard]] const Scrubber& scrubber() const { return scrubber_; }
+    /// The digest of the latest snapshot that shows this member's own state.
+    [[nodiscard]] SnapshotDigest own_digest();
     [[nodiscard]] bool has_damage() const { return damage_.has_value(); }
 
   private:
@@ -46,6 +48,7 @@ class DataIntegrity {
     const TerminationDuty& termination_;
     Scrubber scrubber_;
     std::optional<Damage> damage_;
+    SnapshotDigest own_digest_;
     SnapshotComparison comparison_;
 };
 

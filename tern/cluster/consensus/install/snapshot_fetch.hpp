@@ -1,0 +1,37 @@
+#pragma once
+// A running member copies a snapshot that the leader has delegated to another member, and lists it
+// as its own (CON-22.4). Its services are not involved.
+//
+// A failed copy is reported, and tried again from the next member that has the snapshot.
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <optional>
+
+#include "tern/cluster/consensus/install/snapshot_copy.hpp"
+
+namespace tern::cluster {
+
+class SnapshotFetch {
+  public:
+    explicit SnapshotFetch(ModuleCore& core) : core_(core) {}
+
+    /// Only outside elections, and while the member has no snapshot of its own to list.
+    void poll();
+    void on_signal(const archive::RecordingSignal& signal) {
+        if (copy_) copy_->on_signal(signal);
+    }
+    [[nodiscard]] bool is_copying() const { return copy_.has_value(); }
+    void cancel() { copy_.reset(); }
+
+  private:
+    void choose_source(std::int64_t own_position);
+    void list_copy();
+
+    ModuleCore& core_;
+    std::optional<SnapshotCopy> copy_;
+    std::size_t failures_ = 0;
+    std::int64_t retry_ns_ = INT64_MIN;
+};
+
+}  // namespace tern::cluster

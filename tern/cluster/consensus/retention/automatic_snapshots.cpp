@@ -1,0 +1,139 @@
+#include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/delegation_flags.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// After this many failed delegations in a row, all members take the snapshot.
+constexpr std::size_t kMaxFailedDelegations = 2;
+/// Without a member to spare, the leader waits for this multiple of the length or the interval.
+constexpr std::int64_t kWaitForTakerFactor = 2;
+/// A member that is busy for longer is no longer waited for.
+constexpr std::int64_t kLongestBusyNs = 600 * kNanosPerSecond;
+/// A member that has not reported for this many heartbeat intervals may have stopped.
+constexpr std::int64_t kFreshReportIntervals = 3;
+
+}  // namespace
+
+/// A snapshot of all members goes through the toggle, so that it takes turns with operators.
+void AutomaticSnapshots::poll(const ClusterNow& now) {
+    if (!schedule_.is_on() || core_.state() != ModuleState::active) return;
+    const auto now_ns = now.monotonic_ns;
+    const SnapshotSchedule::Point here{core_.commit_position(), now.epoch_ms * kNanosPerMilli};
+    if (const auto& action = core_.snapshot_action();
+        std::exchange(seen_action_, action.position) != action.position) {
+        schedule_.on_snapshot({action.position, here.epoch_ns}, now_ns - action.begin_ns, now_ns);
+        failures_ = 0;
+    }
+    if (core_.ctx.is_snapshot_on_follower && is_in_progress(now_ns)) return;
+    if (delegation_) end_delegation(now_ns);
+    const auto last = last_snapshot();
+    if (!schedule_.is_due(last, here, now_ns)) return due_since_ns_.reset();
+    if (!due_since_ns_) due_since_ns_ = now_ns;
+    auto& toggle = core_.counters.at(ModuleCounter::control_toggle);
+    if (toggle.get() != std::to_underlying(ControlToggle::neutral)) return;
+    if (may_delegate()) {
+        if (const auto taker_id = choose_taker()) return delegate(*taker_id, now);
+        if (now_ns < *due_since_ns_ + core_.ctx.leader_heartbeat_timeout_ns ||
+            !schedule_.is_due(last, here, now_ns, kWaitForTakerFactor)) {
+            return;
+        }
+        core_.notify("all members take this snapshot, because no follower can be spared for it");
+    }
+    (void)toggle.compare_and_set(std::to_underlying(ControlToggle::neutral),
+                                 std::to_underlying(ControlToggle::snapshot));
+}
+
+SnapshotSchedule::Point AutomaticSnapshots::last_snapshot() const {
+    const auto& log = core_.files.recording_log();
+    const auto snapshots = log.latest_snapshots(core_.ctx.service_count);
+    const auto& last = snapshots.empty() ? log.entries().front() : snapshots.front();
+    const auto unit_ns = nanos_per(core_.ctx.time_unit);
+    return {rules::Position(snapshots.empty() ? 0 : last.log_position),
+            std::clamp<std::int64_t>(last.timestamp, 0, INT64_MAX / unit_ns) * unit_ns};
+}
+
+/// A member that runs Aeron would not copy the snapshot. One whose state differs must not be
+/// copied.
+bool AutomaticSnapshots::may_delegate() const {
+    const auto voters = core_.voters().size();
+    const bool have_diverged = core_.counters.at(ModuleCounter::snapshot_comparison).get() ==
+                               std::to_underlying(ComparisonResult::different);
+    return core_.ctx.is_snapshot_on_follower && core_.members.size() > quorum_threshold(voters) &&
+           failures_ < kMaxFailedDelegations && !core_.standing.is_cluster_mixed() &&
+           !have_diverged;
+}
+
+bool AutomaticSnapshots::is_in_progress(std::int64_t now_ns) {
+    const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    const bool is_busy = std::ranges::any_of(core_.members, [&](const ClusterMember& member) {
+        return member.is_busy && member.is_active(now_ns, timeout_ns);
+    });
+    (is_busy ? busy_ns_ : idle_ns_) = now_ns;
+    if (delegation_ && core_.latest_snapshot_position() >= delegation_->point.position.value()) {
+        progress_ns_.reset();
+        return false;
+    }
+    const bool is_uncommitted =
+        delegation_ && core_.commit_position() < delegation_->point.position;
+    if (is_uncommitted || fetch_.is_copying() || (is_busy && now_ns < idle_ns_ + kLongestBusyNs)) {
+        progress_ns_ = now_ns;
+    }
+    // The taker's snapshot shows only in its next status reply.
+    const auto report_ns = kFreshReportIntervals * core_.ctx.leader_heartbeat_interval_ns;
+    return progress_ns_ && now_ns < *progress_ns_ + (delegation_ ? timeout_ns : 0) + report_ns;
+}
+
+/// The cluster has no member to spare while the taker is busy, so that counts as the pause.
+void AutomaticSnapshots::end_delegation(std::int64_t now_ns) {
+    const auto [taker_id, point, begin_ns] = *std::exchange(delegation_, std::nullopt);
+    if (core_.latest_snapshot_position() >= point.position.value()) {
+        schedule_.on_snapshot(point, std::max<std::int64_t>(busy_ns_ - begin_ns, 0), now_ns);
+        failures_ = 0;
+        return;
+    }
+    ++failures_;
+    core_.notify(fmt::format("the snapshot at position {} has not arrived from member {}",
+                             point.position, taker_id));
+}
+
+/// A learner costs the quorum nothing. After a failure, it is another member's turn.
+std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
+    const auto fresh_ns = kFreshReportIntervals * core_.ctx.leader_heartbeat_interval_ns;
+    std::vector<std::int32_t> takers;
+    std::vector<std::int32_t> voters;
+    for (const auto& member : core_.members) {
+        const bool is_fresh = member.is_active(core_.now_ns(), fresh_ns);
+        if (member.id == core_.ctx.member_id || !is_fresh || !core_.keeps_up(member)) continue;
+        (member.is_learner ? takers : voters).push_back(member.id);
+    }
+    if (voters.size() >= quorum_threshold(core_.voters().size()) ||
+        planted(Fault::busy_member_counted_as_spare)) {
+        takers.insert(takers.end(), voters.begin(), voters.end());
+    }
+    std::erase_if(takers, [](std::int32_t id) { return !can_be_taker(id); });
+    return takers.empty() ? std::nullopt : std::optional(takers[failures_ % takers.size()]);
+}
+
+void AutomaticSnapshots::delegate(std::int32_t taker_id, const ClusterNow& now) {
+    const auto position = core_.log_publisher.append_cluster_action(
+        wire::cluster::ClusterAction::snapshot, delegation_flags(taker_id), core_.term().value(),
+        core_.term_base_position(), now.cluster_time);
+    if (!position) return;
+    core_.on_delegation(*position);
+    delegation_ = {
+        taker_id, {rules::Position(*position), now.epoch_ms * kNanosPerMilli}, now.monotonic_ns};
+    progress_ns_ = now.monotonic_ns;
+    due_since_ns_.reset();
+    core_.notify(fmt::format("member {} takes the snapshot at position {}", taker_id, *position));
+}
+
+}  // namespace tern::cluster

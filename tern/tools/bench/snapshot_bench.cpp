@@ -1,0 +1,222 @@
+// tern bench snapshot: how long clients wait for a snapshot on one follower, and for one that all
+// members take. Both kinds alternate in one cluster.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <cstdio>
+#include <functional>
+#include <memory>
+#include <nlohmann/json.hpp>
+#include <string>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/error.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/memory/counter_types.hpp"
+#include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/bench_directory.hpp"
+#include "tern/tools/bench/benches.hpp"
+#include "tern/tools/bench/kv_load.hpp"
+#include "tern/tools/command_line.hpp"
+
+namespace tern::tools::bench {
+namespace {
+
+struct SnapshotOptions {
+    std::string directory = "/var/tmp";
+    std::vector<std::string> settings;
+    std::int64_t state_bytes = 1'000'000'000;
+    int rounds = 3;
+    bool json = false;
+};
+
+struct SnapshotRow {
+    const char* key;
+    const char* name;
+    std::vector<double> values{};
+};
+
+class SnapshotBench {
+  public:
+    SnapshotBench(const SnapshotOptions& options, const platform::Platform& platform)
+        : platform_(platform),
+          directory_(options.directory, platform),
+          cluster_(
+              {.service = "kv", .settings = settings(options), .data_directory = directory_.path()},
+              platform),
+          load_(cluster_, kPutsPerSecond, platform) {
+        fmt::print(stderr, "writing a state of {} bytes\n", options.state_bytes);
+        load_.fill(options.state_bytes);
+        // A snapshot that has begun in the meantime holds only a part of the state.
+        await_next_snapshot();
+    }
+
+    /// From the follower's first byte until all members have the snapshot and follow the log.
+    double wait_on_follower_ms() {
+        await("a follower to begin a snapshot", [&] {
+            const bool has_begun = count_members(memory::counter_type::kConsensusModuleState,
+                                                 cluster::ModuleState::snapshot) > 0;
+            if (!has_begun) load_.take_longest_wait_ns();
+            return has_begun || fewest_snapshots() > snapshots_;
+        });
+        const auto compared = cluster_.counter(0, cluster::kComparedPositionTypeId);
+        await_next_snapshot();
+        if (cluster_.counter(0, cluster::kComparedPositionTypeId) != compared) {
+            throw Error("all members took the snapshot, because no follower kept up with the log");
+        }
+        return take_wait_ms();
+    }
+
+    double wait_on_all_ms() {
+        const auto compared = cluster_.counter(0, cluster::kComparedPositionTypeId);
+        ScratchProcess tool("cluster-tool", platform_);
+        tool.start({"/proc/self/exe", "cluster-tool", cluster_.cluster_directory(load_.leader()),
+                    "snapshot", fmt::format("-Daeron.cluster.tool.timeout={}s", kTimeoutSeconds)});
+        await_next_snapshot();
+        tool.await_end();
+        const double wait_ms = take_wait_ms();
+        await("the members to compare the snapshot",
+              [&] { return cluster_.counter(0, cluster::kComparedPositionTypeId) != compared; });
+        return wait_ms;
+    }
+
+    double wait_without_snapshot_ms() {
+        load_.take_longest_wait_ns();
+        const auto end_ns = platform_.clock.nano_time() + kNanosPerSecond;
+        await("a second to pass", [&] { return platform_.clock.nano_time() >= end_ns; });
+        return take_wait_ms();
+    }
+
+  private:
+    static constexpr std::int64_t kTimeoutSeconds = 600;
+    static constexpr std::int64_t kPutsPerSecond = 1000;
+
+    static std::vector<std::string> settings(const SnapshotOptions& options) {
+        auto all = production_settings(1);
+        all.insert(all.end(),
+                   {"tern.cluster.snapshot.on.follower=true", "tern.cluster.snapshot.interval=3s",
+                    "tern.cluster.retention.snapshots=1"});
+        all.insert(all.end(), options.settings.begin(), options.settings.end());
+        return all;
+    }
+
+    double take_wait_ms() { return static_cast<double>(load_.take_longest_wait_ns()) / 1e6; }
+
+    void await_next_snapshot() {
+        await("every member to have the snapshot",
+              [&] { return fewest_snapshots() > snapshots_ && is_everybody_following(); });
+        snapshots_ = fewest_snapshots();
+    }
+
+    /// The member that took the snapshot may first have to catch up.
+    bool is_everybody_following() {
+        const auto commit = [&](std::int32_t id) {
+            return cluster_.counter(id, memory::counter_type::kClusterCommitPosition).value_or(0);
+        };
+        const auto [least, most] = std::minmax({commit(0), commit(1), commit(2)});
+        return most - least < kMaxLagBytes &&
+               count_members(memory::counter_type::kConsensusModuleState,
+                             cluster::ModuleState::active) == ClusterProcesses::kSize &&
+               count_members(memory::counter_type::kClusterElectionState,
+                             cluster::ElectionState::closed) == ClusterProcesses::kSize;
+    }
+    static constexpr std::int64_t kMaxLagBytes = 4096;
+
+    std::int64_t fewest_snapshots() {
+        std::int64_t fewest = INT64_MAX;
+        for (std::int32_t id = 0; id < ClusterProcesses::kSize; ++id) {
+            fewest = std::min(
+                fewest,
+                cluster_.counter(id, memory::counter_type::kClusterSnapshotCount).value_or(0));
+        }
+        return fewest;
+    }
+
+    int count_members(std::int32_t counter_type, auto value) {
+        int count = 0;
+        for (std::int32_t id = 0; id < ClusterProcesses::kSize; ++id) {
+            if (cluster_.counter(id, counter_type) == static_cast<std::int64_t>(value)) ++count;
+        }
+        return count;
+    }
+
+    /// Keeps up the load.
+    void await(const char* what, const std::function<bool()>& condition) {
+        std::int64_t check_ns = 0;
+        const auto step = [&] {
+            load_.step();
+            if (platform_.clock.nano_time() < check_ns) return false;
+            check_ns = platform_.clock.nano_time() + 10 * kNanosPerMilli;
+            return condition();
+        };
+        cluster_.member(load_.leader()).await(step, what, kTimeoutSeconds);
+    }
+
+    platform::Platform platform_;
+    BenchDirectory directory_;
+    ClusterProcesses cluster_;
+    KvLoad load_;
+    std::int64_t snapshots_ = 0;  // that every member has
+};
+
+void measure_snapshots(const SnapshotOptions& options) {
+    if (options.state_bytes > KvLoad::kMaxStateBytes) {
+        throw ConfigurationError(fmt::format("--state is too large: the kv service holds {} bytes",
+                                             KvLoad::kMaxStateBytes));
+    }
+    SnapshotBench bench(options, platform::posix::make_platform());
+    std::array rows{SnapshotRow{"on_follower_ms", "a snapshot on one follower"},
+                    SnapshotRow{"on_all_ms", "a snapshot on all members"},
+                    SnapshotRow{"without_snapshot_ms", "a second without a snapshot"}};
+    for (int round = 1; round <= options.rounds; ++round) {
+        const auto note = [&](SnapshotRow& row, double wait_ms) {
+            fmt::print(stderr, "round {} of {}: {}: {:.1f} ms\n", round, options.rounds, row.name,
+                       wait_ms);
+            row.values.push_back(wait_ms);
+        };
+        note(rows[0], bench.wait_on_follower_ms());
+        note(rows[1], bench.wait_on_all_ms());
+        note(rows[2], bench.wait_without_snapshot_ms());
+    }
+    if (options.json) {
+        nlohmann::ordered_json json;
+        for (const auto& row : rows) json[row.key] = row.values;
+        return fmt::print("{}\n", json.dump());
+    }
+    fmt::print("\n{:<36}{:>10}{:>10}{:>10}\n", "longest client wait, ms", "median", "lowest",
+               "highest");
+    for (const auto& row : rows) {
+        fmt::print("{:<36}{:>10.1f}{:>10.1f}{:>10.1f}\n", row.name, median(row.values),
+                   std::ranges::min(row.values), std::ranges::max(row.values));
+    }
+    fmt::print("\nThe target for a snapshot on one follower is 100 ms.\n");
+}
+
+}  // namespace
+
+void add_snapshot_bench(Command& bench) {
+    auto options = std::make_shared<SnapshotOptions>();
+    Command command = bench.add_command("snapshot", "Measure how long clients wait for a snapshot");
+    command.add_option("--state", options->state_bytes, "Size of the state in bytes, such as 100m")
+        .as_count()
+        .positive()
+        .show_default();
+    command.add_option("--dir", options->directory, "Parent directory for the members' data")
+        .check(BenchDirectory::error_of_parent)
+        .show_default();
+    command.add_option("-D", options->settings, "A setting for all members, as NAME=VALUE")
+        .value_name("NAME=VALUE");
+    command.add_option("--rounds", options->rounds, "Number of snapshots of each kind")
+        .positive()
+        .show_default();
+    command.add_flag("--json", options->json, "Print all rounds as one JSON object");
+    command.footer(
+        "The members run at sync level 1, and need about twelve times the state's size on disk.\n\n"
+        "Example: ./dev bench snapshot --dir /data");
+    command.run([options] { measure_snapshots(*options); });
+}
+
+}  // namespace tern::tools::bench
