@@ -162,9 +162,11 @@ void MembershipOperator::settle() {
             !member(wanted_->member_id).node->is_running()) {
             member(wanted_->member_id).node->start();
         }
-        if (auto* leader = stage_.leader();
-            leader != nullptr && tool_ && answer().text.contains("DIR resume")) {
-            stage_.request(*leader, cluster::ControlToggle::resume);
+        if (tool_ && answer().text.contains("DIR resume")) {
+            for (auto& one : stage_.members()) {
+                if (one.node->node() != nullptr)
+                    stage_.request(one, cluster::ControlToggle::resume);
+            }
         }
         if (!follow_up()) return false;
         if (!is_raised_) {

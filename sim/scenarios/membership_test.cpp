@@ -185,7 +185,7 @@ TEST(ALeaderThatIsCutOff, CannotRemoveTheOthers) {
 }
 
 TEST(AVoter, IsNotRemovedWhileTheOthersLackWhatItHelpedToCommit) {
-    expect_to_depend_on(Fault::change_before_log_is_held, [](sim::Run& run) {
+    const auto story = [](sim::Run& run) {
         Trio trio(run, {.heartbeat_timeout_ns = kLongTimeoutNs});
         MembershipOperator admin(run, trio);
         make(run, admin, Change::raise_level);
@@ -200,7 +200,9 @@ TEST(AVoter, IsNotRemovedWhileTheOthersLackWhatItHelpedToCommit) {
         trio.bring_back();
         trio.serve_again("after the loss of the leader's disk");
         trio.end();
-    });
+    };
+    expect_to_depend_on(Fault::change_before_log_is_held, story);
+    expect_to_depend_on(Fault::only_former_voters_hold_log, story);
 }
 
 TEST(AnAbandonedChange, DoesNotOutrankALaterLeaders) {

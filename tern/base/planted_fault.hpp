@@ -244,7 +244,8 @@
     /* Membership changes. */                                                                      \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \
     X(change_before_settled, "cluster", "a change follows one that no quorum has stored")          \
-    X(change_before_log_is_held, "cluster", "the new voters lack committed entries")
+    X(change_before_log_is_held, "cluster", "the new voters lack committed entries")               \
+    X(only_former_voters_hold_log, "cluster", "the log is counted on the former voters")
 
 namespace tern {
 

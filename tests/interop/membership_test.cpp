@@ -1,10 +1,10 @@
 // Every member of a loaded cluster is replaced, while a Tern client and a Java client stay
-// connected. Each client fails if a reply shows that an acknowledged command was lost or applied
-// twice.
+// connected. Their joint history must be linearizable.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <functional>
 #include <string>
 
@@ -17,6 +17,29 @@ namespace tern::interop::membership {
 namespace {
 
 using support::PrivateNetwork;
+
+support::CounterHistory read_history(const std::string& path) {
+    support::CounterHistory history;
+    std::ifstream file(path);
+    std::string event;
+    for (support::CounterHistory::Reply line{}; file >> event >> line.received_ns >> line.total;) {
+        if (event == "sent") history.sent_ns.push_back(line.received_ns);
+        if (event == "reply") history.replies.push_back(line);
+    }
+    return history;
+}
+
+TEST(ACounterHistory, ShowsALostCommandAFutureOneAndAnInventedOne) {
+    constexpr auto kUpper = std::uint64_t{1} << 32;
+    const auto check = [](std::uint64_t earlier_reply, std::uint64_t later_reply) {
+        return support::find_contradiction({{10}, {{20, earlier_reply}}},
+                                           {{30}, {{40, later_reply}}});
+    };
+    EXPECT_EQ(check(1, kUpper + 1), std::nullopt);
+    EXPECT_NE(check(1, kUpper), std::nullopt);
+    EXPECT_NE(check(kUpper + 1, kUpper), std::nullopt);
+    EXPECT_NE(check(1, kUpper + 2), std::nullopt);
+}
 
 class MembershipUnderLoad : public support::MemberHosts {
   protected:
@@ -71,6 +94,7 @@ class MembershipUnderLoad : public support::MemberHosts {
         members_.erase(id);
     }
 
+    support::CounterHistory history_;
     std::optional<support::ClusterUser> user_;
     Child java_;
     std::int64_t java_lines_ = 0;
@@ -82,9 +106,12 @@ TEST_F(MembershipUnderLoad, AllMembersAreReplacedAndTheClusterGrowsToFiveAndShri
     const int first_leader = leader();
     user_.emplace(platform_, scratch_.path() + "/user", list({0, 1, 2}),
                   PrivateNetwork::own_address());
+    user_->record_in(history_);
     user_->open();
+    const auto java_history = scratch_.path() + "/java-history";
     java_ = start_java_program(
-        "ClusterUser", {user_->aeron_directory(), list({0, 1, 2}), PrivateNetwork::own_address()},
+        "ClusterUser",
+        {user_->aeron_directory(), list({0, 1, 2}), PrivateNetwork::own_address(), java_history},
         {}, true);
     count();
     tool(0, {"raise-level"});
@@ -111,6 +138,9 @@ TEST_F(MembershipUnderLoad, AllMembersAreReplacedAndTheClusterGrowsToFiveAndShri
     EXPECT_EQ(user_->lost_sessions(), "");
     java_->write_line("end");
     EXPECT_THAT(support::expect_exit(*java_, 0), ::testing::HasSubstr("CLOSED"));
+    const auto of_java = read_history(java_history);
+    EXPECT_GE(std::ssize(of_java.replies), java_lines_);
+    EXPECT_EQ(support::find_contradiction(history_, of_java), std::nullopt);
     user_.reset();
     stop_all();
 }

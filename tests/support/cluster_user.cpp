@@ -52,6 +52,10 @@ void ClusterUser::open() {
     context.message_timeout_ns = kPatienceNs;
     context.new_leader_timeout_ns = kNewLeaderTimeoutNs;
     context.listener.on_message = [this](const cluster::EgressMessage& message) {
+        if (history_ != nullptr) {
+            history_->replies.push_back(
+                {platform_.clock.nano_time(), load<std::uint64_t>(message.payload.data())});
+        }
         on_answer(message.leadership_term_id, load<std::uint32_t>(message.payload.data()));
     };
     session_ =
@@ -103,6 +107,7 @@ int ClusterUser::send_ones() {
     const int before = unanswered_;
     while (unanswered_ < max_unanswered_ &&
            session_->offer(std::as_bytes(std::span(&one, 1))) > 0) {
+        if (history_ != nullptr) history_->sent_ns.push_back(now_ns);
         ++sent_;
         ++unanswered_;
     }

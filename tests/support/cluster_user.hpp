@@ -19,6 +19,7 @@
 #include "tern/cluster/client/async_cluster_client.hpp"
 #include "tern/driver/media_driver.hpp"
 #include "tern/platform/platform.hpp"
+#include "tests/support/counter_history.hpp"
 
 namespace tern::support {
 
@@ -40,6 +41,8 @@ class ClusterUser {
 
     /// Commands that are under way at a time.
     void set_max_unanswered(int count) noexcept { max_unanswered_ = count; }
+    /// Before the first session. The history outlives this object.
+    void record_in(CounterHistory& history) noexcept { history_ = &history; }
     /// Sends what may be sent and takes answers; nothing without a session.
     int do_work();
 
@@ -66,6 +69,7 @@ class ClusterUser {
     std::unique_ptr<driver::MediaDriver> driver_;
     std::unique_ptr<client::Aeron> aeron_;
     std::unique_ptr<cluster::AsyncClusterClient> session_;
+    CounterHistory* history_ = nullptr;
     bool is_closing_ = false;
     std::int64_t sent_ = 0;
     std::int64_t total_ = 0;

@@ -1,5 +1,5 @@
-// tern bench snapshot: how long clients wait for a snapshot on one follower, and for one that all
-// members take. Both kinds alternate in one cluster.
+// tern bench snapshot: how long clients wait for snapshots on one follower, and then, in the same
+// cluster, for snapshots that all members take.
 
 #include <fmt/format.h>
 
@@ -14,7 +14,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
-#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
@@ -33,12 +33,6 @@ struct SnapshotOptions {
     bool json = false;
 };
 
-struct SnapshotRow {
-    const char* key;
-    const char* name;
-    std::vector<double> values{};
-};
-
 class SnapshotBench {
   public:
     SnapshotBench(const SnapshotOptions& options, const platform::Platform& platform)
@@ -51,43 +45,27 @@ class SnapshotBench {
         fmt::print(stderr, "writing a state of {} bytes\n", options.state_bytes);
         load_.fill(options.state_bytes);
         // A snapshot that has begun in the meantime holds only a part of the state.
+        snapshots_ = fewest_snapshots();
         await_next_snapshot();
+        load_.take_longest_wait_ns();
     }
 
-    /// From the follower's first byte until all members have the snapshot and follow the log.
+    /// Covers a whole cycle, so that the copies, their verification and the deletion of older data
+    /// are included.
     double wait_on_follower_ms() {
-        await("a follower to begin a snapshot", [&] {
-            const bool has_begun = count_members(memory::counter_type::kConsensusModuleState,
-                                                 cluster::ModuleState::snapshot) > 0;
-            if (!has_begun) load_.take_longest_wait_ns();
-            return has_begun || fewest_snapshots() > snapshots_;
-        });
-        const auto compared = cluster_.counter(0, cluster::kComparedPositionTypeId);
         await_next_snapshot();
-        if (cluster_.counter(0, cluster::kComparedPositionTypeId) != compared) {
-            throw Error("all members took the snapshot, because no follower kept up with the log");
-        }
         return take_wait_ms();
     }
 
+    /// The schedule starts no snapshot so soon after the last one.
     double wait_on_all_ms() {
-        const auto compared = cluster_.counter(0, cluster::kComparedPositionTypeId);
         ScratchProcess tool("cluster-tool", platform_);
         tool.start({"/proc/self/exe", "cluster-tool", cluster_.cluster_directory(load_.leader()),
                     "snapshot", fmt::format("-Daeron.cluster.tool.timeout={}s", kTimeoutSeconds)});
         await_next_snapshot();
-        tool.await_end();
         const double wait_ms = take_wait_ms();
-        await("the members to compare the snapshot",
-              [&] { return cluster_.counter(0, cluster::kComparedPositionTypeId) != compared; });
+        tool.await_end();
         return wait_ms;
-    }
-
-    double wait_without_snapshot_ms() {
-        load_.take_longest_wait_ns();
-        const auto end_ns = platform_.clock.nano_time() + kNanosPerSecond;
-        await("a second to pass", [&] { return platform_.clock.nano_time() >= end_ns; });
-        return take_wait_ms();
     }
 
   private:
@@ -162,24 +140,29 @@ class SnapshotBench {
     std::int64_t snapshots_ = 0;  // that every member has
 };
 
+struct SnapshotRow {
+    const char* key;
+    const char* name;
+    double (SnapshotBench::*measure)();
+    std::vector<double> values{};
+};
+
 void measure_snapshots(const SnapshotOptions& options) {
     if (options.state_bytes > KvLoad::kMaxStateBytes) {
         throw ConfigurationError(fmt::format("--state is too large: the kv service holds {} bytes",
                                              KvLoad::kMaxStateBytes));
     }
     SnapshotBench bench(options, platform::posix::make_platform());
-    std::array rows{SnapshotRow{"on_follower_ms", "a snapshot on one follower"},
-                    SnapshotRow{"on_all_ms", "a snapshot on all members"},
-                    SnapshotRow{"without_snapshot_ms", "a second without a snapshot"}};
-    for (int round = 1; round <= options.rounds; ++round) {
-        const auto note = [&](SnapshotRow& row, double wait_ms) {
-            fmt::print(stderr, "round {} of {}: {}: {:.1f} ms\n", round, options.rounds, row.name,
-                       wait_ms);
-            row.values.push_back(wait_ms);
-        };
-        note(rows[0], bench.wait_on_follower_ms());
-        note(rows[1], bench.wait_on_all_ms());
-        note(rows[2], bench.wait_without_snapshot_ms());
+    std::array rows{
+        SnapshotRow{"on_follower_ms", "a snapshot on one follower",
+                    &SnapshotBench::wait_on_follower_ms},
+        SnapshotRow{"on_all_ms", "a snapshot on all members", &SnapshotBench::wait_on_all_ms}};
+    for (auto& row : rows) {
+        for (int round = 1; round <= options.rounds; ++round) {
+            row.values.push_back((bench.*row.measure)());
+            fmt::print(stderr, "{}, round {} of {}: {:.1f} ms\n", row.name, round, options.rounds,
+                       row.values.back());
+        }
     }
     if (options.json) {
         nlohmann::ordered_json json;
@@ -214,7 +197,7 @@ void add_snapshot_bench(Command& bench) {
         .show_default();
     command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer(
-        "The members run at sync level 1, and need about twelve times the state's size on disk.\n\n"
+        "The members run at sync level 1, and need about twenty times the state's size on disk.\n\n"
         "Example: ./dev bench snapshot --dir /data");
     command.run([options] { measure_snapshots(*options); });
 }

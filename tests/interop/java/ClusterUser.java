@@ -7,6 +7,7 @@ import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
 import java.io.IOException;
+import java.io.PrintWriter;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.util.concurrent.locks.LockSupport;
@@ -16,7 +17,8 @@ import java.util.concurrent.locks.LockSupport;
  * upper half of the service's total, so that another client can count in the lower one. What is on its way when a
  * leader dies may be lost; what was answered may not: each total has to be higher than the one before, and no higher
  * than what was sent.
- * Arguments: aeron directory, ingress endpoints, and optionally the host that responses go to.
+ * Arguments: aeron directory, ingress endpoints, and optionally the host that responses go to and a file for the
+ * history, whose lines are {@code sent <time> 0} and {@code reply <time> <total>}.
  * Prints {@code ANSWERS <count so far>} after each ten, and {@code CLOSED} at the end.
  */
 public final class ClusterUser
@@ -30,9 +32,11 @@ public final class ClusterUser
     private static long answers;
     private static int unanswered;
     private static String lastEvent;
+    private static PrintWriter history;
 
     public static void main(final String[] args) throws IOException
     {
+        history = args.length > 3 ? new PrintWriter(args[3]) : null;
         final EgressListener listener = new EgressListener()
         {
             public void onMessage(
@@ -43,7 +47,9 @@ public final class ClusterUser
                 final int length,
                 final Header header)
             {
-                onAnswer(buffer.getLong(offset, ByteOrder.LITTLE_ENDIAN) >>> 32);
+                final long bothTotals = buffer.getLong(offset, ByteOrder.LITTLE_ENDIAN);
+                record("reply", System.nanoTime(), bothTotals);
+                onAnswer(bothTotals >>> 32);
             }
 
             public void onSessionEvent(
@@ -87,8 +93,10 @@ public final class ClusterUser
                     termId = cluster.leadershipTermId();
                     unanswered = 0;
                 }
+                final long sendNs = System.nanoTime();
                 while (unanswered < MAX_UNANSWERED && cluster.offer(one, 0, 8) > 0)
                 {
+                    record("sent", sendNs, 0);
                     sent++;
                     unanswered++;
                     work++;
@@ -103,7 +111,19 @@ public final class ClusterUser
                 }
             }
         }
+        if (null != history)
+        {
+            history.close();
+        }
         System.out.println("CLOSED");
+    }
+
+    private static void record(final String event, final long timeNs, final long value)
+    {
+        if (null != history)
+        {
+            history.println(event + " " + timeNs + " " + value);
+        }
     }
 
     private static void onAnswer(final long newTotal)

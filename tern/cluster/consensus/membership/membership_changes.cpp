@@ -83,7 +83,7 @@ MemberCondition MembershipChanges::condition_of(const ClusterMember& member) con
 }
 
 bool MembershipChanges::may_issue(const Configuration& next) const {
-    auto future = next.members();
+    auto future = planted(Fault::only_former_voters_hold_log) ? core_.members : next.members();
     std::vector<rules::ChangeReport> reports;
     for (const auto& member : core_.members) {
         const auto* listed = find_member(future, member.id);
