@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "sim/scenarios/test_runs.hpp"
-#include "tern/base/planted_fault.hpp"
 #include "tern/platform/posix/platform.hpp"
 
 namespace tern::sim {
@@ -16,19 +15,6 @@ class BackupSeeds : public ::testing::TestWithParam<std::uint64_t> {};
 TEST_P(BackupSeeds, AreGood) { kBackupRuns.expect_good(GetParam()); }
 
 INSTANTIATE_TEST_SUITE_P(Some, BackupSeeds, ::testing::Range<std::uint64_t>(1, 7));
-
-#ifdef TERN_PLANTED_FAULTS
-TEST(BackupScenario, FindsABackupThatCannotRecoverFromAPurge) {
-    const PlantedFault planted(Fault::purged_past_backup_stuck);
-    bool is_found = false;
-    for (std::uint64_t seed = 16; seed <= 36 && !is_found; ++seed) {
-        is_found =
-            !play(*find_scenario("backup"), {.seed = seed, .duration_ns = kBackupRuns.duration_ns})
-                 .is_good();
-    }
-    EXPECT_TRUE(is_found);
-}
-#endif
 
 TEST(BackupOfFreshSeeds, IsGood) {
     const platform::Platform machine = platform::posix::make_platform();

@@ -5,9 +5,9 @@
 #include <memory>
 #include <optional>
 
-#include "sim/actors/backup_actor.hpp"
 #include "sim/harness/election_nemesis.hpp"
 #include "sim/harness/nemesis.hpp"
+#include "sim/scenarios/backup_options.hpp"
 #include "sim/scenarios/member_accidents.hpp"
 #include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
@@ -157,6 +157,8 @@ void MembersScenario::draw_retention() {
         member.node->set("tern.cluster.snapshot.log.length", std::to_string(length));
         member.node->set("tern.cluster.retention.snapshots", std::to_string(count));
         member.node->set("aeron.archive.segment.file.length", "64k");
+        auto& disk = member.host->disk().options();
+        disk.remove_latency_ns = disk.sync_latency_ns;
     }
 }
 
@@ -203,30 +205,17 @@ void MembersScenario::add_backup() {
     auto& prng = run_.prng();
     auto& host = world_.add_host("backup");
     host.disk().options().crash.tear_page_ppm = 0;  // there are no checksums
-    std::string consensus;
-    for (const auto& member : stage_.members()) {
-        consensus += (consensus.empty() ? "" : ",") + member.node->layout().host + ":9003";
-    }
-    const std::string ip = ip_of(host);
-    const std::string_view sync_level = run_.faults().on.has(FaultKind::host_crash) ? "1" : "0";
-    backup_ = std::make_unique<BackupActor>(
-        run_, host,
-        BackupActorOptions{
-            .layout = member_layout(ip),
-            .settings = {
-                {"aeron.cluster.members", ""},
-                {"aeron.cluster.consensus.endpoints", consensus},
-                {"aeron.cluster.consensus.channel", "aeron:udp?endpoint=" + ip + ":9003"},
-                {"aeron.cluster.backup.catchup.endpoint", ip + ":0"},
-                {"aeron.cluster.backup.interval", fmt::format("{}ms", prng.between({200, 5'000}))},
-                {"aeron.cluster.backup.response.timeout", "500ms"},
-                {"aeron.cluster.backup.cool.down.interval",
-                 fmt::format("{}ms", prng.between({10, 2'000}))},
-                {"aeron.archive.file.sync.level", std::string(sync_level)},
-                {"aeron.archive.catalog.file.sync.level", std::string(sync_level)},
-                {"aeron.archive.segment.file.length", "64k"},
-                {"tern.cluster.retention.snapshots", std::to_string(prng.between({0, 2}))},
-                {"aeron.dir.delete.on.shutdown", "true"}}});
+    const std::string sync_level = run_.faults().on.has(FaultKind::host_crash) ? "1" : "0";
+    auto options = backup_options(stage_, host);
+    options.settings.insert(
+        options.settings.end(),
+        {{"aeron.cluster.backup.interval", fmt::format("{}ms", prng.between({200, 5'000}))},
+         {"aeron.cluster.backup.cool.down.interval",
+          fmt::format("{}ms", prng.between({10, 2'000}))},
+         {"aeron.archive.file.sync.level", sync_level},
+         {"aeron.archive.catalog.file.sync.level", sync_level},
+         {"tern.cluster.retention.snapshots", std::to_string(prng.between({0, 2}))}});
+    backup_ = std::make_unique<BackupActor>(run_, host, std::move(options));
     nemesis_.add_host(host, true);
     nemesis_.add_actor(*backup_, kProcessFaults);
 }

@@ -471,7 +471,8 @@ TEST(ACatalogRecord, WithTwoFlippedBitsAndAWrongStartTimeIsReplaced) {
 TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
     expect_to_depend_on(Fault::foreign_archive_accepted, [](sim::Run& run) {
         Trio trio(run);
-        trio.pass(2 * kNanosPerSecond);
+        // Start times that differ in only one or two bits count as damage (docs/limits.md).
+        trio.pass(2730 * kNanosPerMilli);
         trio.end_all(run);
         // The same machine has been a cluster of its own.
         auto& disk = trio.first->host->disk();

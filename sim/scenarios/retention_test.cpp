@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "sim/scenarios/backup_options.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/cluster/recording_log.hpp"
@@ -50,6 +51,61 @@ TEST(Retention, BoundsTheFilesAndLetsAnAbsentMemberReturn) {
         trio.await_voters();
         EXPECT_TRUE(has_line(trio.second->node->notices, "copying the snapshot"));
         trio.end();
+    });
+}
+
+TEST(Retention, LetsCommandsCommitBetweenSlowDeletions) {
+    expect_to_depend_on(Fault::removals_not_spaced, [](sim::Run& run) {
+        constexpr std::int64_t kRemovalNs = 100 * kNanosPerMilli;
+        auto spec = keeping("1", "0", 1);
+        spec.clients = 6;
+        spec.max_unanswered = 1;
+        ServingCluster cluster(run, spec);
+        auto& member = cluster.members().front();
+        write_log(run, cluster, 600 * 1024);
+        for (auto& client : cluster.clients()) client->set_max_value_length(10);
+        member.host->disk().options().remove_latency_ns = {kRemovalNs, kRemovalNs};
+        ASSERT_TRUE(cluster.request(member, cluster::ControlToggle::snapshot));
+        const auto has_segment = [&](int index) {
+            return std::ranges::count(segment_files(member), fmt::format("0-{}.rec", index << 16));
+        };
+        run.await("the purge to begin", kStoryPatienceNs, [&] { return !has_segment(7); });
+        const auto answered = [&] {
+            std::int64_t count = 0;
+            for (const auto& client : cluster.clients()) count += client->answered();
+            return count;
+        };
+        const auto before = answered();
+        run.await("the purge to end", kStoryPatienceNs, [&] { return !has_segment(0); });
+        if (answered() - before < 7 * spec.clients) {
+            return run.violation("a command waits for more than one deletion");
+        }
+        cluster.finish();
+    });
+}
+
+TEST(Retention, LetsABackupReturnAfterItsLogWasDeleted) {
+    expect_to_depend_on(Fault::purged_past_backup_stuck, [](sim::Run& run) {
+        Trio trio(run, keeping("1"));
+        auto& host = run.world().add_host("backup");
+        BackupActor backup(run, host, backup_options(trio, host));
+        const auto catch_up = [&] {
+            const auto end = trio.checks().history().end_position();
+            run.await("the backup to catch up", kStoryPatienceNs, [&] {
+                if (!backup.is_running()) backup.start();
+                return backup.position() >= end;
+            });
+        };
+        catch_up();
+        backup.kill();
+        write_log(run, trio, 400 * 1024);
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        run.await("the members to delete the start of the log", kStoryPatienceNs, [&] {
+            return std::ranges::none_of(trio.members(), [](auto& member) {
+                return std::ranges::count(segment_files(member), "0-131072.rec") > 0;
+            });
+        });
+        catch_up();
     });
 }
 

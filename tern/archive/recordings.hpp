@@ -108,6 +108,7 @@ class Recordings final : public RecordingSubscriptions {
     [[nodiscard]] bool is_active(std::int64_t recording_id) const {
         return active_.contains(recording_id);
     }
+    [[nodiscard]] bool is_any_active() const noexcept { return !active_.empty(); }
     /// Null when the recording is not active, or its extension has not begun yet.
     [[nodiscard]] std::shared_ptr<RecordedPosition> recorded(std::int64_t recording_id) const;
 

@@ -10,9 +10,19 @@
 #include "tern/archive/replays.hpp"
 #include "tern/archive/segment_frames.hpp"
 #include "tern/archive/segment_migration.hpp"
+#include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 
 namespace tern::archive {
+namespace {
+
+// A file system that discards freed blocks needs about a millisecond for each MiB, and no fsync
+// completes meanwhile. A pause after each slow removal leaves two thirds of the time to recordings.
+constexpr std::int64_t kSlowRemovalNs = kNanosPerMilli;
+constexpr std::int64_t kPausePerRemovalTime = 2;
+constexpr std::int64_t kMaxRemovalPauseNs = 200 * kNanosPerMilli;
+
+}  // namespace
 
 std::string SegmentOperations::path(const std::string& name) const {
     return platform::join_path(services_.context.archive_directory, name);
@@ -200,9 +210,16 @@ int SegmentOperations::do_work() {
 int SegmentOperations::work_on(std::int64_t recording_id, Delete& session) {
     // They may have the file open; others read above what is deleted.
     if (replays_->has_stopping_replay(recording_id)) return 0;
+    const auto start_ns = services_.now_ns();
+    if (start_ns < next_removal_ns_ && recordings_->is_any_active()) return 0;
     const auto name = std::move(session.files.front());
     session.files.pop_front();
     remove_file(recording_id, session, name);
+    const auto end_ns = services_.now_ns();
+    if (end_ns - start_ns > kSlowRemovalNs && !planted(Fault::removals_not_spaced)) {
+        next_removal_ns_ =
+            end_ns + std::min(kPausePerRemovalTime * (end_ns - start_ns), kMaxRemovalPauseNs);
+    }
     if (session.files.empty()) {
         sync_directory();
         sessions_.send_signal(session.control_session_id, Signal::deleted, session.correlation_id,

@@ -3,7 +3,8 @@
 // attach, migrate (ARC-4.11 and ARC-4.12 of chapter 41).
 //
 // Deletions are sessions: one file a duty cycle, after the replays of the recording have ended,
-// with a DELETE signal at the end. Checks come before anything is changed.
+// with a DELETE signal at the end. Slow deletions are spaced out while anything is recorded. Checks
+// come before anything is changed.
 //
 // Thread safety: none; the conductor's.
 
@@ -112,6 +113,7 @@ class SegmentOperations final : public PendingDeletes {
     Replays* replays_ = nullptr;
     OutlyingSegments outlying_;
     std::map<std::int64_t, Delete> deletes_;
+    std::int64_t next_removal_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::archive

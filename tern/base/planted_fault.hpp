@@ -229,6 +229,7 @@
     X(unverified_snapshot_relied_on, "cluster", "a damaged snapshot replaces the intact ones")     \
     X(successor_ignored, "cluster", "another member than the chosen one takes over")               \
     X(outvoted_leader_stays, "cluster", "a leader that a quorum cannot join waits for ever")       \
+    X(removals_not_spaced, "archive", "a purge on a slow disk stalls all recordings")              \
     X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \
     X(damaged_tag_hides_damage, "cluster", "a flipped tag turns off an entry's checksum")          \
     X(empty_log_blocks_founding, "cluster", "an empty log counts as data that may have been lost") \

@@ -107,6 +107,8 @@ void derive_safe_defaults(Properties& properties) {
     set_default(properties, "aeron.dir.delete.on.shutdown", "true");
     // Freeing a snapshot's log buffers blocks the driver, for about 100 ms with 64 MiB terms.
     set_default(properties, "aeron.ipc.term.buffer.length", "8m");
+    // Deleting a segment can block every fsync, for about a millisecond for each MiB.
+    set_default(properties, "aeron.archive.segment.file.length", "16m");
     set_default(properties, "tern.cluster.snapshot.log.length", "1g");
     set_default(properties, "tern.cluster.snapshot.interval", "86400s");
     set_default(properties, "tern.cluster.retention.snapshots", "3");

@@ -286,6 +286,9 @@ bool Disk::remove(const std::string& path) {
     const auto inode = find(path);
     if (!inode) return false;
     if (inode->kind() == Inode::Kind::directory) fail("remove", path, EISDIR);
+    if (options_.remove_latency_ns.max > 0 && latency_listener_ && !is_shared_memory(path)) {
+        latency_listener_(prng_.between(options_.remove_latency_ns));
+    }
     commit(edit(path, nullptr));
     return true;
 }

@@ -66,6 +66,7 @@ struct DiskOptions {
     Range read_latency_ns{0, 0};
     Range write_latency_ns{0, 0};
     Range sync_latency_ns{0, 0};
+    Range remove_latency_ns{0, 0};
     std::uint32_t stall_ppm = 0;              ///< a read, write or sync takes stall_ns more
     Range stall_ns{10'000'000, 500'000'000};  ///< min >= 0
     CrashOptions crash;

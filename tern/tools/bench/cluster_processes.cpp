@@ -33,6 +33,7 @@ std::string_view to_string(ClusterKind kind) noexcept {
 
 std::vector<std::string> production_settings(int sync_level) {
     return {"aeron.cluster.leader.heartbeat.timeout=10s", "aeron.ipc.term.buffer.length=8m",
+            "aeron.archive.segment.file.length=16m",
             fmt::format("aeron.archive.file.sync.level={}", sync_level),
             fmt::format("aeron.archive.catalog.file.sync.level={}", sync_level)};
 }

@@ -1,0 +1,30 @@
+#pragma once
+// The settings of a backup that copies a simulated cluster.
+
+#include <string>
+
+#include "sim/actors/backup_actor.hpp"
+#include "sim/scenarios/member_options.hpp"
+#include "sim/scenarios/members_stage.hpp"
+
+namespace tern::sim {
+
+inline BackupActorOptions backup_options(MembersStage& stage, virtual_world::Host& host) {
+    std::string consensus;
+    for (const auto& member : stage.members()) {
+        consensus += (consensus.empty() ? "" : ",") + member.node->layout().host + ":9003";
+    }
+    const std::string ip = ip_of(host);
+    return {.layout = member_layout(ip),
+            .settings = {{"aeron.cluster.members", ""},
+                         {"aeron.cluster.consensus.endpoints", consensus},
+                         {"aeron.cluster.consensus.channel", "aeron:udp?endpoint=" + ip + ":9003"},
+                         {"aeron.cluster.backup.catchup.endpoint", ip + ":0"},
+                         {"aeron.cluster.backup.interval", "1s"},
+                         {"aeron.cluster.backup.cool.down.interval", "1s"},
+                         {"aeron.cluster.backup.response.timeout", "500ms"},
+                         {"aeron.archive.segment.file.length", "64k"},
+                         {"aeron.dir.delete.on.shutdown", "true"}}};
+}
+
+}  // namespace tern::sim
