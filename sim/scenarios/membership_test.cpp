@@ -5,6 +5,7 @@
 #include <set>
 
 #include "sim/scenarios/membership_operator.hpp"
+#include "sim/scenarios/message_loss.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
@@ -14,6 +15,7 @@ namespace {
 
 using cluster::Change;
 using cluster::ChangeState;
+using cluster::ConfigurationMessage;
 
 constexpr std::int64_t kLongTimeoutNs = 3 * kNanosPerSecond;
 
@@ -47,6 +49,24 @@ void prepare_removal(sim::Run& run, MembersStage& stage, MembershipOperator& adm
     run.await("an answer", kStoryPatienceNs, [&] { return !admin.answer().text.empty(); });
     admin.interrupt();
     stage.pass(kLongTimeoutNs / 7);
+}
+
+/// Runs the tool only until the leader counts `voter_count` voters.
+void change_voters(sim::Run& run, MembershipOperator& admin, Change change, StagedMember& leader,
+                   const StagedMember& other, std::size_t voter_count) {
+    admin.begin(change, other.id, leader);
+    run.await("the change of the voters", kStoryPatienceNs,
+              [&] { return status_of(leader).voter_count == voter_count; });
+    admin.interrupt();
+}
+
+/// Lets the clients work, and checks that no two members serve them at the end.
+void expect_one_leader_at_most(sim::Run& run, MembersStage& stage) {
+    for (auto& client : stage.clients()) client->set_quiet(false);
+    stage.pass(4 * kLongTimeoutNs);
+    const auto is_serving = [](const StagedMember& member) { return member.node->is_serving(); };
+    if (std::ranges::count_if(stage.members(), is_serving) > 1)
+        run.violation("both sides have a leader");
 }
 
 TEST(MembershipScenario, IsGood) {
@@ -215,10 +235,7 @@ TEST(AnAbandonedChange, DoesNotOutrankALaterLeaders) {
                                 const std::set<const StagedMember*>& side) {
             prepare_removal(run, cluster, admin, leader, other.id);
             split(run, cluster, side);
-            admin.begin(Change::remove, other.id, leader);
-            run.await("the demotion", kStoryPatienceNs,
-                      [&] { return status_of(leader).voter_count == 3; });
-            admin.interrupt();
+            change_voters(run, admin, Change::remove, leader, other, 3);
             for (auto& client : cluster.clients()) client->set_quiet(false);
         };
         auto& first = cluster.await_leader();
@@ -237,6 +254,125 @@ TEST(AnAbandonedChange, DoesNotOutrankALaterLeaders) {
         cluster.bring_back();
         cluster.serve_again("by all");
         cluster.finish();
+    });
+}
+
+TEST(AFormerVoter, IsNotElectedByAMemberThatKnowsOfItsDemotion) {
+    expect_to_depend_on(Fault::vote_ignores_configuration, [](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = kLongTimeoutNs});
+        MembershipOperator admin(run, trio);
+        make(run, admin, Change::raise_level);
+        MessageLoss loss(run);
+        loss.begin<ConfigurationMessage>(*trio.leader, *trio.second);
+        loss.begin<ConfigurationMessage>(*trio.first, *trio.second);
+        prepare_removal(run, trio, admin, *trio.leader, trio.second->id);
+        change_voters(run, admin, Change::remove, *trio.leader, *trio.second, 2);
+        prepare_removal(run, trio, admin, *trio.leader, trio.first->id);
+        split(run, trio, {trio.leader});
+        change_voters(run, admin, Change::remove, *trio.leader, *trio.first, 1);
+        expect_one_leader_at_most(run, trio);
+        loss.end_all();
+        trio.end();
+    });
+}
+
+TEST(AChange, IsNotConfirmedByAMemberThatHasVotedInALaterTerm) {
+    expect_to_depend_on(Fault::configuration_counts_in_any_term, [](sim::Run& run) {
+        namespace msg = wire::cluster;
+        Trio trio(run, {.heartbeat_timeout_ns = kLongTimeoutNs});
+        MembershipOperator admin(run, trio);
+        make(run, admin, Change::raise_level);
+        auto& leader = *trio.leader;
+        auto& rival = trio.first->id < trio.second->id ? *trio.first : *trio.second;
+        auto& voter = &rival == trio.first ? *trio.second : *trio.first;
+        for (auto& client : trio.clients()) client->set_quiet(true);
+        trio.pass(kNanosPerSecond);
+        run.await("the last timer", kStoryPatienceNs,
+                  [&] { return trio.checks().history().pending() == 0; });
+        prepare_removal(run, trio, admin, leader, rival.id);
+
+        // The others miss the rival's demotion and elect it, which the leader does not learn.
+        MessageLoss loss(run);
+        loss.begin<ConfigurationMessage, msg::CommitPosition, msg::NewLeadershipTerm>(leader,
+                                                                                      voter);
+        loss.begin<ConfigurationMessage>(rival, voter);
+        loss.begin<ConfigurationMessage>(voter, rival);
+        loss.begin<msg::RequestVote>(voter, rival);
+        loss.begin<msg::RequestVote>(voter, leader);
+        run.world().network().partition({{leader.host->index()}, {rival.host->index()}});
+        change_voters(run, admin, Change::remove, leader, rival, 2);
+        run.await("the rival's election", kStoryPatienceNs,
+                  [&] { return status_of(rival).role == cluster::Role::leader; });
+
+        loss.end<ConfigurationMessage>(leader, voter);
+        admin.begin(Change::remove, voter.id, leader);
+        run.await("the late configuration", kStoryPatienceNs,
+                  [&] { return status_of(voter).voter_count != 3; });
+        loss.begin<ConfigurationMessage>(leader, voter);
+        trio.pass(kLongTimeoutNs / 3);
+        admin.interrupt();
+        split(run, trio, {&leader});
+        loss.end_all();
+        expect_one_leader_at_most(run, trio);
+        trio.end();
+    });
+}
+
+/// The leader promotes a third voter, goes on without the second, and loses its disk.
+void lose_disk_after_promotion(sim::Run& run, bool is_promotion_received) {
+    ServingCluster cluster(run,
+                           {.members = 2, .spares = 1, .heartbeat_timeout_ns = kLongTimeoutNs});
+    MembershipOperator admin(run, cluster);
+    make(run, admin, Change::raise_level);
+    make(run, admin, Change::add, 2);
+    cluster.await_all_active();
+    auto& leader = cluster.await_leader();
+    auto& behind = cluster.members()[leader.id == 0 ? 1 : 0];
+    auto& promoted = cluster.members()[2];
+    MessageLoss loss(run);
+    loss.begin<ConfigurationMessage>(leader, behind);
+    loss.begin<ConfigurationMessage>(promoted, behind);
+    loss.begin<ConfigurationMessage>(promoted, leader);
+    if (!is_promotion_received) loss.begin<ConfigurationMessage>(leader, promoted);
+    change_voters(run, admin, Change::promote, leader, promoted, 3);
+    run.world().network().block_port(leader.host->index(), behind.host->index(),
+                                     MembersStage::kLogPort);
+    cluster.pass(kLongTimeoutNs / 3);
+    cluster.wipe(leader);
+    for (int i = 0; i < 8; ++i) {  // A killed member can start again after 10 s.
+        cluster.bring_back();
+        cluster.pass(kLongTimeoutNs);
+    }
+    loss.end_all();
+    cluster.serve_again("after the loss of the leader's disk");
+    cluster.finish();
+}
+
+TEST(APromotedMember, DoesNotCountBeforeItHasStoredItsPromotion) {
+    expect_to_depend_on(Fault::report_ignores_configuration,
+                        [](sim::Run& run) { lose_disk_after_promotion(run, false); });
+}
+
+TEST(AnEmptyMember, IsNotAdmittedUnderAnOutdatedConfiguration) {
+    expect_to_depend_on(Fault::admission_ignores_configuration,
+                        [](sim::Run& run) { lose_disk_after_promotion(run, true); });
+}
+
+TEST(AnEmptyMember, IsNotAdmittedUnderAnAbandonedChange) {
+    expect_to_depend_on(Fault::admission_ignores_learners, [](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = kLongTimeoutNs});
+        MembershipOperator admin(run, trio);
+        make(run, admin, Change::raise_level);
+        prepare_removal(run, trio, admin, *trio.leader, trio.second->id);
+        split(run, trio, {trio.leader});
+        change_voters(run, admin, Change::remove, *trio.leader, *trio.second, 2);
+        for (auto& client : trio.clients()) client->set_quiet(false);
+        trio.serve_again("by the other two");
+        trio.wipe(*trio.first);
+        split(run, trio, {trio.second});
+        trio.pass(kLongTimeoutNs);
+        trio.expect_no_leader("without the only member that has the later entries");
+        trio.end();
     });
 }
 

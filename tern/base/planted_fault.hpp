@@ -245,6 +245,11 @@
     /* Membership changes. */                                                                      \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \
     X(change_before_settled, "cluster", "a change follows one that no quorum has stored")          \
+    X(configuration_counts_in_any_term, "cluster", "a later term's voter confirms a change")       \
+    X(vote_ignores_configuration, "cluster", "a candidate wins with a former quorum")              \
+    X(report_ignores_configuration, "cluster", "a member commits before it knows that it votes")   \
+    X(admission_ignores_configuration, "cluster", "a former quorum admits an empty member")        \
+    X(admission_ignores_learners, "cluster", "an abandoned change admits an empty member")         \
     X(change_before_log_is_held, "cluster", "the new voters lack committed entries")               \
     X(only_former_voters_hold_log, "cluster", "the log is counted on the former voters")
 

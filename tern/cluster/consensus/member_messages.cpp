@@ -127,7 +127,10 @@ void MemberMessages::join_search(const ClusterMember& searching) {
 }
 
 void MemberMessages::handle(const msg::RequestVote& message, rules::ConfigurationId configuration) {
-    if (!rules::is_counted(configuration, core_.standing.configuration().id)) return;
+    if (!rules::is_counted(configuration, core_.standing.configuration().id) &&
+        !planted(Fault::vote_ignores_configuration)) {
+        return;
+    }
     auto* candidate = find_member(core_.members, message.candidate_member_id);
     if (candidate == nullptr || candidate->id == core_.ctx.member_id) return;
     if (election_ != nullptr) return election_->on_request_vote(*candidate, message);

@@ -107,7 +107,10 @@ void ModuleCore::on_append_position(ClusterMember& follower,
                                     rules::ConfigurationId configuration) {
     follower.update_position(report.leadership_term_id, report.log_position, now_ns());
     follower.is_busy = (report.flags & append_flags::kBusy) != 0;
-    if (!rules::is_counted(configuration, standing.configuration().id)) return;
+    if (!rules::is_counted(configuration, standing.configuration().id) &&
+        !planted(Fault::report_ignores_configuration)) {
+        return;
+    }
     const rules::Position position(report.log_position);
     // An Aeron member does not send the flag, so its term has to stand for it.
     const bool has_term_entry =

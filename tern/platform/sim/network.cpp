@@ -293,6 +293,7 @@ VirtualNetwork::Datagram& VirtualNetwork::enqueue(std::int64_t arrival_ns, HostI
     const std::uint32_t slot = free_slots_.back();
     free_slots_.pop_back();
     datagrams_[slot] = {route, {from, timeline_.now_ns()}, to, hash, buffers_.copy_of(bytes)};
+    if (editor_) editor_(from, to, route.destination.port(), datagrams_[slot].bytes);
     arrivals_.push_back({arrival_ns, next_number_++, slot});
     std::ranges::push_heap(arrivals_, std::greater<>());
     return datagrams_[slot];

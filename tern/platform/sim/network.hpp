@@ -100,6 +100,10 @@ class VirtualNetwork {
     /// Told of every datagram that a link loses by chance. At most one listener.
     using LossListener = std::function<void(HostIndex to, ConstBytes bytes)>;
     void on_loss(LossListener listener) { on_loss_ = std::move(listener); }
+    /// Lets `editor` change every datagram that is sent from now on. An empty function ends that.
+    using Editor = std::function<void(HostIndex from, HostIndex to, std::uint16_t port,
+                                      std::span<std::byte> bytes)>;
+    void set_editor(Editor editor) { editor_ = std::move(editor); }
     [[nodiscard]] std::size_t in_flight() const noexcept { return arrivals_.size(); }
     /// The times of at least kSilenceNs in which no process of `to` took an undamaged datagram from
     /// `from` that was at most kLateNs old, of those that ended at or after `since_ns` (the present
@@ -194,6 +198,7 @@ class VirtualNetwork {
     Prng prng_;
     NetworkCounts counts_;
     LossListener on_loss_;
+    Editor editor_;
     std::vector<HostState> hosts_;
     BufferPool buffers_;
     std::vector<Datagram> datagrams_;  // those in flight, in no order

@@ -71,7 +71,8 @@ MemberCondition MembershipChanges::condition_of(const ClusterMember& member) con
     const bool is_in_contact =
         status->asked_ns > core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
     const bool is_follower =
-        testimony.office == rules::Office::follower && testimony.log.term == core_.term();
+        (testimony.office == rules::Office::follower && testimony.log.term == core_.term()) ||
+        planted(Fault::configuration_counts_in_any_term);
     return {.member = member,
             .is_in_contact = is_in_contact,
             .is_up_to_date = core_.keeps_up(member),

@@ -87,11 +87,13 @@ std::optional<Enrolment> enrol_safely(const OwnView& own, const PeerTable& peers
         if (!has_identity(status) && status.testimony.standing != rules::Standing::voter)
             return true;
         return status.identity == enrolment.identity &&
-               rules::is_counted(status.configuration, own.state.configuration.id);
+               (rules::is_counted(status.configuration, own.state.configuration.id) ||
+                planted(Fault::admission_ignores_configuration));
     };
-    auto admission =
-        rules::admit(own.state.standing, peers.is_learner(), peers.testimonies(is_witness),
-                     peers.testimonies(is_witness, true), kEmptyLog);
+    auto learners = peers.testimonies(is_witness, true);
+    if (planted(Fault::admission_ignores_learners)) learners.clear();
+    auto admission = rules::admit(own.state.standing, peers.is_learner(),
+                                  peers.testimonies(is_witness), learners, kEmptyLog);
     if (!admission && is_founding_stuck(own, peers, is_witness)) {
         admission = rules::admit_by_best(peers.testimonies(is_witness), kEmptyLog);
     }
