@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <array>
 #include <memory>
 #include <optional>
 
@@ -55,6 +56,7 @@ class MembersScenario {
 
   private:
     [[nodiscard]] MembersSpec draw_spec(int members, int spares);
+    void choose_icmp();
     void operate();
     void replace_machine();
     void fail_over();
@@ -98,6 +100,7 @@ MembersSpec MembersScenario::draw_spec(int members, int spares) {
 
 void MembersScenario::play(bool with_backup) {
     draw_retention();
+    choose_icmp();
     if (with_backup) add_backup();
     for (auto& member : stage_.members()) {
         nemesis_.add_host(*member.host, true);
@@ -160,6 +163,15 @@ void MembersScenario::draw_retention() {
         auto& disk = member.host->disk().options();
         disk.remove_latency_ns = disk.sync_latency_ns;
     }
+}
+
+/// A third of the seeds each: no ICMP, ICMP from closed ports, and false ICMP from partitions too.
+void MembersScenario::choose_icmp() {
+    constexpr std::array kIcmpNames{"no ICMP", "ICMP from closed ports",
+                                    "ICMP from blocked links too"};
+    const auto choice = run_.seed() % kIcmpNames.size();
+    world_.network().options().unreachable = static_cast<virtual_world::Unreachable>(choice);
+    run_.note_option(kIcmpNames.at(choice));
 }
 
 /// Asks for a snapshot now and then.

@@ -43,6 +43,7 @@ SendChannelEndpoint::SendChannelEndpoint(const SendChannelEndpointParams& params
       counters_(counters),
       event_log_(params.event_log),
       on_error_(std::move(on_error)),
+      unreachable_count_(params.unreachable_count),
       is_connected_(is_connected(channel_, defaults_of(params))),
       control_batch_(params.control_batch == 0 ? kControlBatch
                                                : std::min(params.control_batch, kControlBatch)),
@@ -100,7 +101,12 @@ platform::SendResult SendChannelEndpoint::send(std::span<platform::Train> trains
         result = data_socket_->send(trains);
     }
     if (result.error != last_send_error_) report_send_error(result.error);
+    publish_unreachable_count();
     return result;
+}
+
+void SendChannelEndpoint::publish_unreachable_count() {
+    if (unreachable_count_) unreachable_count_.propose_max(data_socket_->unreachable_count());
 }
 
 void SendChannelEndpoint::set_data_address(const SocketAddress& address) {
@@ -129,6 +135,7 @@ std::int64_t SendChannelEndpoint::poll_control(std::int64_t now_ns, ConductorReq
         bytes += static_cast<std::int64_t>(datagram.bytes.size());
         on_control_datagram(datagram.bytes, datagram.source, now_ns, requests);
     }
+    publish_unreachable_count();
     return bytes;
 }
 

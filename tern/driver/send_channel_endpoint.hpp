@@ -41,6 +41,7 @@ struct SendChannelEndpointParams {
     std::size_t control_batch = 0;           ///< datagrams taken at a time; 0: kControlBatch
     memory::Counter destination_count = {};  ///< mdc-num-dest; null unless multi-destination
     EventLog* event_log = nullptr;           ///< null unless one is written
+    memory::Counter unreachable_count = {};  ///< null unless the channel asks for it
 };
 
 class SendChannelEndpoint {
@@ -107,12 +108,14 @@ class SendChannelEndpoint {
     void on_response_setup(ConstBytes datagram, ConductorRequests& requests);
 
     void report_send_error(int error);
+    void publish_unreachable_count();
 
     const std::int64_t id_;
     UdpChannel channel_;
     const memory::SystemCounters& counters_;
     EventLog* const event_log_;
     ErrorHandler on_error_;
+    const memory::Counter unreachable_count_;
     const bool is_connected_;
     const std::size_t control_batch_;
     std::unique_ptr<platform::UdpSocket> data_socket_;

@@ -135,6 +135,13 @@ SendEndpoint& SendEndpoints::open(const UdpChannel& channel, std::int64_t regist
                  .label = fmt::format("mdc-num-dest: {}", channel.uri()),
                  .registration_id = registration_id});
         }
+        if (channel.counts_unreachable()) {
+            endpoint->unreachable_count = services_.counters_manager.allocate(
+                {.type_id = memory::counter_type::kSendPortUnreachable,
+                 .key = memory::channel_key(channel.uri()).bytes(),
+                 .label = fmt::format("snd-unreachable: {}", channel.uri()),
+                 .registration_id = registration_id});
+        }
         if (channel.has_explicit_control()) {
             endpoint->managed_port = ports_.acquire(channel.local().port());
         }
@@ -151,7 +158,8 @@ SendEndpoint& SendEndpoints::open(const UdpChannel& channel, std::int64_t regist
                 .connects = context.connect_enabled,
                 .control_batch = static_cast<std::size_t>(context.sender_io_vector_capacity),
                 .destination_count = endpoint->destination_count,
-                .event_log = services_.event_log},
+                .event_log = services_.event_log,
+                .unreachable_count = endpoint->unreachable_count},
             services_.platform.network, services_.system_counters, services_.errors.as_handler());
         allocate_counters(*endpoint, registration_id);
     } catch (...) {
@@ -219,6 +227,7 @@ void SendEndpoints::free(SendEndpoint& endpoint) {
     services_.counters_manager.free(endpoint.local_address);
     services_.counters_manager.free(endpoint.status);
     services_.counters_manager.free(endpoint.destination_count);
+    services_.counters_manager.free(endpoint.unreachable_count);
     ports_.release(endpoint.managed_port);
 }
 

@@ -47,6 +47,7 @@ struct SendEndpoint {
     memory::Counter status;
     memory::Counter local_address;
     memory::Counter destination_count;  ///< null unless multi-destination
+    memory::Counter unreachable_count;  ///< null unless the channel asks for it
     std::uint16_t managed_port = 0;
     std::int32_t references = 0;  ///< publications
     bool is_closing = false;

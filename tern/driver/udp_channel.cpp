@@ -128,6 +128,7 @@ UdpChannel UdpChannel::parse(std::string_view uri_text, const HostResolver& reso
     channel.so_sndbuf_ = size_of<std::uint32_t>(uri, uri_key::kSocketSndbuf);
     channel.so_rcvbuf_ = size_of<std::uint32_t>(uri, uri_key::kSocketRcvbuf);
     channel.so_tos_ = traffic_class_of(uri);
+    channel.counts_unreachable_ = uri.get_bool(uri_key::kCountUnreachable).value_or(false);
     channel.rcv_wnd_ = size_of<std::int32_t>(uri, uri_key::kReceiverWindow);
     channel.nak_delay_ = uri.get_duration_ns(uri_key::kNakDelay);
     channel.timestamps_ = TimestampOffsets::parse(uri);

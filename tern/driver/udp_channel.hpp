@@ -73,6 +73,7 @@ class UdpChannel {
     [[nodiscard]] std::uint8_t ttl() const noexcept { return ttl_; }  ///< 0: not given
     /// IP_TOS or IPV6_TCLASS of its sockets, where the URI names it.
     [[nodiscard]] std::optional<std::uint8_t> traffic_class() const noexcept { return so_tos_; }
+    [[nodiscard]] bool counts_unreachable() const noexcept { return counts_unreachable_; }
     [[nodiscard]] std::uint32_t send_buffer_length() const noexcept { return so_sndbuf_; }
     [[nodiscard]] std::uint32_t receive_buffer_length() const noexcept { return so_rcvbuf_; }
     [[nodiscard]] std::int32_t receiver_window_length() const noexcept { return rcv_wnd_; }
@@ -100,6 +101,7 @@ class UdpChannel {
     std::uint32_t interface_index_ = 0;
     std::uint32_t so_sndbuf_ = 0;
     std::optional<std::uint8_t> so_tos_;
+    bool counts_unreachable_ = false;
     std::uint32_t so_rcvbuf_ = 0;
     std::int32_t rcv_wnd_ = 0;
     TimestampOffsets timestamps_;

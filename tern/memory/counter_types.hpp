@@ -27,6 +27,7 @@ inline constexpr std::int32_t kMdcDestinations = 18;
 inline constexpr std::int32_t kSenderNaksReceived = 19;
 inline constexpr std::int32_t kReceiverNaksSent = 20;
 inline constexpr std::int32_t kResolverBootstrapNeighbor = 21;
+inline constexpr std::int32_t kSendPortUnreachable = 90;  ///< Tern only
 
 // Archive.
 inline constexpr std::int32_t kRecordingPosition = 100;

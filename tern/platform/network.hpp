@@ -74,6 +74,10 @@ class UdpSocket {
     /// socket error (e.g. ECONNREFUSED reported by the peer's host) is swallowed.
     virtual std::size_t receive(std::span<Datagram> out) noexcept = 0;
 
+    /// How often send() or receive() has met an ICMP "port unreachable" from the peer's host. Only
+    /// a connected socket learns of them, and several can count as one.
+    [[nodiscard]] virtual std::int64_t unreachable_count() const noexcept { return 0; }
+
     /// Connected, a socket receives from `peer` alone, and may send to no other. False when the
     /// system refuses; then it is connected to nobody.
     [[nodiscard]] virtual bool connect(const SocketAddress& peer) noexcept = 0;

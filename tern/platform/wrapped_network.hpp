@@ -19,6 +19,9 @@ class WrappedSocket : public UdpSocket {
 
     SendResult send(std::span<const Train> trains) noexcept override { return real_->send(trains); }
     std::size_t receive(std::span<Datagram> out) noexcept override { return real_->receive(out); }
+    [[nodiscard]] std::int64_t unreachable_count() const noexcept override {
+        return real_->unreachable_count();
+    }
     [[nodiscard]] bool connect(const SocketAddress& peer) noexcept override {
         return real_->connect(peer);
     }

@@ -556,6 +556,10 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.close.timeout",
      "Sets how long a consensus module or backup waits for its archive's acknowledgements while it "
      "closes."},
+    {"tern.cluster.fast.failover",
+     "If true, a follower starts an election as soon as the leader's host reports that its "
+     "consensus port is closed (ICMP port unreachable). Otherwise it waits for the heartbeat "
+     "timeout."},
     {"tern.cluster.founding.needs.all",
      "If true, a new cluster is founded only when all its members are present, or by `cluster-tool "
      "bootstrap`. Otherwise a majority of empty members founds one after the startup canvass "

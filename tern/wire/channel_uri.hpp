@@ -53,6 +53,7 @@ inline constexpr std::string_view kSpiesSimulateConnection = "ssc";
 inline constexpr std::string_view kSocketSndbuf = "so-sndbuf";
 inline constexpr std::string_view kSocketRcvbuf = "so-rcvbuf";
 inline constexpr std::string_view kTrafficClass = "so-tos";
+inline constexpr std::string_view kCountUnreachable = "count-unreachable";  ///< Tern only
 inline constexpr std::string_view kReceiverWindow = "rcv-wnd";
 inline constexpr std::string_view kMediaReceiveTimestampOffset = "media-rcv-ts-offset";
 inline constexpr std::string_view kChannelReceiveTimestampOffset = "channel-rcv-ts-offset";

@@ -76,6 +76,7 @@ constexpr std::array kParameters{
     Parameter{uri_key::kStreamId, Kind::stream_id},
     Parameter{uri_key::kPublicationWindow, Kind::size},
     Parameter{uri_key::kTrafficClass, Kind::traffic_class},
+    Parameter{uri_key::kCountUnreachable, Kind::boolean},
 };
 
 constexpr std::int64_t kInt32Min = std::numeric_limits<std::int32_t>::min();

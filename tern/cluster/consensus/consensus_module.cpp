@@ -297,6 +297,8 @@ int ConsensusModule::Impl::slow_tick() {
             work += leader_->slow_tick(now);
         } else {
             follower_->check_leader();
+            // In a shutdown, the leader may exit while this member still records the last entries.
+            if (!termination_.is_pending()) follower_->check_leader_port();
         }
     }
     core_.counters.set(

@@ -74,6 +74,7 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
         p.get_size("aeron.cluster.error.buffer.length", ctx.error_buffer_length,
                    memory::kMarkMinErrorLogLength, memory::kMarkMaxErrorLogLength));
     ctx.is_new_log_allowed = p.get_bool("tern.cluster.new.log", ctx.is_new_log_allowed);
+    ctx.has_fast_failover = p.get_bool("tern.cluster.fast.failover", true);
     ctx.does_founding_need_all = p.get_bool("tern.cluster.founding.needs.all", false);
     ctx.does_recovering_member_vote = p.get_bool("tern.cluster.recovering.member.votes", false);
     ctx.scrub_bytes_per_second =

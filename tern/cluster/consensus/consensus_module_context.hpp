@@ -155,6 +155,9 @@ struct ConsensusModuleContext {
     /// A new cluster is founded only when all its members are present, or by `cluster-tool
     /// bootstrap`. Otherwise a majority is enough after the startup canvass timeout.
     bool does_founding_need_all = false;
+    /// A follower starts an election as soon as the leader's host reports its consensus port as
+    /// closed. Otherwise it waits for the heartbeat timeout.
+    bool has_fast_failover = true;
     /// A member that has lost its data votes at once, as in Aeron. This can lose committed entries.
     bool does_recovering_member_vote = false;
     /// How fast and how often a member of several reads its data back. A rate of 0 turns that off.

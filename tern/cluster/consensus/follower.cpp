@@ -18,7 +18,9 @@ constexpr std::int64_t kInactiveLogTimeoutNs = 300 * kNanosPerMilli;
 }  // namespace
 
 Follower::Follower(ModuleCore& core, LogReader& reader)
-    : core_(core), consumer_(core, reader, *this) {
+    : core_(core),
+      consumer_(core, reader, *this),
+      unreachable_count_(core.links->unreachable_count(core.leader_id())) {
     consumer_.begin(*core_.follower_log->image());
 }
 
@@ -92,6 +94,23 @@ void Follower::check_leader() {
         core_.enter_election("leader heartbeat timeout");
     }
     if (!planted(Fault::overrun_follower_waits)) check_live_log();
+}
+
+/// A closed port is only a hint, because a firewall can report one too. If the leader is alive, it
+/// answers the canvass, and this member follows it again.
+void Follower::check_leader_port() {
+    const auto leader_id = core_.leader_id();
+    if (core_.links->unreachable_count(leader_id) <= unreachable_count_ ||
+        planted(Fault::closed_leader_port_ignored)) {
+        return;
+    }
+    // If the leader has ended its log, the election starts when all of it is recorded.
+    const bool has_log_ended = core_.follower_log->image()->end_of_stream_position() != INT64_MAX;
+    if (has_log_ended || !core_.may_apply() || core_.is_election_due()) return;
+    const auto reason =
+        fmt::format("the consensus port of the leader, member {}, is closed", leader_id);
+    core_.notify(reason + ", so this member starts an election");
+    core_.enter_election(reason, leader_id);
 }
 
 /// The leader sends at the pace of its fastest follower, and may leave this one further behind than

@@ -25,6 +25,8 @@ class Follower final : public CommitSource {
     int work();
     /// The leader has not been heard for too long, or its log does not arrive.
     void check_leader();
+    /// The leader's host has reported that the leader's port is closed.
+    void check_leader_port();
     void on_leader_heard() { leader_heard_ns_ = core_.now_ns(); }
     [[nodiscard]] std::int64_t leader_silence_ns() const {
         return core_.now_ns() - leader_heard_ns_;
@@ -49,6 +51,7 @@ class Follower final : public CommitSource {
     LogConsumer consumer_;
     rules::Position recorded_position_;  // It outlives the recording.
     std::int64_t leader_heard_ns_ = 0;
+    std::int64_t unreachable_count_;  // of the leader's port, when this member joined
     rules::Position reported_position_{kNullPosition};
     std::int64_t reported_ns_ = 0;
     std::uint8_t reported_flags_ = 0;

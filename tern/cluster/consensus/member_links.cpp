@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/cluster/consensus/log_channels.hpp"
+#include "tern/memory/counter_types.hpp"
 #include "tern/wire/channel_uri.hpp"
 #include "tern/wire/error_codes.hpp"
 
@@ -27,9 +28,11 @@ MemberLinks::MemberLinks(client::Aeron& aeron, const ConsensusModuleContext& con
 }
 
 std::string MemberLinks::channel_to(const ClusterMember& member) const {
-    return consensus_publication_channel(
+    auto uri = wire::ChannelUri::parse(consensus_publication_channel(
         ctx_.consensus_channel, member.endpoints.consensus,
-        ctx_.is_consensus_control_enabled ? own_endpoint_ : std::string());
+        ctx_.is_consensus_control_enabled ? own_endpoint_ : std::string()));
+    if (ctx_.has_fast_failover) uri.put(wire::uri_key::kCountUnreachable, "true");
+    return uri.to_string();
 }
 
 void MemberLinks::set_members(const ClusterMembers& members) {
@@ -102,7 +105,12 @@ void MemberLinks::poll_connect(Link& link, std::int64_t now_ns) {
             aeron_, aeron_.async_add_exclusive_publication(link.channel, ctx_.consensus_stream_id));
     }
     try {
-        link.publication.poll();
+        const auto* publication = link.publication.poll();
+        const auto& counters = aeron_.counters_reader();
+        if (publication == nullptr || !counters.contains(publication->channel_status_id())) return;
+        link.unreachable_counter_id =
+            counters.find(memory::counter_type::kSendPortUnreachable,
+                          counters.registration_id(publication->channel_status_id()));
     } catch (const Error& refused) {
         link.retry_ns = now_ns + link.delay.next(now_ns);
         errors_.event(fmt::format("failed to add consensus publication for member: {} - {}",
@@ -113,6 +121,12 @@ void MemberLinks::poll_connect(Link& link, std::int64_t now_ns) {
 int MemberLinks::poll() {
     auto* subscription = subscription_.get();
     return subscription == nullptr ? 0 : subscription->poll(assembler_, kFragmentLimit);
+}
+
+std::int64_t MemberLinks::unreachable_count(std::int32_t member_id) const {
+    const auto link = std::ranges::find(links_, member_id, &Link::member_id);
+    if (link == links_.end() || link->unreachable_counter_id == memory::kNullCounterId) return 0;
+    return aeron_.counters_reader().value(link->unreachable_counter_id);
 }
 
 bool MemberLinks::offer(std::int32_t member_id) const {

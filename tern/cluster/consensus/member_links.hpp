@@ -48,6 +48,10 @@ class MemberLinks {
     bool poll_connect(std::int64_t now_ns);
     int poll();
 
+    /// How often that member's host has reported its consensus port as closed. It stays 0 without
+    /// fast failover, and on a driver that does not count these reports.
+    [[nodiscard]] std::int64_t unreachable_count(std::int32_t member_id) const;
+
     /// False: not sent.
     template <typename Message>
     bool send(const ClusterMember& to, const Message& message) {
@@ -70,6 +74,7 @@ class MemberLinks {
         client::AsyncResource<client::ExclusivePublication> publication{};
         RetryDelay delay{1'000'000, 1'000'000'000};
         std::int64_t retry_ns = INT64_MIN;
+        std::int32_t unreachable_counter_id = memory::kNullCounterId;
         std::optional<std::int64_t> expiry_ns{};  // set for a former member
     };
 

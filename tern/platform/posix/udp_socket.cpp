@@ -323,6 +323,7 @@ SendResult PosixUdpSocket::send(std::span<const Train> trains) noexcept {
                 continue;
             }
             if (on_trial) segmentation_ = true;  // it is not: offload was not to blame
+            if (error == ECONNREFUSED) ++unreachable_count_;
             if (!means_full(error)) result.error = error;
             return result;
         }
@@ -354,6 +355,7 @@ void PosixUdpSocket::fill_slots() noexcept {
     }
     const int received = ::recvmmsg(fd_.get(), in_->messages.data(),
                                     static_cast<unsigned>(wanted_slots_), 0, nullptr);
+    if (received < 0 && errno == ECONNREFUSED) ++unreachable_count_;
     is_drained_ = received < 0 ? errno == EAGAIN : received < static_cast<int>(wanted_slots_);
     filled_slots_ = received > 0 ? static_cast<std::size_t>(received) : 0;
     next_slot_ = 0;

@@ -47,6 +47,9 @@ class PosixUdpSocket final : public UdpSocket {
 
     SendResult send(std::span<const Train> trains) noexcept override;
     std::size_t receive(std::span<Datagram> out) noexcept override;
+    [[nodiscard]] std::int64_t unreachable_count() const noexcept override {
+        return unreachable_count_;
+    }
     [[nodiscard]] bool connect(const SocketAddress& peer) noexcept override;
     [[nodiscard]] SocketAddress local_address() const override;
     [[nodiscard]] std::uint32_t send_buffer_length() const override;
@@ -83,6 +86,7 @@ class PosixUdpSocket final : public UdpSocket {
     bool segmentation_;
     bool coalescing_;
     bool connected_ = false;  // sends name no destination
+    std::int64_t unreachable_count_ = 0;
     std::unique_ptr<SendBuffers> out_;
     std::unique_ptr<ReceiveBuffers> in_;
     std::size_t wanted_slots_ = 2;  // of the next recvmmsg

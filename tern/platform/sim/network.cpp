@@ -223,6 +223,8 @@ void VirtualNetwork::transmit(HostIndex from, HostIndex to, const Route& route, 
                    hash);
     if (link.is_blocked || route.destination.port() == link.blocked_port ||
         bytes.size() > link.max_length) {
+        if (options_.unreachable == Unreachable::blocked_links && bytes.size() <= link.max_length)
+            report_unreachable(from, route);
         return drop(&NetworkCounts::blocked, hash);
     }
     if (is_lost(link, options) || arrivals_.size() >= kMaxInFlight) {
@@ -335,8 +337,20 @@ void VirtualNetwork::arrive(Datagram& datagram) {
         }
         if (is_only) break;
     }
-    if (!reached) drop(&NetworkCounts::unreachable, datagram.hash);
+    if (!reached) {
+        drop(&NetworkCounts::unreachable, datagram.hash);
+        if (options_.unreachable != Unreachable::none &&
+            !link(datagram.to_host, datagram.origin.host).is_blocked) {
+            report_unreachable(datagram.origin.host, datagram.route);
+        }
+    }
     buffers_.give_back(std::move(datagram.bytes));
+}
+
+void VirtualNetwork::report_unreachable(HostIndex sender, const Route& route) {
+    if (route.destination.is_multicast()) return;
+    for (SimSocket* socket : bound(sender, route.source.port()))
+        socket->on_unreachable(route.destination);
 }
 
 void VirtualNetwork::on_taken(const Origin& origin, HostIndex to) {

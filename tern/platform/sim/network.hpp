@@ -190,6 +190,7 @@ class VirtualNetwork {
                       ConstBytes bytes, std::uint64_t hash);
     void damage_in_flight(Datagram& datagram);
     void arrive(Datagram& datagram);
+    void report_unreachable(HostIndex sender, const Route& route);
     void drop(std::uint64_t NetworkCounts::*count, std::uint64_t hash);
     [[nodiscard]] std::uint16_t ephemeral_port(HostState& host);
 

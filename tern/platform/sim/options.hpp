@@ -33,11 +33,19 @@ struct LinkOptions {
     Range stall_ns{1'000'000, 100'000'000};  ///< min >= 0
 };
 
+/// Which unicast datagrams are answered with an ICMP "port unreachable".
+enum class Unreachable : std::uint8_t {
+    none,
+    closed_ports,
+    blocked_links,  ///< those too, as by a firewall that rejects instead of dropping
+};
+
 struct NetworkOptions {
     LinkOptions link;                     ///< between hosts, unless set for a pair of them
     LinkOptions loopback{{500, 20'000}};  ///< within a host
     /// A send() call takes only some of its datagrams, as if the socket buffer had filled up.
     std::uint32_t short_send_ppm = 0;
+    Unreachable unreachable = Unreachable::none;
 };
 
 /// What a crash of the host (power, kernel) does to its disk. A crash of a process does nothing:

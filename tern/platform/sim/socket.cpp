@@ -72,6 +72,7 @@ SendResult SimSocket::send(std::span<const Train> trains) noexcept {
 
 std::size_t SimSocket::receive(std::span<platform::Datagram> out) noexcept {
     process_.on_call();
+    if (std::exchange(has_error_, false)) ++unreachable_count_;
     for (Received& received : handed_out_) network_.buffers().give_back(std::move(received.bytes));
     handed_out_.clear();
     while (!queue_.empty() && handed_out_.size() < out.size()) {

@@ -32,6 +32,9 @@ class SimSocket final : public UdpSocket {
     // As the process sees it.
     SendResult send(std::span<const Train> trains) noexcept override;
     std::size_t receive(std::span<platform::Datagram> out) noexcept override;
+    [[nodiscard]] std::int64_t unreachable_count() const noexcept override {
+        return unreachable_count_;
+    }
     [[nodiscard]] bool connect(const SocketAddress& peer) noexcept override;
     [[nodiscard]] SocketAddress local_address() const override { return options_.bind_address; }
     [[nodiscard]] std::uint32_t send_buffer_length() const override;
@@ -51,7 +54,12 @@ class SimSocket final : public UdpSocket {
     [[nodiscard]] bool deliver(const SocketAddress& source, const Origin& origin,
                                std::vector<std::byte>&& bytes);
 
-    [[nodiscard]] bool is_readable() const noexcept { return !queue_.empty(); }
+    /// The port to which it has sent a datagram is said to be closed.
+    void on_unreachable(const SocketAddress& destination) {
+        has_error_ |= options_.peer == destination;
+    }
+
+    [[nodiscard]] bool is_readable() const noexcept { return !queue_.empty() || has_error_; }
 
   private:
     friend class SimPoller;
@@ -68,6 +76,8 @@ class SimSocket final : public UdpSocket {
     const Clock& clock_;
     UdpSocketOptions options_;
     bool open_ = true;
+    bool has_error_ = false;
+    std::int64_t unreachable_count_ = 0;
     std::deque<Received> queue_;
     std::size_t queued_bytes_ = 0;
     std::vector<Received> handed_out_;  // what the caller looks at until its next receive()

@@ -72,9 +72,12 @@ bool Election::may_nominate() const {
     if (successor_id != -1 && is_quorum_candidate(core_.voters(), own)) return true;
     if (is_unanimous_candidate(core_.voters(), own, closed_leader_id_)) return true;
     const auto waiting_ns = core_.standing.waiting_since_ns().value_or(state_entry_ns_);
+    // A leader that is known to have gone is not waited for, even if another member is down too.
+    const bool has_leader_gone =
+        closed_leader_id_ != -1 && now_ns >= state_entry_ns_ + 2 * ctx.election_status_interval_ns;
     const bool is_time = is_canvass_extended_
                              ? now_ns >= waiting_ns + ctx.startup_canvass_timeout_ns
-                             : core_.elections.is_leader_overdue(now_ns);
+                             : has_leader_gone || core_.elections.is_leader_overdue(now_ns);
     return is_time &&
            (is_quorum_candidate(core_.voters(), own) || planted(Fault::vote_for_shorter_log));
 }

@@ -1,0 +1,76 @@
+// Followers learn from ICMP that their leader's process has died.
+
+#include <gtest/gtest.h>
+
+#include "sim/scenarios/trio.hpp"
+
+namespace tern::sim::fast_failover {
+namespace {
+
+using virtual_world::Unreachable;
+
+constexpr std::int64_t kTimeoutNs = 4 * kNanosPerSecond;
+
+std::int64_t term_of(const StagedMember& member) {
+    return member.node->node()->module()->status().leadership_term_id;
+}
+
+/// Returns the time until another member serves.
+std::int64_t kill_leader(sim::Run& run, MembersStage& stage) {
+    const auto begin_ns = run.now_ns();
+    stage.lose(stage.await_leader(), true);
+    stage.await_leader();
+    return run.now_ns() - begin_ns;
+}
+
+TEST(FastFailover, ReplacesAKilledLeaderWithoutWaitingForTheTimeout) {
+    expect_to_depend_on(Fault::closed_leader_port_ignored, [](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs});
+        run.world().network().options().unreachable = Unreachable::closed_ports;
+        if (kill_leader(run, trio) > 250 * kNanosPerMilli) run.violation("the failover was slow");
+        trio.serve_again("by the new leader");
+        for (auto& client : trio.clients()) EXPECT_EQ(client->lost_sessions(), 0);
+        trio.end();
+    });
+}
+
+TEST(FastFailover, DoesNotWaitForAnotherMemberThatIsDown) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.members = 5, .heartbeat_timeout_ns = kTimeoutNs});
+        run.world().network().options().unreachable = Unreachable::closed_ports;
+        cluster.await_all_active();
+        cluster.lose(*cluster.follower(), false);
+        EXPECT_LT(kill_leader(run, cluster), kTimeoutNs / 2);
+        cluster.bring_back();
+        cluster.serve_again("by the new leader");
+        cluster.finish();
+    });
+}
+
+TEST(FastFailover, CanBeTurnedOff) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs,
+                        .settings = {{"tern.cluster.fast.failover", "false"}}});
+        run.world().network().options().unreachable = Unreachable::closed_ports;
+        EXPECT_GT(kill_leader(run, trio), kTimeoutNs / 2);
+        trio.end();
+    });
+}
+
+TEST(FastFailover, KeepsALeaderThatOneFollowerWronglyTakesForDead) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs});
+        auto& network = run.world().network();
+        network.options().unreachable = Unreachable::blocked_links;
+        const auto term = term_of(*trio.leader);
+        network.block(trio.first->host->index(), trio.leader->host->index());
+        trio.pass(kTimeoutNs / 2);
+        EXPECT_TRUE(has_line(trio.first->node->notices, "is closed"));
+        trio.serve_again("while one follower is rejected");
+        trio.end();
+        EXPECT_EQ(term_of(*trio.first), term);
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim::fast_failover
