@@ -1,4 +1,4 @@
-// Runs the checksum, join and snapshot benchmarks at their smallest sizes. Speeds are not checked.
+// Runs the cluster benchmarks at their smallest sizes. Speeds are not checked.
 
 #include <gtest/gtest.h>
 
@@ -56,6 +56,15 @@ TEST_F(ClusterBenchmarks, SnapshotComparesOneFollowerWithAllMembers) {
     for (const char* name : {"on_follower_ms", "on_all_ms"}) {
         EXPECT_GT(result.at(name).at(0).get<double>(), 0) << name;
     }
+}
+
+TEST_F(ClusterBenchmarks, ClusterMeasuresLatencyAtAFixedRateWithSyncing) {
+    const auto result = run({"bench", "cluster", "--alone", "--sync", "--only", "rate", "--rate",
+                             "500", "--seconds", "0.2", "--rounds", "1"})
+                            .at("tern");
+    const auto median_us = result.at("fixed rate 288 B p50, us").at(0).get<double>();
+    EXPECT_GT(median_us, 0);
+    EXPECT_GE(result.at("fixed rate 288 B p99, us").at(0).get<double>(), median_us);
 }
 
 TEST(RatioEstimate, IsTheGeometricMeanWithStudentsInterval) {

@@ -5,12 +5,14 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <sstream>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/client_driver.hpp"
 #include "tern/tools/bench/cluster_processes.hpp"
@@ -27,7 +29,10 @@ struct ClusterBenchOptions {
     int rounds = 3;
     double seconds = 2;
     std::int64_t commands = 300'000;
+    int rate = 10'000;
     std::string only;
+    std::string directory = "/var/tmp";
+    bool syncs = false;
     bool is_alone = false;
     bool json = false;
 };
@@ -39,6 +44,8 @@ struct ClusterFigures {
     std::vector<double> p99_us;
     std::vector<double> cpu_us;
     std::vector<double> resident_mib;
+    std::vector<double> rate_p50_us;
+    std::vector<double> rate_p99_us;
     std::vector<double> small_per_second;
     std::vector<double> small_cpu_us;
     std::vector<double> large_per_second;
@@ -52,20 +59,40 @@ struct ClusterRow {
     const char* name;
     std::vector<double> ClusterFigures::*values;
     const char* wanted;
+    const char* wanted_with_sync = "";
 };
 constexpr std::array kClusterRows{
-    ClusterRow{"echo", "round trip 32 B p50, us", &ClusterFigures::p50_us, "<= 0.3"},
-    ClusterRow{"echo", "round trip 32 B p99, us", &ClusterFigures::p99_us, "<= 0.2"},
+    ClusterRow{"echo", "round trip 32 B p50, us", &ClusterFigures::p50_us, "<= 0.3", "<= 0.4"},
+    ClusterRow{"echo", "round trip 32 B p99, us", &ClusterFigures::p99_us, "<= 0.2", "<= 0.25"},
     ClusterRow{"echo", "CPU time of a round trip, us", &ClusterFigures::cpu_us, ""},
     ClusterRow{"echo", "resident memory, MiB", &ClusterFigures::resident_mib, "<= 0.2"},
     ClusterRow{"recovery", "start with a log, ms", &ClusterFigures::recovery_ms, "<= 0.33"},
-    ClusterRow{"throughput", "32 B, messages/s", &ClusterFigures::small_per_second, ">= 5"},
+    ClusterRow{"throughput", "32 B, messages/s", &ClusterFigures::small_per_second, ">= 5", ">= 5"},
     ClusterRow{"throughput", "32 B, CPU time of a message, us", &ClusterFigures::small_cpu_us, ""},
-    ClusterRow{"throughput", "1 KiB, messages/s", &ClusterFigures::large_per_second, ">= 4"},
+    ClusterRow{"throughput", "1 KiB, messages/s", &ClusterFigures::large_per_second, ">= 4",
+               ">= 5"},
     ClusterRow{"throughput", "1 KiB, CPU time of a message, us", &ClusterFigures::large_cpu_us, ""},
+    ClusterRow{"rate", "fixed rate 288 B p50, us", &ClusterFigures::rate_p50_us, ""},
+    ClusterRow{"rate", "fixed rate 288 B p99, us", &ClusterFigures::rate_p99_us, "", "<= 0.25"},
     ClusterRow{"close", "leader closed, ms", &ClusterFigures::close_ms, "<= 50 ms"},
-    ClusterRow{"kill", "leader killed, ms", &ClusterFigures::kill_ms, "<= 1"},
+    ClusterRow{"kill", "leader killed, ms", &ClusterFigures::kill_ms, "<= 250 ms", "<= 250 ms"},
 };
+
+/// With `directory`, both kinds keep their data there, and sync and checksum it.
+ClusterSetup cluster_setup(ClusterKind kind, const std::vector<std::string>& java,
+                           const BenchDirectory* directory) {
+    ClusterSetup setup{.kind = kind, .java = java};
+    if (directory == nullptr) return setup;
+    setup.settings = production_settings(1);
+    setup.data_directory = directory->path();
+    if (kind == ClusterKind::upstream) {
+        setup.java.emplace_back("--add-opens=java.base/java.util.zip=ALL-UNNAMED");
+        setup.settings.insert(setup.settings.end(),
+                              {"aeron.archive.record.checksum=io.aeron.archive.checksum.Crc32c",
+                               "aeron.archive.replay.checksum=io.aeron.archive.checksum.Crc32c"});
+    }
+    return setup;
+}
 
 /// One cluster, from its start to its end.
 class ClusterRound {
@@ -74,7 +101,9 @@ class ClusterRound {
                  const ClusterBenchOptions& options, const platform::Platform& platform)
         : options_(options),
           clock_(platform.clock),
-          cluster_({.kind = kind, .java = java}, platform),
+          directory_(options.syncs ? std::make_unique<BenchDirectory>(options.directory, platform)
+                                   : nullptr),
+          cluster_(cluster_setup(kind, java, directory_.get()), platform),
           driver_(cluster_.member(0).directory() + "/client", platform),
           client_(driver_.place(cluster_), platform) {}
 
@@ -85,6 +114,7 @@ class ClusterRound {
             measure_throughput(32, figures.small_per_second, figures.small_cpu_us);
             measure_throughput(1024, figures.large_per_second, figures.large_cpu_us);
         }
+        if (has("rate")) measure_rate(figures);
         if (has("close")) figures.close_ms.push_back(close_leader());
         if (has("kill")) {
             figures.kill_ms.push_back(
@@ -120,6 +150,15 @@ class ClusterRound {
         per_second.push_back(client_.messages_per_second(length, duration_ns));
         cpu_us.push_back(static_cast<double>(cluster_.cpu_time_ns() - cpu_ns) / 1e3 /
                          static_cast<double>(client_.answered() - answered));
+    }
+
+    void measure_rate(ClusterFigures& figures) {
+        constexpr std::size_t kLength = 288;
+        const auto duration_ns = static_cast<std::int64_t>(options_.seconds * 1e9);
+        (void)client_.latencies_at_rate(kLength, options_.rate, duration_ns);  // warm-up
+        const auto latencies = client_.latencies_at_rate(kLength, options_.rate, duration_ns);
+        figures.rate_p50_us.push_back(static_cast<double>(percentile(latencies, 0.5)) / 1e3);
+        figures.rate_p99_us.push_back(static_cast<double>(percentile(latencies, 0.99)) / 1e3);
     }
 
     /// Of a follower that has its whole log, and no snapshot.
@@ -163,6 +202,7 @@ class ClusterRound {
 
     const ClusterBenchOptions& options_;
     platform::Clock& clock_;
+    std::unique_ptr<BenchDirectory> directory_;
     ClusterProcesses cluster_;
     ClientDriver driver_;
     EchoClient client_;
@@ -170,7 +210,7 @@ class ClusterRound {
 
 using ClusterReport = std::array<ClusterFigures, 2>;  // of upstream, of ours
 
-void print_cluster_table(const ClusterReport& report) {
+void print_cluster_table(const ClusterReport& report, bool syncs) {
     fmt::print("\n{:<34}{:>12}{:>12}{:>8}  {}\n", "median of rounds", "upstream", "tern", "ratio",
                "target");
     for (const ClusterRow& row : kClusterRows) {
@@ -182,7 +222,7 @@ void print_cluster_table(const ClusterReport& report) {
             fmt::print("{:<34}{:>12}{:>12.1f}\n", row.name, "", value);
         } else {
             fmt::print("{:<34}{:>12.1f}{:>12.1f}{:>8.2f}  {}\n", row.name, median(upstream), value,
-                       value / median(upstream), row.wanted);
+                       value / median(upstream), syncs ? row.wanted_with_sync : row.wanted);
         }
     }
 }
@@ -211,7 +251,8 @@ void measure_clusters(const ClusterBenchOptions& options) {
                 .measure(report[static_cast<std::size_t>(kind)]);
         }
     }
-    (options.json ? print_cluster_json : print_cluster_table)(report);
+    if (options.json) return print_cluster_json(report);
+    print_cluster_table(report, options.syncs);
 }
 
 }  // namespace
@@ -225,7 +266,7 @@ void add_cluster_bench(Command& bench) {
         .positive()
         .show_default();
     command.add_option("--only", options->only, "Run only this part; echo also measures memory")
-        .one_of({"recovery", "echo", "throughput", "close", "kill"});
+        .one_of({"recovery", "echo", "throughput", "rate", "close", "kill"});
     command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
         .show_default();
@@ -234,7 +275,9 @@ void add_cluster_bench(Command& bench) {
                     "Warm-up round trips, which are not measured")
         .not_negative()
         .show_default();
-    command.add_option("--seconds", options->seconds, "Duration of each throughput measurement")
+    command
+        .add_option("--seconds", options->seconds,
+                    "Duration of each throughput and fixed-rate measurement")
         .in_range(0.1, 600.0)
         .show_default();
     command
@@ -242,6 +285,16 @@ void add_cluster_bench(Command& bench) {
                     "Number of commands in the log that recovery replays, such as 10m")
         .as_count()
         .positive()
+        .show_default();
+    command.add_option("--rate", options->rate, "Messages per second at the fixed rate")
+        .in_range(1, 1'000'000)
+        .show_default();
+    command.add_flag("--sync", options->syncs,
+                     "Sync and checksum the log on disk, and use the default heartbeat timeout");
+    command
+        .add_option("--dir", options->directory,
+                    "Parent directory for the members' data with --sync")
+        .check(BenchDirectory::error_of_parent)
         .show_default();
     command.add_flag("--alone", options->is_alone,
                      "Measure only Tern, which does not need Aeron's jar");

@@ -78,7 +78,6 @@ std::string ClusterProcesses::archive_channel(std::int32_t id) const {
 }
 
 std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
-    const std::string& directory = member(id).directory();
     std::vector<std::string> arguments =
         setup_.kind == ClusterKind::upstream
             ? setup_.java
@@ -86,8 +85,9 @@ std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
     arguments.insert(arguments.end(), kCommonSettings.begin(), kCommonSettings.end());
     std::vector<std::string> own;
     if (setup_.kind == ClusterKind::upstream) {
-        own = {"UpstreamNode", aeron_directory(id), directory,
-               members_text_,  std::to_string(id),  "echo"};
+        own = {
+            "UpstreamNode", aeron_directory(id), data_directories_.at(static_cast<std::size_t>(id)),
+            members_text_,  std::to_string(id),  "echo"};
     } else {
         own = {"-Daeron.dir=" + aeron_directory(id),
                "-Daeron.archive.dir=" + archive_directory(id),
@@ -98,8 +98,10 @@ std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
                "-Daeron.cluster.members=" + members_text_,
                "-Daeron.cluster.ingress.channel=aeron:udp?term-length=64k",
                "-Daeron.cluster.replication.channel=aeron:udp?endpoint=localhost:0"};
-        for (const std::string& setting : setup_.settings) own.push_back("-D" + setting);
     }
+    // Java takes its properties before the class name.
+    auto& with_settings = setup_.kind == ClusterKind::upstream ? arguments : own;
+    for (const std::string& setting : setup_.settings) with_settings.push_back("-D" + setting);
     arguments.insert(arguments.end(), own.begin(), own.end());
     return arguments;
 }

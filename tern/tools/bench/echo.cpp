@@ -11,7 +11,7 @@
 namespace tern::tools::bench {
 namespace {
 
-constexpr std::int64_t kEchoPatienceNs = 20 * kNanosPerSecond;
+constexpr std::int64_t kEchoPatienceNs = 40 * kNanosPerSecond;
 /// What the cluster's session header, a data frame's and alignment add to a message.
 constexpr std::size_t kEchoOverhead = 80;
 /// Between two attempts while there may be no leader.
@@ -113,6 +113,32 @@ double EchoClient::messages_per_second(std::size_t length, std::int64_t duration
     cluster_->poll_until([&] { return answered_ == sent_; }, "the last echo");
     return static_cast<double>(answered_ - first) * 1e9 /
            static_cast<double>(platform_.clock.nano_time() - begin_ns);
+}
+
+std::vector<std::int64_t> EchoClient::latencies_at_rate(std::size_t length, std::int64_t per_second,
+                                                        std::int64_t duration_ns) {
+    length_ = length;
+    std::vector<std::byte> message(length);
+    const auto interval_ns = kNanosPerSecond / per_second;
+    const auto count = std::max<std::int64_t>(1, duration_ns / interval_ns);
+    std::vector<std::int64_t> latencies;
+    latencies.reserve(static_cast<std::size_t>(count));
+    const std::int64_t first = sent_;
+    const auto begin_ns = platform_.clock.nano_time();
+    const auto due_ns = [&](std::int64_t index) { return begin_ns + index * interval_ns; };
+    const auto has_new_answer = [&] {
+        const auto now_ns = platform_.clock.nano_time();
+        const auto known = latencies.size();
+        while (std::ssize(latencies) < answered_ - first) {
+            latencies.push_back(now_ns - due_ns(std::ssize(latencies)));
+        }
+        while (sent_ - first < count && due_ns(sent_ - first) <= now_ns && offer(message)) {
+        }
+        return latencies.size() > known;
+    };
+    while (std::ssize(latencies) < count) cluster_->poll_until(has_new_answer, "an echo");
+    std::ranges::sort(latencies);
+    return latencies;
 }
 
 void EchoClient::send(ConstBytes command) {

@@ -52,6 +52,11 @@ class EchoClient {
     /// Returns how many were answered in a second.
     double messages_per_second(std::size_t length, std::int64_t duration_ns,
                                std::int64_t count = INT64_MAX);
+    /// Sends at a fixed rate for `duration_ns`. Returns the latencies in ns, ascending. Each runs
+    /// from when its message was due, so a stall counts for every message that it delays.
+    [[nodiscard]] std::vector<std::int64_t> latencies_at_rate(std::size_t length,
+                                                              std::int64_t per_second,
+                                                              std::int64_t duration_ns);
     /// Sends a command to a service that does not echo, and does not wait for its one reply.
     void send(ConstBytes command);
     /// Waits until at most this many commands lack their reply.
