@@ -57,6 +57,17 @@ TEST_F(ClusterPartition, a_leader_that_is_alone_is_replaced) {
     expect_recovery();
 }
 
+TEST_F(ClusterPartition, a_killed_leader_is_replaced_on_the_report_of_its_host) {
+    rig_->set("aeron.cluster.leader.heartbeat.timeout", "3600s");
+    rig_->set("aeron.cluster.startup.canvass.timeout", "7200s");
+    start();
+    rig_->kill(leader_);
+    const std::int32_t successor = rig_->await_leader_after(leader_);
+    rig_->await_output(successor, "is closed, so this member starts an election");
+    rig_->count(1'000);
+    EXPECT_EQ(rig_->user().lost_sessions(), "");
+}
+
 TEST_F(ClusterPartition, a_leader_that_nobody_hears_is_replaced) {
     start();
     network_->drop(PrivateNetwork::address(leader_), follower(0));
