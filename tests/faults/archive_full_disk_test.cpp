@@ -59,6 +59,8 @@ TEST_F(FullDisk, EndsTheRecordingAndNothingElse) {
     check(sent);
     // With room again, it goes on.
     purge(live.id);
+    await([&] { return has_signal(testing_support::kSignalDelete, live.id); },
+          "the files to be deleted");
     const auto next = record(50);
     replay(next.id, 50);
     EXPECT_THAT(errors(), IsEmpty());
@@ -83,6 +85,8 @@ TEST_F(FullDisk, TakesErrorsAndAStartAndAPurge) {
     stop_and_start();
     replay(recorded.id, 100);
     purge(recorded.id);
+    await([&] { return has_signal(testing_support::kSignalDelete, recorded.id); },
+          "the files to be deleted");
     const auto next = record(20);
     replay(next.id, 20);
     stop_well();

@@ -15,6 +15,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/client/exclusive_publication.hpp"
 #include "tern/client/image.hpp"
+#include "tern/memory/launch_once_free.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/test_paths.hpp"
@@ -93,7 +94,8 @@ TEST(ClusterPainsMember, DISABLED_Run) {
     context.container->service = std::make_shared<OwnMessages>();
     platform::posix::ShutdownSignal stop;
     context.on_end = [&] { stop.raise(); };
-    const auto node = node::ClusteredNode::launch(context, platform);
+    const auto node = memory::launch_once_free(
+        platform, stop, [&] { return node::ClusteredNode::launch(context, platform); });
     stop.wait();
     node->close();
     EXPECT_EQ(node->failure(), "");

@@ -107,7 +107,7 @@ TEST_F(ClusterPartition, a_follower_that_is_alone_holds_up_nobody) {
 
 TEST_F(ClusterPartition, a_log_over_multicast_reaches_all) {
     rig_->set("aeron.cluster.log.channel",
-              "aeron:udp?endpoint=224.20.30.39:40456|interface=10.77.0.0/24|term-length=1m");
+              "aeron:udp?endpoint=224.20.30.39:20456|interface=10.77.0.0/24|term-length=1m");
     start();
     rig_->count(10'000);
     network_->cut(leader_, follower(0));
