@@ -391,6 +391,21 @@ TEST(ADamagedCatalog, DoesNotShortenTheLog) {
     });
 }
 
+// A member that is killed before it has recorded a frame has no checksum ranges yet.
+TEST(ADamagedCatalog, WithoutChecksumRangesIsNotTakenForAnOldFormat) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.stop(*trio.first);
+        with_storage(*trio.first, [&](platform::Storage& storage) {
+            storage.remove(trio.first->node->layout().archive_directory() +
+                           "/archive.catalog.checksums");
+            return true;
+        });
+        flip(*trio.first, "archive/archive.catalog", 2);  // the major version, from 3 to 2
+        trio.end();
+    });
+}
+
 TEST(ADamagedCatalogOrMarkFile, IsSetAsideAndReplaced) {
     expect_to_depend_on(Fault::damage_not_repaired, [](sim::Run& run) {
         Trio trio(run);

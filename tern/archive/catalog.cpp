@@ -144,9 +144,9 @@ void Catalog::read_header() {
         const auto message =
             fmt::format("incompatible catalog file version {}.{}.{}, archive software is 3.1.0: {}",
                         version >> 16, (version >> 8) & 0xFF, version & 0xFF, path_);
-        // An old catalog can be migrated, but no archive has written checksum ranges for one.
+        // An old catalog can be migrated. It has neither an alignment nor checksum ranges.
         const bool is_old = (version >> 16) < layout::kStorageVersionMajor && has_records &&
-                            checksums_.is_empty() && checksums_.damage().empty();
+                            alignment == 0 && checksums_.is_empty() && checksums_.damage().empty();
         if (is_old) throw CatalogError(message);
         throw Replaceable<CatalogError>(path_, message);
     }
