@@ -8,6 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "tern/cluster/consensus/termination_duty.hpp"
+
 namespace tern::sim {
 namespace {
 
@@ -58,13 +60,22 @@ std::function<void()> make_lag(Run& run, MembersStage& stage, MembersStage::Memb
     return [&network] { network.heal(); };
 }
 
+/// A leader that is cut off stops without the others, and reports each of them as missing.
+bool has_stopped_alone(MembersStage& stage, const MembersStage::Member& member) {
+    const auto missing = std::ranges::count_if(member.node->findings(), [](const auto& line) {
+        return line.contains(cluster::kNotAcknowledged);
+    });
+    return missing == std::ssize(stage.members()) - 1;
+}
+
 void check_final_positions(Run& run, MembersStage& stage) {
-    const auto& first = *stage.members().front().node;
+    std::int64_t last = 0;
+    for (const auto& member : stage.members())
+        last = std::max(last, member.node->commit_position());
     for (const auto& member : stage.members()) {
-        if (member.node->commit_position() != first.commit_position()) {
-            run.violation(fmt::format("member {} exited at position {}, and member 0 at {}",
-                                      member.id, member.node->commit_position(),
-                                      first.commit_position()));
+        if (member.node->commit_position() != last && !has_stopped_alone(stage, member)) {
+            run.violation(fmt::format("member {} exited at position {}, and another at {}",
+                                      member.id, member.node->commit_position(), last));
         }
     }
 }
