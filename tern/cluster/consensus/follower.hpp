@@ -51,7 +51,8 @@ class Follower final : public CommitSource {
     LogConsumer consumer_;
     rules::Position recorded_position_;  // It outlives the recording.
     std::int64_t leader_heard_ns_ = 0;
-    std::int64_t unreachable_count_;  // of the leader's port, when this member joined
+    /// How often the leader's port had been reported closed when this member joined the log.
+    std::int64_t unreachable_count_;
     rules::Position reported_position_{kNullPosition};
     std::int64_t reported_ns_ = 0;
     std::uint8_t reported_flags_ = 0;
