@@ -414,6 +414,21 @@ TEST_F(ArchiveClientGarbage, ErrorsThatNobodyTakesAreBounded) {
     expect_works();
 }
 
+// Aeron 1.47 sends this error if it sees a subscriber leave before it sees the request to stop.
+TEST_F(ArchiveClientGarbage, AReplayWhoseSubscriberLeftIsNoError) {
+    auto quiet = context();
+    quiet.error_handler = {};
+    connect(std::move(quiet));
+    peer_->say(
+        response(kNobodys, 0, msg::ControlResponseCode::error,
+                 "stream closed before replay complete, recordingId=1, sessionId=12357309952"));
+    peer_->say(response(kNobodys + 1, 0, msg::ControlResponseCode::error, "failed"));
+    rounds(5);
+    const auto error = client_->take_error();
+    ASSERT_TRUE(error);
+    EXPECT_EQ(error->message, "failed");
+}
+
 TEST_F(ArchiveClientGarbage, ErrorsGoToTheHandlerWithWhatTheyBelongTo) {
     std::vector<std::pair<std::int64_t, std::int32_t>> seen;
     auto told = context();

@@ -119,6 +119,9 @@ void AsyncArchiveClient::Impl::abandon_replay(std::int64_t correlation_id) {
 }
 
 void AsyncArchiveClient::Impl::keep_error(const message::ControlResponse& response) {
+    // A subscriber may leave a replay at any time. Aeron 1.47 reports that only if it happens
+    // during a read, and later releases never do.
+    if (response.error_message.starts_with("stream closed before replay complete")) return;
     const auto code = static_cast<std::int32_t>(response.relevant_id);
     if (reports_damage(response.error_message)) {
         damaged_replay_ = {response.correlation_id, code, std::string(response.error_message)};
