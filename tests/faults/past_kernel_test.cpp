@@ -144,7 +144,7 @@ class PastKernel : public ::testing::Test {
     void expect_stream_past_kernel() {
         expect_stream(0, 1, "1k");  // the way is known then
         const std::int64_t before = count_by_kernel(1);
-        expect_stream(0, 1, "1k");
+        expect_stream(0, 1, Words{"-L", "1k", "--rate", "40000"}, {});  // Bursts go by socket.
         EXPECT_LT(count_by_kernel(1) - before, kMessages / 10);
     }
     static std::string ipv6_address(int host) { return "fd77::" + std::to_string(host + 1); }

@@ -252,6 +252,12 @@ class XdpSending : public ::testing::Test {
         return ::testing::AssertionSuccess();
     }
 
+    [[nodiscard]] bool is_batch_sent_by_socket(std::size_t datagrams) {
+        const int sends = kernel_.sends();
+        send(*socket_, datagrams);
+        return kernel_.sends() != sends;
+    }
+
     void change(const SendingCase& each) const {
         try {
             hosts_->run_on_host(0, each.change);
@@ -262,8 +268,8 @@ class XdpSending : public ::testing::Test {
 
   private:
     /// Returns what has arrived. A veth pair delivers within the call that sends.
-    std::string send(platform::UdpSocket& socket) {
-        const std::string payload(kDatagramLength, 'x');
+    std::string send(platform::UdpSocket& socket, std::size_t datagrams = 1) {
+        const std::string payload(datagrams * kDatagramLength, 'x');
         const platform::Train train{as_bytes(payload), kDatagramLength, &destination_};
         socket.send({&train, 1});
         return tap_->take();
@@ -297,6 +303,17 @@ TEST_P(XdpSendingFromStart, MatchesTheKernel) {
     open(GetParam());
     if (IsSkipped()) return;
     EXPECT_TRUE(is_sent_as_by_kernel(GetParam().carrier));
+}
+
+TEST_F(XdpSending, OnlyLargeBatchesGoBySocket) {
+    open({"Plain", Carrier::xdp, ""});
+    if (IsSkipped()) return;
+    ASSERT_TRUE(is_sent_as_by_kernel(Carrier::xdp));
+    EXPECT_TRUE(is_batch_sent_by_socket(8));
+    // A single send may meet the periodic lookup of the path.
+    bool is_by_socket = true;
+    for (int i = 0; i < 1'000 && is_by_socket; ++i) is_by_socket = is_batch_sent_by_socket(7);
+    EXPECT_FALSE(is_by_socket);
 }
 
 std::string sending_case_name(const ::testing::TestParamInfo<SendingCase>& each) {

@@ -55,6 +55,10 @@ const NextHop::Way* SendingSocket::way_of(const Train& train) noexcept {
 }
 
 SendResult SendingSocket::send(std::span<const Train> trains) noexcept {
+    const auto is_bulk = [](const Train& train) {
+        return train.bytes.size() > (kMinBulkDatagrams - 1) * train.segment_length;
+    };
+    if (std::ranges::any_of(trains, is_bulk)) return WrappedSocket::send(trains);
     SendResult result;
     while (!trains.empty()) {
         std::size_t count = 1;

@@ -20,6 +20,8 @@ class SendingSocket final : public WrappedSocket {
   public:
     /// Destinations that a socket remembers; with more it begins anew.
     static constexpr std::size_t kMaxDestinations = 4096;
+    /// A batch of this many datagrams goes by socket, where the kernel handles it as one (GSO).
+    static constexpr std::size_t kMinBulkDatagrams = 8;
 
     /// `hops` outlives this.
     SendingSocket(std::unique_ptr<UdpSocket> real, const UdpSocketOptions& options, NextHops& hops);
