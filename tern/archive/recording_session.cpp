@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/archive/archive_events.hpp"
 #include "tern/archive/error_codes.hpp"
@@ -54,6 +55,13 @@ void RecordingSession::enter(State next, std::string_view reason) {
 }
 
 int RecordingSession::do_work(IoStatistics& statistics) {
+    if (worker_ && worker_->is_busy()) return 0;
+    if (!write_) return step(statistics);
+    complete_write(statistics);
+    return 1 + step(statistics);
+}
+
+int RecordingSession::step(IoStatistics& statistics) {
     if (stop_requested_.load(std::memory_order_acquire) && state_ < State::inactive) {
         enter(State::inactive, "stop requested");
     }
@@ -73,6 +81,10 @@ int RecordingSession::do_work(IoStatistics& statistics) {
 int RecordingSession::init() {
     try {
         writer_.open();
+        if (spec_.writes_in_background) {
+            worker_ =
+                platform_.storage.make_worker("archive-writer", [this] { write_in_background(); });
+        }
     } catch (const std::exception& error) {
         fail(error);
         enter(State::stopped, error_);
@@ -97,6 +109,7 @@ int RecordingSession::record(IoStatistics& statistics) {
                 if (planted(Fault::position_told_before_write)) {
                     spec_.position_counter->set(writer_.position() + std::ssize(frames));
                 }
+                if (worker_) return start_write(frames);
                 const auto before = platform_.clock.nano_time();
                 const auto bytes = write_block(frames);
                 statistics.add(bytes, platform_.clock.nano_time() - before);
@@ -108,14 +121,50 @@ int RecordingSession::record(IoStatistics& statistics) {
         enter(State::inactive, error_);
         return 1;
     }
+    if (write_) return 1;
     if (length > 0) {
-        recorded_->advance(writer_.position());
-        spec_.position_counter->set(writer_.position());
+        publish_position();
     } else if (ended && !planted(Fault::recording_outlives_image)) {
         enter(State::inactive, "image ended");
     }
     report_progress();
     return length > 0 || ended ? 1 : 0;
+}
+
+void RecordingSession::start_write(ConstBytes frames) {
+    writer_.stage(frames);
+    if (planted(Fault::background_write_not_awaited)) {
+        spec_.position_counter->set(writer_.position() + std::ssize(frames));
+    }
+    write_ = Write{};
+    worker_->start();
+}
+
+void RecordingSession::write_in_background() noexcept {
+    const auto before = platform_.clock.nano_time();
+    try {
+        write_->bytes = writer_.write_staged();
+    } catch (const std::exception&) {
+        write_->error = std::current_exception();
+    }
+    write_->duration_ns = platform_.clock.nano_time() - before;
+}
+
+void RecordingSession::complete_write(IoStatistics& statistics) {
+    const Write write = *std::exchange(write_, std::nullopt);
+    if (write.error) {
+        if (planted(Fault::write_error_swallowed)) return;
+        fail(write.error);
+        return enter(State::inactive, error_);
+    }
+    statistics.add(write.bytes, write.duration_ns);
+    publish_position();
+    report_progress();
+}
+
+void RecordingSession::publish_position() {
+    recorded_->advance(writer_.position());
+    spec_.position_counter->set(writer_.position());
 }
 
 std::int32_t RecordingSession::write_block(ConstBytes frames) {
@@ -134,6 +183,7 @@ void RecordingSession::report_progress() {
 }
 
 int RecordingSession::deactivate() {
+    worker_.reset();
     writer_.close();
     if (spec_.events != nullptr) {
         spec_.events->stopped(spec_.recording_id, join_position(), writer_.position());
@@ -143,8 +193,19 @@ int RecordingSession::deactivate() {
 }
 
 void RecordingSession::finish() noexcept {
+    worker_.reset();
+    if (write_) recorded_->advance(writer_.position());
+    if (write_ && write_->error) fail(write_->error);
     writer_.close();
     state_ = State::stopped;
+}
+
+void RecordingSession::fail(const std::exception_ptr& error) {
+    try {
+        std::rethrow_exception(error);
+    } catch (const std::exception& thrown) {
+        fail(thrown);
+    }
 }
 
 void RecordingSession::fail(const std::exception& error) {

@@ -5,12 +5,17 @@
 // writes them to the segment files, then moves the recorded position. It ends when the image has
 // ended and is drained, when it is asked to, or when a write fails; the archive goes on.
 //
+// A synced recording can leave its writes to a background worker. Only one block is unsynced at a
+// time, which recovery relies on. Whatever arrives meanwhile forms the next block (group commit).
+//
 // Thread safety: `do_work` and `finish` on the recorder; `request_stop` from any thread;
 // `is_released` from any thread, and once it is true everything else on the conductor.
 
 #include <atomic>
 #include <cstdint>
+#include <exception>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -56,6 +61,7 @@ class RecordingSession {
         RecordingWriterOptions writer;
         RecordingEvents* events = nullptr;              ///< of the recorder; may be null
         const ArchiveEvents* archive_events = nullptr;  ///< may be null
+        bool writes_in_background = false;
     };
 
     RecordingSession(Spec spec, std::shared_ptr<RecordedPosition> recorded,
@@ -82,11 +88,17 @@ class RecordingSession {
 
   private:
     void enter(State next, std::string_view reason);
+    int step(IoStatistics& statistics);
     int init();
     int record(IoStatistics& statistics);
+    void start_write(ConstBytes frames);
+    void write_in_background() noexcept;
+    void complete_write(IoStatistics& statistics);
+    void publish_position();
     int deactivate();
     std::int32_t write_block(ConstBytes frames);
     void fail(const std::exception& error);
+    void fail(const std::exception_ptr& error);
     void report_progress();
 
     Spec spec_;
@@ -100,6 +112,14 @@ class RecordingSession {
     std::string error_;
     std::atomic<bool> stop_requested_{false};
     std::atomic<bool> released_{false};
+    /// While the worker is busy, it owns this and the writer.
+    struct Write {
+        std::int32_t bytes = 0;
+        std::int64_t duration_ns = 0;
+        std::exception_ptr error{};
+    };
+    std::optional<Write> write_;
+    std::unique_ptr<platform::BackgroundWorker> worker_;  // This is last, because it uses the rest.
 };
 
 }  // namespace tern::archive

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cerrno>
 
 #include "tern/archive/frame_checksum.hpp"
@@ -67,6 +68,7 @@ void RecordingWriter::create_segment(bool exclusive) {
     file_ = storage_.create(
         path, {.exclusive = exclusive, .sparse = true, .visibility = platform::Visibility::shared});
     file_->truncate(options_.geometry.segment_length);
+    prefill_ = {};
     if (options_.file_sync_level > 0) {
         file_->sync(true);
         const bool is_skipped = planted(Fault::new_segment_not_in_directory);
@@ -141,12 +143,37 @@ std::int32_t RecordingWriter::write_padding(ConstBytes header, std::int32_t alig
     return wire::kDataHeaderLength;
 }
 
+void RecordingWriter::stage(ConstBytes frames) {
+    check_place(frames);
+    const bool is_padding = read_frame_header(frames).type == wire::kPadFrameType;
+    const ConstBytes bytes = is_padding ? frames.first(wire::kDataHeaderLength) : frames;
+    if (is_padding ? options_.checksum == FrameChecksum::whole_frame
+                   : options_.checksum != FrameChecksum::none) {
+        staged_ = with_checksums(bytes);
+    } else {
+        copy_.resize(std::max(copy_.size(), bytes.size()));
+        std::ranges::copy(bytes, copy_.begin());
+        staged_ = ConstBytes(copy_).first(bytes.size());
+    }
+    check_place(frames);
+    staged_length_ = std::ssize(frames);
+}
+
+std::int32_t RecordingWriter::write_staged() {
+    if (planted(Fault::position_told_before_sync)) file_->sync(false);  // of the previous block
+    write(staged_, staged_);
+    advance(staged_length_, have_unit_of_zeros(staged_, position_ - segment_base_, kPageLength));
+    return static_cast<std::int32_t>(staged_.size());
+}
+
 void RecordingWriter::advance(std::int64_t length, bool has_page_of_zeros) {
+    const std::int64_t next = position_ + length;
     const bool is_late = planted(Fault::position_told_before_sync);
     if (options_.file_sync_level > 0 && !planted(Fault::recording_not_synced) && !is_late) {
+        prefill_.after_write(*file_, length, next - segment_base_,
+                             options_.geometry.segment_length);
         file_->sync(options_.file_sync_level > 1);
     }
-    const std::int64_t next = position_ + length;
     if (has_page_of_zeros && !planted(Fault::zeros_not_written_down)) zeros_->advance(next);
     const std::int64_t late = planted(Fault::segment_ends_late) ? wire::kFrameAlignment : 0;
     if (next - segment_base_ >= options_.geometry.segment_length + late) {

@@ -2,8 +2,8 @@
 // Writes the frames of one recording session into its segment files (ARF-9.3 of chapter 40,
 // ARC-5.5 of chapter 41).
 //
-// Blocks come straight from an image's term buffer and are written as they are; only with a
-// record checksum are they copied first. `position()` moves once a block is in the file (and
+// Blocks come straight from an image's term buffer and are written as they are, unless they
+// are staged or get checksums. `position()` moves once a block is in the file (and
 // synced, as the level asks), never before: it is what the recording position counter may say. By
 // then it is also written down which zeros are messages (known_zeros.hpp).
 //
@@ -23,6 +23,7 @@
 #include "tern/archive/checksum_ranges.hpp"
 #include "tern/archive/known_zeros.hpp"
 #include "tern/archive/segment_file.hpp"
+#include "tern/archive/segment_prefill.hpp"
 #include "tern/base/bytes.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/storage.hpp"
@@ -67,6 +68,12 @@ class RecordingWriter {
     /// A padding frame of `aligned_length`, of which only the header is written.
     std::int32_t write_padding(ConstBytes header, std::int32_t aligned_length);
 
+    /// Copies a block of data frames, or one padding frame, so that its log buffer may be reused.
+    /// It does not use the disk.
+    void stage(ConstBytes frames);
+    /// Writes the staged block, and returns the number of bytes written.
+    std::int32_t write_staged();
+
     void close() noexcept {
         file_.reset();
         zeros_.reset();
@@ -89,7 +96,10 @@ class RecordingWriter {
     std::optional<KnownZeros> zeros_;
     std::int64_t segment_base_;
     std::int64_t position_;
-    std::vector<std::byte> copy_;  // for checksums; empty without
+    std::vector<std::byte> copy_;  // for checksums and staged blocks
+    ConstBytes staged_;
+    std::int64_t staged_length_ = 0;  // in the recording; padding is longer than its bytes
+    SegmentPrefill prefill_;
 };
 
 }  // namespace tern::archive

@@ -484,6 +484,9 @@ void Recordings::begin_session(ActiveRecording& recording,
                    .sync_directory = services_.context.catalog_file_sync_level > 0,
                    .checksum = services_.catalog.recording_mode().checksum,
                    .max_block_length = services_.context.file_io_max_length};
+    // A dedicated recorder delays nothing else while it waits for the disk.
+    spec.writes_in_background = services_.context.file_sync_level > 0 &&
+                                services_.context.threading_mode != ArchiveThreadingMode::dedicated;
     spec.events = events_;
     spec.archive_events = &services_.archive_events;
     if (recording.extending) {

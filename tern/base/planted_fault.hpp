@@ -107,6 +107,7 @@
     X(purge_takes_one_segment_more, "archive", "a purge deletes the segment that is to be first")  \
     /* Archive: what outlives a crash, and a full disk. */                                         \
     X(position_told_before_sync, "archive", "the recorded position is told before the sync")       \
+    X(background_write_not_awaited, "archive", "a write in progress is acknowledged")              \
     X(recovered_end_not_synced, "archive", "a recovered recording ends where no sync has been")    \
     X(stale_tail_left, "archive", "what a truncation cut off is left for an extension to meet")    \
     X(replaced_catalog_lost, "archive",                                                            \

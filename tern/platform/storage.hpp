@@ -15,6 +15,7 @@
 
 #include "tern/base/bytes.hpp"
 #include "tern/base/error.hpp"
+#include "tern/platform/background_worker.hpp"
 
 namespace tern::platform {
 
@@ -131,6 +132,13 @@ class Storage {
     [[nodiscard]] virtual std::int64_t free_space(const std::string& path) = 0;
     /// Absolute, with links resolved as far as the path exists.
     [[nodiscard]] virtual std::string absolute(const std::string& path) = 0;
+
+    /// Returns a worker for a job that waits for this storage. If it returns null, the caller must
+    /// run the job itself.
+    [[nodiscard]] virtual std::unique_ptr<BackgroundWorker> make_worker(
+        const std::string& /*name*/, const BackgroundJob& /*job*/) {
+        return nullptr;
+    }
 };
 
 /// `directory` + "/" + `name`.

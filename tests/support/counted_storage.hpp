@@ -38,6 +38,10 @@ class CountedStorage final : public platform::Storage {
                                            const platform::CreateOptions& options) override {
         return storage_.create(path, options);
     }
+    std::unique_ptr<platform::BackgroundWorker> make_worker(
+        const std::string& name, const platform::BackgroundJob& job) override {
+        return storage_.make_worker(name, job);
+    }
     bool exists(const std::string& path) override { return storage_.exists(path); }
     bool is_directory(const std::string& path) override { return storage_.is_directory(path); }
     std::int64_t file_size(const std::string& path) override { return storage_.file_size(path); }

@@ -26,6 +26,7 @@
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/file_pages.hpp"
 #include "tern/platform/posix/system.hpp"
+#include "tern/platform/posix/thread_worker.hpp"
 
 namespace tern::platform::posix {
 
@@ -260,8 +261,13 @@ class PosixFile final : public File {
         return total + read_at(next, second.subspan(total - first.size()));
     }
     void write_at(std::int64_t offset, ConstBytes from) override {
-        blocks_.before_write(fd_.get(), offset, std::ssize(from));
-        if (!pages_.write(fd_.get(), offset, from)) write_fully(fd_.get(), path_, offset, from);
+        // Neither shortcut helps a file that is synced. Each sync write-protects mapped pages, and
+        // must store the metadata of reserved blocks too.
+        if (!was_synced_) {
+            blocks_.before_write(fd_.get(), offset, std::ssize(from));
+            if (pages_.write(fd_.get(), offset, from)) return;
+        }
+        write_fully(fd_.get(), path_, offset, from);
     }
     std::int64_t size() override { return size_of(fd_.get(), path_); }
     void truncate(std::int64_t size) override {
@@ -270,6 +276,8 @@ class PosixFile final : public File {
     }
     void allocate(std::int64_t size) override { reserve(fd_.get(), path_, size); }
     void sync(bool with_metadata) override {
+        was_synced_ = true;
+        blocks_.release(fd_.get());
         const int result = with_metadata ? ::fsync(fd_.get()) : ::fdatasync(fd_.get());
         if (result != 0) fail("sync", path_, errno);
     }
@@ -291,6 +299,7 @@ class PosixFile final : public File {
     std::string path_;
     BlockReservation blocks_;
     FilePages pages_;
+    bool was_synced_ = false;
 };
 
 }  // namespace
@@ -425,6 +434,11 @@ std::string PosixStorage::absolute(const std::string& path) {
     const fs::path result = fs::weakly_canonical(fs::absolute(path, error), error);
     if (error) fail("resolve", path, error);
     return result.string();
+}
+
+std::unique_ptr<BackgroundWorker> PosixStorage::make_worker(const std::string& name,
+                                                            const BackgroundJob& job) {
+    return make_thread_worker(name, job);
 }
 
 }  // namespace tern::platform::posix

@@ -8,6 +8,7 @@
 
 #include "tern/base/assert.hpp"
 #include "tern/platform/posix/storage.hpp"
+#include "tern/platform/sim/scheduled_worker.hpp"
 
 namespace tern::platform::sim {
 
@@ -224,5 +225,10 @@ std::int64_t ProcessStorage::free_space(const std::string& path) {
 }
 
 std::string ProcessStorage::absolute(const std::string& path) { return Disk::normalise(path); }
+
+std::unique_ptr<BackgroundWorker> ProcessStorage::make_worker(const std::string& /*name*/,
+                                                              const BackgroundJob& job) {
+    return std::make_unique<ScheduledWorker>(process_, scheduler_, job);
+}
 
 }  // namespace tern::platform::sim

@@ -13,7 +13,8 @@ class SimMapping;
 
 class ProcessStorage final : public Storage {
   public:
-    ProcessStorage(Disk& disk, Scheduler& scheduler) : disk_(disk), scheduler_(scheduler) {}
+    ProcessStorage(Process& process, Disk& disk, Scheduler& scheduler)
+        : process_(process), disk_(disk), scheduler_(scheduler) {}
 
     /// From here on nothing that this process does has an effect outside of it.
     void cut_off();
@@ -38,6 +39,8 @@ class ProcessStorage final : public Storage {
     void sync_directory(const std::string& directory) override;
     [[nodiscard]] std::int64_t free_space(const std::string& path) override;
     [[nodiscard]] std::string absolute(const std::string& path) override;
+    [[nodiscard]] std::unique_ptr<BackgroundWorker> make_worker(const std::string& name,
+                                                                const BackgroundJob& job) override;
 
     /// Whoever comes here may find that others were running meanwhile.
     [[nodiscard]] Disk& disk() noexcept {
@@ -53,6 +56,7 @@ class ProcessStorage final : public Storage {
     std::unique_ptr<Mapping> map(const std::string& path, std::shared_ptr<Inode> inode,
                                  Access access);
 
+    Process& process_;
     Disk& disk_;
     Scheduler& scheduler_;
     bool cut_off_ = false;

@@ -121,6 +121,12 @@ void Scheduler::stall(const Agent& agent, std::int64_t duration_ns) {
     next_turn_ns(*entry) = std::max(next_turn_ns(*entry), timeline_.now_ns() + duration_ns);
 }
 
+void Scheduler::wake(const Agent& agent) {
+    if (const Entry* entry = find(agent)) {
+        next_turn_ns(*entry) = timeline_.now_ns() + prng_.between(options_.busy_step_ns);
+    }
+}
+
 void Scheduler::close(Agent& agent) {
     const Entry* entry = find(agent);
     if (entry == nullptr) return;
@@ -200,6 +206,10 @@ void Scheduler::drain(const Process& process) {
     for (const std::uint64_t number : numbers) {
         if (Entry* entry = find(number)) drain(*entry);
     }
+}
+
+void Scheduler::drain(const Agent& agent) {
+    if (Entry* entry = find(agent)) drain(*entry);
 }
 
 void Scheduler::drain(Entry& entry) {

@@ -58,6 +58,8 @@ class Scheduler {
     [[nodiscard]] bool has(const Agent& agent) const;
     /// Keeps an agent from its turns for so long.
     void stall(const Agent& agent, std::int64_t duration_ns);
+    /// Ends a stall. The agent must be between turns.
+    void wake(const Agent& agent);
     /// Returns when no turn of an agent of this process is under way.
     void finish_turns(const Process& process);
 
@@ -76,6 +78,8 @@ class Scheduler {
     void delay(std::int64_t duration_ns) noexcept;
     /// Runs turns of a killed process to their ends and forgets its agents.
     void drain(const Process& process);
+    /// Runs the agent's turn in progress to its end, while no time passes, and forgets the agent.
+    void drain(const Agent& agent);
 
     [[nodiscard]] std::uint64_t rounds() const noexcept { return rounds_; }
     [[nodiscard]] std::uint64_t turns() const noexcept { return turns_; }

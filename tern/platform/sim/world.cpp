@@ -69,7 +69,7 @@ Process::Process(Host& host, std::string name, std::int64_t id, Prng prng)
       clock_(*this),
       random_(prng),
       system_(host, id),
-      storage_(std::make_unique<ProcessStorage>(host.disk(), host.world().scheduler())),
+      storage_(std::make_unique<ProcessStorage>(*this, host.disk(), host.world().scheduler())),
       network_(std::make_unique<ProcessNetwork>(host.world().network(), host.index(), clock_,
                                                 host.world().scheduler())) {}
 

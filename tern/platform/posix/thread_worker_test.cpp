@@ -1,0 +1,54 @@
+#include "tern/platform/posix/thread_worker.hpp"
+
+#include <gtest/gtest.h>
+
+#include <thread>
+
+#include "tern/base/duration.hpp"
+#include "tern/platform/posix/wake_set.hpp"
+
+namespace tern::platform::posix {
+namespace {
+
+TEST(ThreadWorker, TheEndOfEachJobWakesTheOwnerAndShowsItsResult) {
+    std::thread owner([] {
+        int runs = 0;
+        std::thread::id runner;
+        const auto worker = make_thread_worker("test", [&] {
+            ++runs;
+            runner = std::this_thread::get_id();
+        });
+        for (int i = 1; i <= 200; ++i) {
+            worker->start();
+            while (worker->is_busy()) {
+                ASSERT_TRUE(WakeSet::of_this_thread().park(60 * kNanosPerSecond));
+            }
+            ASSERT_EQ(runs, i);
+        }
+        EXPECT_NE(runner, std::this_thread::get_id());
+    });
+    owner.join();
+}
+
+TEST(ThreadWorker, AFinishedJobDoesNotKeepTheOwnerAwake) {
+    std::thread owner([] {
+        const auto worker = make_thread_worker("test", [] {});
+        worker->start();
+        ASSERT_TRUE(WakeSet::of_this_thread().park(60 * kNanosPerSecond));
+        ASSERT_FALSE(worker->is_busy());
+        EXPECT_FALSE(WakeSet::of_this_thread().park(1));
+    });
+    owner.join();
+}
+
+TEST(ThreadWorker, AStartedJobRunsBeforeTheWorkerIsGone) {
+    std::thread owner([] {
+        int runs = 0;
+        for (int i = 0; i < 50; ++i) make_thread_worker("test", [&] { ++runs; })->start();
+        EXPECT_EQ(runs, 50);
+    });
+    owner.join();
+}
+
+}  // namespace
+}  // namespace tern::platform::posix
