@@ -10,8 +10,10 @@
 #include "tern/driver/configuration.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/node/damaged_files.hpp"
+#include "tern/node/resting_idle.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/posix/wake_set.hpp"
 
 namespace tern::node {
 namespace {
@@ -45,6 +47,23 @@ bool has_services(const memory::CountersReader& counters) {
         found = found || counters.type_id(id) == memory::counter_type::kClusteredServiceErrorCount;
     });
     return found;
+}
+
+/// Elections, timers, replays and the driver's other clients do not wake a sleeping thread.
+bool depends_on_polling(const cluster::ConsensusModuleStatus& status,
+                        const memory::CountersReader& counters) {
+    if (status.state != cluster::ModuleState::active ||
+        status.election_state != cluster::ElectionState::closed || status.timer_count > 0)
+        return true;
+    constexpr int kOwnClients = 3;  // the archive, the consensus module and the service container
+    int clients = 0;
+    std::int64_t replays = 0;
+    counters.for_each([&](std::int32_t id) {
+        const auto type = counters.type_id(id);
+        if (type == memory::counter_type::kClientHeartbeat) ++clients;
+        if (type == memory::counter_type::kArchiveReplaySessions) replays += counters.value(id);
+    });
+    return clients > kOwnClients || replays > 0;
 }
 
 constexpr std::array kCloseOrder{CloseStep::stop_cluster, CloseStep::container, CloseStep::module,
@@ -282,12 +301,26 @@ void ClusteredNode::start() {
     if (context_.threading == NodeThreading::single && !context_.is_owner_driven) {
         single_agent_ = std::make_unique<SingleAgent>(*this);
         single_runner_ = std::make_unique<platform::AgentRunner>(
-            *single_agent_, platform::make_idle_strategy(context_.idle_strategy),
+            *single_agent_, make_single_idle_strategy(),
             context_.error_handler ? context_.error_handler : [](const std::exception&) {});
         single_runner_->start(
             context_.driver.threads.place("aeron-node", context_.driver.conductor_cpu_affinity));
     }
     is_started_ = true;
+}
+
+std::unique_ptr<platform::IdleStrategy> ClusteredNode::make_single_idle_strategy() {
+    auto strategy = platform::make_idle_strategy(context_.idle_strategy);
+    if (context_.idle_strategy != "backoff" || context_.archive.file_sync_level == 0 ||
+        !container_) {
+        return strategy;
+    }
+    RestingIdle::Member member{
+        .log_position = [this] { return module_->status().append_position; },
+        .depends_on_polling =
+            [this] { return depends_on_polling(module_->status(), driver_->counters()); },
+        .park = [](std::int64_t ns) { platform::posix::WakeSet::of_this_thread().park(ns); }};
+    return std::make_unique<RestingIdle>(std::move(strategy), platform_.clock, std::move(member));
 }
 
 void ClusteredNode::start_cluster() {

@@ -131,6 +131,7 @@ class ClusteredNode {
     void prepare_threads();
     void give_module_client();
     void start_cluster();
+    [[nodiscard]] std::unique_ptr<platform::IdleStrategy> make_single_idle_strategy();
     void stop_cluster();
     void await_services();
     void close_container();

@@ -74,7 +74,7 @@ constexpr SettingMeaning kThreads[] = {
     {"tern.node.threading",
      "Selects the threads of `tern node`: single (one in total), shared (one per component) or "
      "dedicated (one per agent). The default is explained in docs/performance.md.",
-     "shared; single with fewer than 4 CPUs at sync level 0"},
+     "shared; single with fewer than 4 CPUs"},
     {"tern.archive.replayer.borrows.thread",
      "If true, an archive replayer that shares a thread moves to a temporary thread of its own "
      "while reading takes much of the shared thread's time.",

@@ -23,10 +23,9 @@ void choose_archive_threads(Properties& properties, int cpus) {
 }
 
 void choose_node_threads(Properties& properties, int cpus) {
-    const bool is_synced = properties.get("aeron.archive.file.sync.level", "0") != "0";
     const bool are_wanted = properties.find("aeron.threading.mode").has_value() ||
                             properties.find("aeron.archive.threading.mode").has_value();
-    const bool is_single = cpus < kCpusForThreads && !is_synced && !are_wanted;
+    const bool is_single = cpus < kCpusForThreads && !are_wanted;
     if (properties.find("tern.node.threading")) return;
     properties.set("tern.node.threading", is_single ? "single" : "shared");
     const bool is_pinned = properties.find("aeron.conductor.cpu.affinity").has_value();

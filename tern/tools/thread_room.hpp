@@ -18,9 +18,8 @@ inline constexpr int kCpusForThreads = 4;
 void choose_driver_threads(Properties& properties, int cpus);
 /// That, and aeron.archive.threading.mode likewise.
 void choose_archive_threads(Properties& properties, int cpus);
-/// tern.node.threading: `shared`, or `single`. Not where recordings are synced: a thread that waits
-/// for a disk should hold up nobody else. Nor where one of the modes above is set: somebody wants
-/// threads. Where that makes one thread that is not pinned, and there is a second CPU:
+/// tern.node.threading: `shared`, or `single`. Not where one of the modes above is set: somebody
+/// wants threads. Where that makes one thread that is not pinned, and there is a second CPU:
 /// tern.archive.replayer.borrows.thread.
 void choose_node_threads(Properties& properties, int cpus);
 

@@ -30,11 +30,9 @@ TEST(ThreadRoom, a_second_thread_is_borrowed_where_nobody_has_asked_for_one_alon
     EXPECT_FALSE(borrows("tern.archive.replayer.borrows.thread", "false", 2));
 }
 
-TEST(ThreadRoom, nobody_waits_for_the_disk_of_an_archive_that_syncs) {
+TEST(ThreadRoom, a_node_that_syncs_stays_on_one_thread) {
     Properties synced;
     synced.set("aeron.archive.file.sync.level", "1");
-    EXPECT_EQ(node_threads(synced, 2), "shared");
-    synced.set("aeron.archive.file.sync.level", "0");
     EXPECT_EQ(node_threads(synced, 2), "single");
 }
 
