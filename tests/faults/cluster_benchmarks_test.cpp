@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/latency_chart.hpp"
 #include "tern/tools/bench/ratio_estimate.hpp"
 #include "tests/support/tern_process.hpp"
 
@@ -60,11 +61,21 @@ TEST_F(ClusterBenchmarks, SnapshotComparesOneFollowerWithAllMembers) {
 
 TEST_F(ClusterBenchmarks, ClusterMeasuresLatencyAtAFixedRateWithSyncing) {
     const auto result = run({"bench", "cluster", "--alone", "--sync", "--only", "rate", "--rate",
-                             "500", "--seconds", "0.2", "--rounds", "1"})
-                            .at("tern");
-    const auto median_us = result.at("fixed rate 288 B p50, us").at(0).get<double>();
-    EXPECT_GT(median_us, 0);
-    EXPECT_GE(result.at("fixed rate 288 B p99, us").at(0).get<double>(), median_us);
+                             "500", "--seconds", "0.2", "--rounds", "1"});
+    for (const char* name : {"tern", "tern unsynced", "bare disk"}) {
+        const auto median_us = result.at(name).at("fixed rate 288 B p50, us").at(0).get<double>();
+        EXPECT_GT(median_us, 0) << name;
+        EXPECT_GE(result.at(name).at("fixed rate 288 B p99, us").at(0).get<double>(), median_us);
+    }
+}
+
+TEST(LatencyChart, PlacesPointsOnLogarithmicAxesAndNamesOnlyMeasuredSystems) {
+    const std::string svg = tools::bench::draw_latency_chart(
+        {{.name = "Absent", .points = {}},
+         {.name = "Measured", .points = {{1e3, 100, 1e4}, {1e4, 1e3, 1e4}, {1e5, 1e4, 1e4}}}});
+    EXPECT_TRUE(svg.contains("points='80,360 340,202 600,44 '")) << svg;
+    EXPECT_TRUE(svg.contains(">Measured<"));
+    EXPECT_FALSE(svg.contains("Absent"));
 }
 
 TEST(RatioEstimate, IsTheGeometricMeanWithStudentsInterval) {

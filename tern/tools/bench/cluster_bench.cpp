@@ -6,17 +6,21 @@
 #include <array>
 #include <cstdio>
 #include <memory>
-#include <nlohmann/json.hpp>
-#include <sstream>
+#include <numeric>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/bare_syncs.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/client_driver.hpp"
 #include "tern/tools/bench/cluster_processes.hpp"
+#include "tern/tools/bench/cluster_report.hpp"
 #include "tern/tools/bench/echo.hpp"
+#include "tern/tools/bench/etcd_client.hpp"
+#include "tern/tools/bench/etcd_processes.hpp"
+#include "tern/tools/bench/load_round.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/text.hpp"
@@ -32,91 +36,72 @@ struct ClusterBenchOptions {
     int rate = 10'000;
     std::string only;
     std::string directory = "/var/tmp";
+    std::string etcd;
+    std::string chart;
+    std::vector<std::string> settings;
     bool syncs = false;
     bool is_alone = false;
     bool json = false;
+
+    [[nodiscard]] bool has(std::string_view part) const { return only.empty() || only == part; }
+    [[nodiscard]] std::int64_t duration_ns() const {
+        return static_cast<std::int64_t>(seconds * 1e9);
+    }
 };
 
-/// One value a round.
-struct ClusterFigures {
-    std::vector<double> recovery_ms;
-    std::vector<double> p50_us;
-    std::vector<double> p99_us;
-    std::vector<double> cpu_us;
-    std::vector<double> resident_mib;
-    std::vector<double> rate_p50_us;
-    std::vector<double> rate_p99_us;
-    std::vector<double> small_per_second;
-    std::vector<double> small_cpu_us;
-    std::vector<double> large_per_second;
-    std::vector<double> large_cpu_us;
-    std::vector<double> close_ms;
-    std::vector<double> kill_ms;
-};
-
-struct ClusterRow {
-    const char* part;  ///< for --only
-    const char* name;
-    std::vector<double> ClusterFigures::*values;
-    const char* wanted;
-    const char* wanted_with_sync = "";
-};
-constexpr std::array kClusterRows{
-    ClusterRow{"echo", "round trip 32 B p50, us", &ClusterFigures::p50_us, "<= 0.3", "<= 0.4"},
-    ClusterRow{"echo", "round trip 32 B p99, us", &ClusterFigures::p99_us, "<= 0.2", "<= 0.25"},
-    ClusterRow{"echo", "CPU time of a round trip, us", &ClusterFigures::cpu_us, ""},
-    ClusterRow{"echo", "resident memory, MiB", &ClusterFigures::resident_mib, "<= 0.2"},
-    ClusterRow{"recovery", "start with a log, ms", &ClusterFigures::recovery_ms, "<= 0.33"},
-    ClusterRow{"throughput", "32 B, messages/s", &ClusterFigures::small_per_second, ">= 5", ">= 5"},
-    ClusterRow{"throughput", "32 B, CPU time of a message, us", &ClusterFigures::small_cpu_us, ""},
-    ClusterRow{"throughput", "1 KiB, messages/s", &ClusterFigures::large_per_second, ">= 4",
-               ">= 5"},
-    ClusterRow{"throughput", "1 KiB, CPU time of a message, us", &ClusterFigures::large_cpu_us, ""},
-    ClusterRow{"rate", "fixed rate 288 B p50, us", &ClusterFigures::rate_p50_us, ""},
-    ClusterRow{"rate", "fixed rate 288 B p99, us", &ClusterFigures::rate_p99_us, "", "<= 0.25"},
-    ClusterRow{"close", "leader closed, ms", &ClusterFigures::close_ms, "<= 50 ms"},
-    ClusterRow{"kill", "leader killed, ms", &ClusterFigures::kill_ms, "<= 250 ms", "<= 250 ms"},
-};
-
-/// With `directory`, both kinds keep their data there, and sync and checksum it.
-ClusterSetup cluster_setup(ClusterKind kind, const std::vector<std::string>& java,
-                           const BenchDirectory* directory) {
-    ClusterSetup setup{.kind = kind, .java = java};
-    if (directory == nullptr) return setup;
-    setup.settings = production_settings(1);
-    setup.data_directory = directory->path();
-    if (kind == ClusterKind::upstream) {
+/// With `directory`, the members keep their data there, and checksum it.
+ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& java,
+                           const BenchDirectory* directory,
+                           const std::vector<std::string>& settings) {
+    const bool is_upstream = contender == Contender::upstream;
+    ClusterSetup setup{.kind = is_upstream ? ClusterKind::upstream : ClusterKind::tern,
+                       .java = java};
+    if (directory != nullptr) {
+        setup.settings = production_settings(contender == Contender::tern_unsynced ? 0 : 1);
+        setup.data_directory = directory->path();
+    }
+    if (directory != nullptr && is_upstream) {
         setup.java.emplace_back("--add-opens=java.base/java.util.zip=ALL-UNNAMED");
         setup.settings.insert(setup.settings.end(),
                               {"aeron.archive.record.checksum=io.aeron.archive.checksum.Crc32c",
                                "aeron.archive.replay.checksum=io.aeron.archive.checksum.Crc32c"});
     }
+    setup.settings.insert(setup.settings.end(), settings.begin(), settings.end());
     return setup;
+}
+
+void measure_under_load(LoadRound& load, const ClusterBenchOptions& options) {
+    if (options.has("throughput")) load.measure_throughput();
+    if (options.has("rate")) load.measure_rate(options.rate);
+    if (!options.chart.empty()) load.measure_curve();
 }
 
 /// One cluster, from its start to its end.
 class ClusterRound {
   public:
-    ClusterRound(ClusterKind kind, const std::vector<std::string>& java,
+    ClusterRound(Contender contender, const std::vector<std::string>& java,
                  const ClusterBenchOptions& options, const platform::Platform& platform)
         : options_(options),
           clock_(platform.clock),
           directory_(options.syncs ? std::make_unique<BenchDirectory>(options.directory, platform)
                                    : nullptr),
-          cluster_(cluster_setup(kind, java, directory_.get()), platform),
+          cluster_(cluster_setup(contender, java, directory_.get(), options.settings), platform),
           driver_(cluster_.member(0).directory() + "/client", platform),
           client_(driver_.place(cluster_), platform) {}
 
     void measure(ClusterFigures& figures) {
-        if (has("echo")) measure_echo(figures);  // first: the memory should be that of few messages
-        if (has("recovery")) figures.recovery_ms.push_back(recover());
-        if (has("throughput")) {
-            measure_throughput(32, figures.small_per_second, figures.small_cpu_us);
-            measure_throughput(1024, figures.large_per_second, figures.large_cpu_us);
+        LoadRound load(
+            client_, [this] { return cluster_.cpu_time_ns(); }, options_.duration_ns(), figures);
+        if (options_.has("echo")) {  // first: the memory should be that of few messages
+            load.measure_round_trips(options_.echo);
+            figures.resident_mib.push_back(static_cast<double>(cluster_.resident_bytes()) /
+                                           (1024 * 1024));
         }
-        if (has("rate")) measure_rate(figures);
-        if (has("close")) figures.close_ms.push_back(close_leader());
-        if (has("kill")) {
+        if (options_.has("idle")) measure_idle(figures);
+        if (options_.has("recovery")) figures.recovery_ms.push_back(recover());
+        measure_under_load(load, options_);
+        if (options_.has("close")) figures.close_ms.push_back(close_leader());
+        if (options_.has("kill")) {
             figures.kill_ms.push_back(
                 milliseconds_until_answer([](ScratchProcess& leader) { leader.kill(); }));
         }
@@ -124,41 +109,23 @@ class ClusterRound {
     }
 
   private:
-    [[nodiscard]] bool has(std::string_view part) const {
-        return options_.only.empty() || options_.only == part;
+    void pause(std::int64_t duration_ns) {
+        const auto end_ns = clock_.nano_time() + duration_ns;
+        while (clock_.nano_time() < end_ns) client_.poll();
     }
 
-    void measure_echo(ClusterFigures& figures) {
-        auto echo = options_.echo;
-        (void)client_.round_trips({.warm_up_messages = echo.warm_up_messages, .messages = 0});
-        echo.warm_up_messages = 0;
+    void measure_idle(ClusterFigures& figures) {
         const auto cpu_ns = cluster_.cpu_time_ns();
-        const auto round_trips = client_.round_trips(echo);
-        figures.cpu_us.push_back(static_cast<double>(cluster_.cpu_time_ns() - cpu_ns) / 1e3 /
-                                 static_cast<double>(echo.messages));
-        figures.p50_us.push_back(static_cast<double>(percentile(round_trips, 0.5)) / 1e3);
-        figures.p99_us.push_back(static_cast<double>(percentile(round_trips, 0.99)) / 1e3);
-        figures.resident_mib.push_back(static_cast<double>(cluster_.resident_bytes()) /
-                                       (1024 * 1024));
-    }
-
-    void measure_throughput(std::size_t length, std::vector<double>& per_second,
-                            std::vector<double>& cpu_us) {
-        const auto duration_ns = static_cast<std::int64_t>(options_.seconds * 1e9);
-        const auto answered = client_.answered();
-        const auto cpu_ns = cluster_.cpu_time_ns();
-        per_second.push_back(client_.messages_per_second(length, duration_ns));
-        cpu_us.push_back(static_cast<double>(cluster_.cpu_time_ns() - cpu_ns) / 1e3 /
-                         static_cast<double>(client_.answered() - answered));
-    }
-
-    void measure_rate(ClusterFigures& figures) {
-        constexpr std::size_t kLength = 288;
-        const auto duration_ns = static_cast<std::int64_t>(options_.seconds * 1e9);
-        (void)client_.latencies_at_rate(kLength, options_.rate, duration_ns);  // warm-up
-        const auto latencies = client_.latencies_at_rate(kLength, options_.rate, duration_ns);
-        figures.rate_p50_us.push_back(static_cast<double>(percentile(latencies, 0.5)) / 1e3);
-        figures.rate_p99_us.push_back(static_cast<double>(percentile(latencies, 0.99)) / 1e3);
+        pause(options_.duration_ns());
+        figures.idle_cpu_percent.push_back(
+            100 * static_cast<double>(cluster_.cpu_time_ns() - cpu_ns) /
+            static_cast<double>(ClusterProcesses::kSize * options_.duration_ns()));
+        std::vector<double> round_trips(21);
+        for (double& us : round_trips) {
+            pause(options_.duration_ns() / std::ssize(round_trips));
+            us = percentile_us(client_.round_trips({.warm_up_messages = 0, .messages = 1}), 0.5);
+        }
+        figures.after_pause_us.push_back(median(round_trips));
     }
 
     /// Of a follower that has its whole log, and no snapshot.
@@ -208,49 +175,80 @@ class ClusterRound {
     EchoClient client_;
 };
 
-using ClusterReport = std::array<ClusterFigures, 2>;  // of upstream, of ours
+void measure_etcd(const ClusterBenchOptions& options, const platform::Platform& platform,
+                  ClusterFigures& figures) {
+    const BenchDirectory directory(options.directory, platform);
+    const EtcdProcesses cluster(options.etcd, directory.path(), platform);
+    const auto client = connect_to_etcd(cluster.leader_endpoint(), platform.clock);
+    LoadRound load(
+        *client, [&] { return cluster.cpu_time_ns(); }, options.duration_ns(), figures);
+    if (options.has("echo")) load.measure_round_trips(options.echo);
+    measure_under_load(load, options);
+}
 
-void print_cluster_table(const ClusterReport& report, bool syncs) {
-    fmt::print("\n{:<34}{:>12}{:>12}{:>8}  {}\n", "median of rounds", "upstream", "tern", "ratio",
-               "target");
-    for (const ClusterRow& row : kClusterRows) {
-        const auto& upstream = report[0].*row.values;
-        const auto& own = report[1].*row.values;
-        if (own.empty()) continue;
-        const double value = median(own);
-        if (upstream.empty()) {
-            fmt::print("{:<34}{:>12}{:>12.1f}\n", row.name, "", value);
-        } else {
-            fmt::print("{:<34}{:>12.1f}{:>12.1f}{:>8.2f}  {}\n", row.name, median(upstream), value,
-                       value / median(upstream), syncs ? row.wanted_with_sync : row.wanted);
-        }
+/// Throughput is that of appending as much as the client keeps in flight, with one sync each.
+void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platform& platform,
+                       ClusterFigures& figures) {
+    constexpr std::size_t kLogHeaders = 64;
+    const BenchDirectory directory(options.directory, platform);
+    if (options.has("echo")) {
+        const auto times =
+            time_bare_syncs(directory, kLogHeaders + 32, options.duration_ns(), platform);
+        figures.p50_us.push_back(percentile_us(times, 0.5));
+        figures.p99_us.push_back(percentile_us(times, 0.99));
+    }
+    if (options.has("rate")) {
+        const auto times = time_bare_syncs(directory, kLogHeaders + LoadRound::kRateLength,
+                                           options.duration_ns(), platform, options.rate);
+        figures.rate_p50_us.push_back(percentile_us(times, 0.5));
+        figures.rate_p99_us.push_back(percentile_us(times, 0.99));
+    }
+    if (options.has("throughput")) {
+        const auto times =
+            time_bare_syncs(directory, LoadClient::kBytesInFlight, options.duration_ns(), platform);
+        const double bytes_per_second =
+            static_cast<double>(times.size() * LoadClient::kBytesInFlight) * 1e9 /
+            std::accumulate(times.begin(), times.end(), 0.0);
+        figures.small_per_second.push_back(bytes_per_second / (kLogHeaders + 32));
+        figures.large_per_second.push_back(bytes_per_second / (kLogHeaders + 1024));
     }
 }
 
-void print_cluster_json(const ClusterReport& report) {
-    nlohmann::ordered_json json;
-    for (const auto kind : {ClusterKind::upstream, ClusterKind::tern}) {
-        auto& figures = json[std::string(to_string(kind))];
-        for (const ClusterRow& row : kClusterRows) {
-            figures[row.name] = report[static_cast<std::size_t>(kind)].*row.values;
-        }
-    }
-    fmt::print("{}\n", json.dump());
+std::vector<Contender> contenders(const ClusterBenchOptions& options) {
+    std::vector<Contender> all;
+    if (!options.is_alone) all.push_back(Contender::upstream);
+    all.push_back(Contender::tern);
+    if (options.syncs) all.insert(all.end(), {Contender::bare_disk, Contender::tern_unsynced});
+    if (!options.etcd.empty()) all.push_back(Contender::etcd);
+    return all;
 }
 
 void measure_clusters(const ClusterBenchOptions& options) {
+    if (!options.etcd.empty() && !options.syncs) {
+        throw ConfigurationError("--etcd needs --sync, because etcd always syncs its log");
+    }
     const platform::Platform platform = platform::posix::make_platform();
     std::vector<std::string> java;
     if (!options.is_alone) java = UpstreamFiles::from_environment(platform).java();
-    ClusterReport report;
+    // A path that cannot be written fails now, and not after all rounds.
+    const auto chart = options.chart.empty()
+                           ? nullptr
+                           : platform.storage.create(options.chart, {.exclusive = false});
+    ClusterReport report{{Contender::upstream, {}}, {Contender::tern, {}}};
     for (int round = 0; round < options.rounds; ++round) {
-        for (const auto kind : {ClusterKind::upstream, ClusterKind::tern}) {
-            if (options.is_alone && kind == ClusterKind::upstream) continue;
-            fmt::print(stderr, "round {} of {}: {}\n", round + 1, options.rounds, to_string(kind));
-            ClusterRound(kind, java, options, platform)
-                .measure(report[static_cast<std::size_t>(kind)]);
+        for (const Contender contender : contenders(options)) {
+            fmt::print(stderr, "round {} of {}: {}\n", round + 1, options.rounds,
+                       to_string(contender));
+            if (contender == Contender::etcd) {
+                measure_etcd(options, platform, report[contender]);
+            } else if (contender == Contender::bare_disk) {
+                measure_bare_disk(options, platform, report[contender]);
+            } else {
+                ClusterRound(contender, java, options, platform).measure(report[contender]);
+            }
         }
     }
+    if (chart) chart->write_at(0, as_bytes(draw_cluster_chart(report)));
     if (options.json) return print_cluster_json(report);
     print_cluster_table(report, options.syncs);
 }
@@ -266,7 +264,7 @@ void add_cluster_bench(Command& bench) {
         .positive()
         .show_default();
     command.add_option("--only", options->only, "Run only this part; echo also measures memory")
-        .one_of({"recovery", "echo", "throughput", "rate", "close", "kill"});
+        .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill"});
     command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
         .show_default();
@@ -277,7 +275,7 @@ void add_cluster_bench(Command& bench) {
         .show_default();
     command
         .add_option("--seconds", options->seconds,
-                    "Duration of each throughput and fixed-rate measurement")
+                    "Duration of each idle, throughput and fixed-rate measurement")
         .in_range(0.1, 600.0)
         .show_default();
     command
@@ -296,6 +294,14 @@ void add_cluster_bench(Command& bench) {
                     "Parent directory for the members' data with --sync")
         .check(BenchDirectory::error_of_parent)
         .show_default();
+    command.add_option("--etcd", options->etcd, "Also measure this etcd program; needs --sync");
+    command.add_option("--chart", options->chart,
+                       "Also measure latency at rising fixed rates, and draw it in this SVG file");
+    command
+        .add_option("-D", options->settings,
+                    "Set one property in all members of Aeron and Tern; may be repeated")
+        .value_name("NAME=VALUE")
+        .one_at_a_time();
     command.add_flag("--alone", options->is_alone,
                      "Measure only Tern, which does not need Aeron's jar");
     command.add_flag("--json", options->json, "Print all rounds as one JSON object");

@@ -12,15 +12,14 @@ namespace tern::tools::bench {
 namespace {
 
 constexpr std::int64_t kEchoPatienceNs = 40 * kNanosPerSecond;
-/// What the cluster's session header, a data frame's and alignment add to a message.
-constexpr std::size_t kEchoOverhead = 80;
 /// Between two attempts while there may be no leader.
 constexpr std::int64_t kAttemptIntervalNs = 1'000'000;
 
 }  // namespace
 
 EchoClient::EchoClient(const Place& place, platform::Platform platform)
-    : platform_(platform),
+    : LoadClient(platform.clock),
+      platform_(platform),
       beside_(place.beside),
       check_reply_(place.check_reply),
       idle_(platform::make_idle_strategy(place.idle_strategy)) {
@@ -63,82 +62,19 @@ void EchoClient::on_answer(const cluster::EgressMessage& answer) {
     if (payload.size() < sizeof answered_) throw Error("the echo is shorter than what was sent");
     const auto number = load<std::int64_t>(payload.data());
     const bool is_next = is_loss_fine_ ? number > answered_ : number == answered_ + 1;
-    if (!is_next || number > sent_ || payload.size() != length_) {
+    if (!is_next || number > sent_ || payload.size() != message_.size()) {
         throw Error("the echo differs from the message that was sent");
     }
     answered_ = number;
     answering_term_id_ = answer.leadership_term_id;
 }
 
-bool EchoClient::offer(std::vector<std::byte>& message) {
-    store(message.data(), sent_ + 1);
-    if (cluster_->offer(message) < 0) return false;
+bool EchoClient::offer(std::size_t length) {
+    message_.resize(length);
+    store(message_.data(), sent_ + 1);
+    if (cluster_->offer(message_) < 0) return false;
     ++sent_;
     return true;
-}
-
-std::vector<std::int64_t> EchoClient::round_trips(const EchoOptions& options) {
-    length_ = options.message_length;
-    std::vector<std::byte> message(length_);
-    std::vector<std::int64_t> round_trips;
-    round_trips.reserve(static_cast<std::size_t>(options.messages));
-    for (std::int64_t i = 0; i < options.warm_up_messages + options.messages; ++i) {
-        const auto sent_ns = platform_.clock.nano_time();
-        cluster_->poll_until([&] { return offer(message); }, "the message to be accepted");
-        cluster_->poll_until([&] { return answered_ == sent_; }, "the echo");
-        if (i >= options.warm_up_messages) {
-            round_trips.push_back(platform_.clock.nano_time() - sent_ns);
-        }
-    }
-    std::ranges::sort(round_trips);
-    return round_trips;
-}
-
-double EchoClient::messages_per_second(std::size_t length, std::int64_t duration_ns,
-                                       std::int64_t count) {
-    length_ = length;
-    std::vector<std::byte> message(length);
-    const auto most_under_way =
-        static_cast<std::int64_t>(kBytesUnderWay / (length + kEchoOverhead));
-    const std::int64_t first = answered_;
-    const auto begin_ns = platform_.clock.nano_time();
-    while (sent_ - first < count && platform_.clock.nano_time() - begin_ns < duration_ns) {
-        while (sent_ - first < count && sent_ - answered_ < most_under_way && offer(message)) {
-        }
-        // In bursts: who sends one for each that is answered goes in the step of one poll.
-        const auto enough = std::max(answered_, sent_ - most_under_way / 2);
-        poll();
-        cluster_->poll_until([&] { return answered_ >= enough; }, "an echo");
-    }
-    cluster_->poll_until([&] { return answered_ == sent_; }, "the last echo");
-    return static_cast<double>(answered_ - first) * 1e9 /
-           static_cast<double>(platform_.clock.nano_time() - begin_ns);
-}
-
-std::vector<std::int64_t> EchoClient::latencies_at_rate(std::size_t length, std::int64_t per_second,
-                                                        std::int64_t duration_ns) {
-    length_ = length;
-    std::vector<std::byte> message(length);
-    const auto interval_ns = kNanosPerSecond / per_second;
-    const auto count = std::max<std::int64_t>(1, duration_ns / interval_ns);
-    std::vector<std::int64_t> latencies;
-    latencies.reserve(static_cast<std::size_t>(count));
-    const std::int64_t first = sent_;
-    const auto begin_ns = platform_.clock.nano_time();
-    const auto due_ns = [&](std::int64_t index) { return begin_ns + index * interval_ns; };
-    const auto has_new_answer = [&] {
-        const auto now_ns = platform_.clock.nano_time();
-        const auto known = latencies.size();
-        while (std::ssize(latencies) < answered_ - first) {
-            latencies.push_back(now_ns - due_ns(std::ssize(latencies)));
-        }
-        while (sent_ - first < count && due_ns(sent_ - first) <= now_ns && offer(message)) {
-        }
-        return latencies.size() > known;
-    };
-    while (std::ssize(latencies) < count) cluster_->poll_until(has_new_answer, "an echo");
-    std::ranges::sort(latencies);
-    return latencies;
 }
 
 void EchoClient::send(ConstBytes command) {
@@ -152,7 +88,6 @@ void EchoClient::await_replies(std::int64_t in_flight) {
 
 std::int64_t EchoClient::await_new_leader() {
     is_loss_fine_ = true;
-    std::vector<std::byte> message(length_);
     const auto term_id = cluster_->async().leadership_term_id();
     std::int64_t attempt_ns = platform_.clock.nano_time();
     std::int64_t answer_ns = attempt_ns;
@@ -162,7 +97,8 @@ std::int64_t EchoClient::await_new_leader() {
         const auto now_ns = platform_.clock.nano_time();
         longest_ns = std::max(longest_ns, now_ns - answer_ns);
         if (std::exchange(seen, answered_) != answered_) answer_ns = now_ns;
-        if (now_ns >= attempt_ns && offer(message)) attempt_ns = now_ns + kAttemptIntervalNs;
+        if (now_ns >= attempt_ns && offer(message_.size()))
+            attempt_ns = now_ns + kAttemptIntervalNs;
         return answering_term_id_ > term_id;
     };
     cluster_->poll_until(is_answered, "an echo from the new leader");

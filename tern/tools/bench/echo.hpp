@@ -14,16 +14,11 @@
 #include "tern/cluster/client/cluster_client.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/platform.hpp"
+#include "tern/tools/bench/load_client.hpp"
 
 namespace tern::tools::bench {
 
-struct EchoOptions {
-    std::int64_t warm_up_messages = 20'000;
-    std::int64_t messages = 20'000;
-    std::size_t message_length = 32;  ///< bytes
-};
-
-class EchoClient {
+class EchoClient final : public LoadClient {
   public:
     struct Place {
         std::string aeron_directory;    ///< of the client's media driver
@@ -38,25 +33,14 @@ class EchoClient {
         std::function<void(ConstBytes)> check_reply{};
     };
     EchoClient(const Place& place, platform::Platform platform);
-    ~EchoClient();
+    ~EchoClient() override;
     EchoClient(const EchoClient&) = delete;
     EchoClient& operator=(const EchoClient&) = delete;
 
-    /// So many messages, since the start.
-    [[nodiscard]] std::int64_t answered() const noexcept { return answered_; }
+    [[nodiscard]] std::int64_t sent() const noexcept override { return sent_; }
+    [[nodiscard]] std::int64_t answered() const noexcept override { return answered_; }
     [[nodiscard]] std::int32_t leader() const { return cluster_->async().leader_member_id(); }
 
-    /// One message at a time. Round trips in ns, ascending, without those of the warm-up.
-    [[nodiscard]] std::vector<std::int64_t> round_trips(const EchoOptions& options);
-    /// As many at a time as kBytesUnderWay are, for `duration_ns` or until `count` are answered.
-    /// Returns how many were answered in a second.
-    double messages_per_second(std::size_t length, std::int64_t duration_ns,
-                               std::int64_t count = INT64_MAX);
-    /// Sends at a fixed rate for `duration_ns`. Returns the latencies in ns, ascending. Each runs
-    /// from when its message was due, so a stall counts for every message that it delays.
-    [[nodiscard]] std::vector<std::int64_t> latencies_at_rate(std::size_t length,
-                                                              std::int64_t per_second,
-                                                              std::int64_t duration_ns);
     /// Sends a command to a service that does not echo, and does not wait for its one reply.
     void send(ConstBytes command);
     /// Waits until at most this many commands lack their reply.
@@ -65,14 +49,14 @@ class EchoClient {
     /// time without an answer, in ns.
     std::int64_t await_new_leader();
     /// For who has other things to do for seconds: keeps the session, and its leader.
-    void poll() { idle(cluster_->poll()); }
+    void poll() override { idle(cluster_->poll()); }
     void close() { cluster_->close(); }
 
   private:
-    /// Of messages with their headers: more than all windows on their way.
-    static constexpr std::size_t kBytesUnderWay = 256 * 1024;
-
-    [[nodiscard]] bool offer(std::vector<std::byte>& message);
+    [[nodiscard]] bool offer(std::size_t length) override;
+    void poll_until(const std::function<bool()>& condition, const char* what) override {
+        cluster_->poll_until(condition, what);
+    }
     void on_answer(const cluster::EgressMessage& answer);
     void idle(int work);
 
@@ -80,7 +64,7 @@ class EchoClient {
     std::function<int()> beside_;
     std::function<void(ConstBytes)> check_reply_;
     std::unique_ptr<platform::IdleStrategy> idle_;
-    std::size_t length_ = 32;             // of a message
+    std::vector<std::byte> message_ = std::vector<std::byte>(32);
     std::int64_t sent_ = 0;               // number of the last message
     std::int64_t answered_ = 0;           // number of the last answer
     std::int64_t answering_term_id_ = 0;  // whose leader sent it

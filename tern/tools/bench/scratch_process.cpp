@@ -8,6 +8,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/posix/platform.hpp"
 
 namespace tern::tools::bench {
 namespace {
@@ -44,16 +45,19 @@ std::vector<std::string> UpstreamFiles::java() const {
             "java.base/jdk.internal.misc=ALL-UNNAMED"};
 }
 
+/// The ports lie just below Linux's default ephemeral range. A process that starts earlier cannot
+/// take one of them by chance.
 std::vector<std::string> free_endpoints(platform::Network& network, std::size_t count) {
-    std::vector<std::unique_ptr<platform::UdpSocket>> sockets;  // kept, so that the ports differ
+    constexpr std::uint64_t kFirstPort = 30'000;
+    constexpr std::uint64_t kPortCount = 2'768;
+    static std::uint64_t next = platform::posix::make_platform().random.next_u64();
     std::vector<std::string> endpoints;
-    for (std::size_t i = 0; i < count; ++i) {
+    for (std::uint64_t tried = 0; endpoints.size() < count; ++tried) {
+        if (tried == kPortCount) throw Error("no free UDP port on the loopback interface");
         platform::UdpSocketOptions options;
-        options.bind_address = *platform::SocketAddress::parse("127.0.0.1:0");
-        auto socket = network.open(options);
-        if (!socket) throw Error("no free UDP port on the loopback interface");
-        endpoints.push_back((*socket)->local_address().to_string());
-        sockets.push_back(std::move(*socket));
+        options.bind_address = platform::SocketAddress::ipv4(
+            {127, 0, 0, 1}, static_cast<std::uint16_t>(kFirstPort + next++ % kPortCount));
+        if (network.open(options)) endpoints.push_back(options.bind_address.to_string());
     }
     return endpoints;
 }
@@ -129,6 +133,10 @@ std::int64_t ScratchProcess::resident_bytes() {
 
 std::string ScratchProcess::log_tail() {
     return read_text(platform_.storage, directory_ + "/log", kLogTailLength, /*tail=*/true);
+}
+
+bool ScratchProcess::has_logged(std::string_view text) {
+    return read_text(platform_.storage, directory_ + "/log", 65'536, /*tail=*/false).contains(text);
 }
 
 void ScratchProcess::fail(const std::string& how) {

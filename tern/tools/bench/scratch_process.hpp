@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tern/platform/platform.hpp"
@@ -63,6 +64,8 @@ class ScratchProcess {
     [[nodiscard]] std::int64_t pid() const noexcept { return process_->pid(); }
     /// The end of what it has printed.
     [[nodiscard]] std::string log_tail();
+    /// Searches the first 64 KiB of its output.
+    [[nodiscard]] bool has_logged(std::string_view text);
 
   private:
     void check_interruption() const;

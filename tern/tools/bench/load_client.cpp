@@ -1,0 +1,72 @@
+#include "tern/tools/bench/load_client.hpp"
+
+#include <algorithm>
+
+#include "tern/base/duration.hpp"
+
+namespace tern::tools::bench {
+namespace {
+
+/// The session header, the data frame's header and alignment add this much to a message.
+constexpr std::size_t kEchoOverhead = 80;
+
+}  // namespace
+
+std::vector<std::int64_t> LoadClient::round_trips(const EchoOptions& options) {
+    std::vector<std::int64_t> round_trips;
+    round_trips.reserve(static_cast<std::size_t>(options.messages));
+    for (std::int64_t i = 0; i < options.warm_up_messages + options.messages; ++i) {
+        const auto sent_ns = clock_.nano_time();
+        poll_until([&] { return offer(options.message_length); }, "the message to be accepted");
+        poll_until([&] { return answered() == sent(); }, "the echo");
+        if (i >= options.warm_up_messages) {
+            round_trips.push_back(clock_.nano_time() - sent_ns);
+        }
+    }
+    std::ranges::sort(round_trips);
+    return round_trips;
+}
+
+double LoadClient::messages_per_second(std::size_t length, std::int64_t duration_ns,
+                                       std::int64_t count) {
+    const auto max_in_flight = static_cast<std::int64_t>(kBytesInFlight / (length + kEchoOverhead));
+    const std::int64_t first = answered();
+    const auto begin_ns = clock_.nano_time();
+    while (sent() - first < count && clock_.nano_time() - begin_ns < duration_ns) {
+        while (sent() - first < count && sent() - answered() < max_in_flight && offer(length)) {
+        }
+        // Sending in bursts lets both sides batch their work.
+        const auto enough = std::max(answered(), sent() - max_in_flight / 2);
+        poll();
+        poll_until([&] { return answered() >= enough; }, "an echo");
+    }
+    poll_until([&] { return answered() == sent(); }, "the last echo");
+    return static_cast<double>(answered() - first) * 1e9 /
+           static_cast<double>(clock_.nano_time() - begin_ns);
+}
+
+std::vector<std::int64_t> LoadClient::latencies_at_rate(std::size_t length, std::int64_t per_second,
+                                                        std::int64_t duration_ns) {
+    const auto interval_ns = kNanosPerSecond / per_second;
+    const auto count = std::max<std::int64_t>(1, duration_ns / interval_ns);
+    std::vector<std::int64_t> latencies;
+    latencies.reserve(static_cast<std::size_t>(count));
+    const std::int64_t first = sent();
+    const auto begin_ns = clock_.nano_time();
+    const auto due_ns = [&](std::int64_t index) { return begin_ns + index * interval_ns; };
+    const auto has_new_answer = [&] {
+        const auto now_ns = clock_.nano_time();
+        const auto known = latencies.size();
+        while (std::ssize(latencies) < answered() - first) {
+            latencies.push_back(now_ns - due_ns(std::ssize(latencies)));
+        }
+        while (sent() - first < count && due_ns(sent() - first) <= now_ns && offer(length)) {
+        }
+        return latencies.size() > known;
+    };
+    while (std::ssize(latencies) < count) poll_until(has_new_answer, "an echo");
+    std::ranges::sort(latencies);
+    return latencies;
+}
+
+}  // namespace tern::tools::bench

@@ -1,0 +1,56 @@
+#pragma once
+// The load patterns of the cluster benchmarks, which are the same for every system under test.
+//
+// Thread safety: one thread. Errors: those of the derived class.
+
+#include <cstdint>
+#include <functional>
+#include <vector>
+
+#include "tern/platform/clock.hpp"
+
+namespace tern::tools::bench {
+
+struct EchoOptions {
+    std::int64_t warm_up_messages = 20'000;
+    std::int64_t messages = 20'000;
+    std::size_t message_length = 32;  ///< bytes
+};
+
+class LoadClient {
+  public:
+    /// The most that a throughput measurement keeps in flight, including headers.
+    static constexpr std::size_t kBytesInFlight = std::size_t{256} * 1024;
+
+    explicit LoadClient(platform::Clock& clock) : clock_(clock) {}
+    virtual ~LoadClient() = default;
+    LoadClient(const LoadClient&) = delete;
+    LoadClient& operator=(const LoadClient&) = delete;
+
+    /// These two count messages since the start.
+    [[nodiscard]] virtual std::int64_t sent() const noexcept = 0;
+    [[nodiscard]] virtual std::int64_t answered() const noexcept = 0;
+    /// Sends what is buffered and takes the replies that have arrived.
+    virtual void poll() = 0;
+
+    /// Sends one message at a time. Returns the round trips after the warm-up in ns, ascending.
+    [[nodiscard]] std::vector<std::int64_t> round_trips(const EchoOptions& options);
+    /// Keeps up to kBytesInFlight in flight for `duration_ns`, or until `count` are answered.
+    double messages_per_second(std::size_t length, std::int64_t duration_ns,
+                               std::int64_t count = INT64_MAX);
+    /// Sends at a fixed rate for `duration_ns`. Returns the latencies in ns, ascending. Each runs
+    /// from when its message was due, so a stall counts for every message that it delays.
+    [[nodiscard]] std::vector<std::int64_t> latencies_at_rate(std::size_t length,
+                                                              std::int64_t per_second,
+                                                              std::int64_t duration_ns);
+
+  private:
+    /// Returns false under back pressure.
+    [[nodiscard]] virtual bool offer(std::size_t length) = 0;
+    /// Polls until the condition holds. Throws Error, which names `what`, after a timeout.
+    virtual void poll_until(const std::function<bool()>& condition, const char* what) = 0;
+
+    platform::Clock& clock_;
+};
+
+}  // namespace tern::tools::bench
