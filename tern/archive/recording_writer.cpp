@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <cerrno>
 
 #include "tern/archive/frame_checksum.hpp"
@@ -16,11 +17,7 @@ RecordingWriter::RecordingWriter(RecordingWriterOptions options, platform::Stora
     : options_(std::move(options)),
       storage_(storage),
       segment_base_(options_.geometry.segment_base(options_.position)),
-      position_(options_.position) {
-    if (options_.checksum != FrameChecksum::none) {
-        copy_.resize(static_cast<std::size_t>(options_.max_block_length));
-    }
-}
+      position_(options_.position) {}
 
 std::string RecordingWriter::path_of(std::int64_t base) const {
     return platform::join_path(options_.archive_directory,
@@ -77,10 +74,16 @@ void RecordingWriter::create_segment(bool exclusive) {
     }
 }
 
+/// The buffer grows on demand, because many recordings never see a block of the maximum length.
+Bytes RecordingWriter::space_to_copy(ConstBytes frames) {
+    TERN_ASSERT(std::ssize(frames) <= options_.max_block_length, "a block is within its limit");
+    if (copy_.size() < frames.size()) copy_ = std::vector<std::byte>(std::bit_ceil(frames.size()));
+    return Bytes(copy_).first(frames.size());
+}
+
 ConstBytes RecordingWriter::with_checksums(ConstBytes frames) {
-    TERN_ASSERT(frames.size() <= copy_.size(), "a block fits the checksum buffer");
     if (planted(Fault::record_checksum_missing)) return frames;
-    const auto copy = Bytes(copy_).first(frames.size());
+    const auto copy = space_to_copy(frames);
     if (!copy_with_checksums(options_.checksum, frames, copy)) throw_taken_back();
     return copy;
 }
@@ -151,9 +154,9 @@ void RecordingWriter::stage(ConstBytes frames) {
                    : options_.checksum != FrameChecksum::none) {
         staged_ = with_checksums(bytes);
     } else {
-        copy_.resize(std::max(copy_.size(), bytes.size()));
-        std::ranges::copy(bytes, copy_.begin());
-        staged_ = ConstBytes(copy_).first(bytes.size());
+        const auto copy = space_to_copy(bytes);
+        std::ranges::copy(bytes, copy.begin());
+        staged_ = copy;
     }
     check_place(frames);
     staged_length_ = std::ssize(frames);

@@ -88,6 +88,7 @@ class RecordingWriter {
     void write(ConstBytes frames, ConstBytes bytes);
     void check_place(ConstBytes frames) const;
     [[noreturn]] void throw_taken_back() const;
+    Bytes space_to_copy(ConstBytes frames);
     ConstBytes with_checksums(ConstBytes frames);
 
     RecordingWriterOptions options_;

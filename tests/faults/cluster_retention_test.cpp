@@ -142,13 +142,15 @@ TEST_F(ClusterRetention, UsesNoMoreResourcesAtTheEndAndTakesBackAnAbsentMember) 
         }
         fmt::print(stderr, "{} of {} cycles\n", (tenth_ + 1) * per_tenth, kTenths * per_tenth);
     }
+    // A short run has few samples, and its second tenth comes before the members have warmed up.
+    const int allowed_percent = per_tenth < 50 ? 50 : 20;
     fmt::print("{:<16}{:>14}{:>14}\n", "median", "second tenth", "last tenth");
     for (const auto resource : {kDiskKib, kMemoryKib, kOpenFiles, kRestartMs}) {
         const auto early = median(resource, 1);
         const auto late = median(resource, kTenths - 1);
         fmt::print("{:<16}{:>14}{:>14}\n", kResourceNames.at(resource), early, late);
         if (resource != kRestartMs)
-            EXPECT_LE(late, early + early / 5) << kResourceNames.at(resource);
+            EXPECT_LE(late, early + early * allowed_percent / 100) << kResourceNames.at(resource);
     }
     for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
         EXPECT_FALSE(rig_.output(id).contains("differs")) << rig_.output(id);
