@@ -10,6 +10,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/bare_syncs.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
@@ -44,6 +45,7 @@ struct ClusterBenchOptions {
     bool json = false;
 
     [[nodiscard]] bool has(std::string_view part) const { return only.empty() || only == part; }
+    [[nodiscard]] bool is_overload() const { return only == "overload"; }
     [[nodiscard]] std::int64_t duration_ns() const {
         return static_cast<std::int64_t>(seconds * 1e9);
     }
@@ -105,10 +107,33 @@ class ClusterRound {
             figures.kill_ms.push_back(
                 milliseconds_until_answer([](ScratchProcess& leader) { leader.kill(); }));
         }
+        if (options_.is_overload()) measure_overload(figures);
         client_.close();
     }
 
   private:
+    /// Saturates the cluster. A new leader also ends the benchmark with an error.
+    void measure_overload(ClusterFigures& figures) {
+        constexpr std::int64_t kStepNs = 60 * kNanosPerSecond;
+        const auto before = election_count();
+        for (auto left_ns = options_.duration_ns(); left_ns > 0; left_ns -= kStepNs) {
+            const double rate = client_.messages_per_second(1024, std::min(left_ns, kStepNs));
+            fmt::print(stderr, "{:.0f} messages/s, {} elections\n", rate,
+                       election_count() - before);
+        }
+        figures.overload_elections.push_back(static_cast<double>(election_count() - before));
+    }
+
+    std::int64_t election_count() {
+        std::int64_t sum = 0;
+        for (std::int32_t id = 0; id < ClusterProcesses::kSize; ++id) {
+            const auto count = cluster_.counter(id, memory::counter_type::kClusterElectionCount);
+            if (!count) throw Error(fmt::format("member {} is no longer running", id));
+            sum += *count;
+        }
+        return sum;
+    }
+
     void pause(std::int64_t duration_ns) {
         const auto end_ns = clock_.nano_time() + duration_ns;
         while (clock_.nano_time() < end_ns) client_.poll();
@@ -215,6 +240,7 @@ void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platf
 }
 
 std::vector<Contender> contenders(const ClusterBenchOptions& options) {
+    if (options.is_overload()) return {Contender::tern};
     std::vector<Contender> all;
     if (!options.is_alone) all.push_back(Contender::upstream);
     all.push_back(Contender::tern);
@@ -263,8 +289,11 @@ void add_cluster_bench(Command& bench) {
     command.add_option("--rounds", options->rounds, "Number of rounds; each restarts every member")
         .positive()
         .show_default();
-    command.add_option("--only", options->only, "Run only this part; echo also measures memory")
-        .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill"});
+    command
+        .add_option(
+            "--only", options->only,
+            "Run only this part; echo also measures memory, and overload runs only when named")
+        .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill", "overload"});
     command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
         .show_default();
@@ -275,8 +304,8 @@ void add_cluster_bench(Command& bench) {
         .show_default();
     command
         .add_option("--seconds", options->seconds,
-                    "Duration of each idle, throughput and fixed-rate measurement")
-        .in_range(0.1, 600.0)
+                    "Duration of each idle, throughput, fixed-rate and overload measurement")
+        .in_range(0.1, 3600.0)
         .show_default();
     command
         .add_option("--commands", options->commands,

@@ -34,6 +34,7 @@ constexpr std::array kClusterRows{
     ClusterRow{"fixed rate 288 B p99, us", &ClusterFigures::rate_p99_us, "", "<= 0.25"},
     ClusterRow{"leader closed, ms", &ClusterFigures::close_ms, "<= 50 ms"},
     ClusterRow{"leader killed, ms", &ClusterFigures::kill_ms, "<= 250 ms", "<= 250 ms"},
+    ClusterRow{"elections under overload", &ClusterFigures::overload_elections, ""},
 };
 
 std::string median_cell(const std::vector<double>& values) {

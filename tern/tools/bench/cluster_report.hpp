@@ -34,6 +34,7 @@ struct ClusterFigures {
     std::vector<double> large_cpu_us;
     std::vector<double> close_ms;
     std::vector<double> kill_ms;
+    std::vector<double> overload_elections;
     std::map<int, RateFigures> by_rate;
 };
 
