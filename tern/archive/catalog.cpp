@@ -50,6 +50,7 @@ Catalog::Catalog(CatalogOptions options, platform::Platform platform)
     if (options_.file_sync_level > 0) {
         platform_.storage.sync_directory(options_.archive_directory);
     }
+    sync();  // A killed archive may have left a change that is visible, but not yet on the disk.
     build_index();
     find_orphans();
     refresh_checksum_ranges();

@@ -105,6 +105,29 @@ void expect_all_or_nothing(const std::function<void(Catalog&)>& change) {
     EXPECT_GE(failures, kSeeds);
 }
 
+TEST(CatalogPowerFailure, WhatARestartShowsAfterAKillSurvives) {
+    platform::sim::World world(1);
+    auto& host = world.add_host("host");
+    host.disk().options().crash = {.lose_page_ppm = platform::sim::kPpm};
+    const auto open = [](platform::sim::Process& process) {
+        process.platform().storage.create_directories(kDirectory, platform::Visibility::shared);
+        return std::make_unique<Catalog>(
+            CatalogOptions{kDirectory, 1024, 1, Checksum::none, 64 * 1024}, process.platform());
+    };
+    auto& killed = host.start("killed");
+    const auto first = open(killed);
+    first->add_recording(descriptor(1));
+    // The change is made in memory, but its sync never takes effect.
+    host.disk().fail_next(platform::sim::DiskOperation::sync, "archive.catalog", EIO);
+    EXPECT_THROW(first->set_stop_position(0, 1024), Error);
+    killed.kill();
+
+    const auto second = open(host.start("restarted"));
+    ASSERT_EQ(second->describe(0)->stop_position, 1024);
+    host.crash();
+    EXPECT_EQ(open(host.start("rebooted"))->describe(0)->stop_position, 1024);
+}
+
 TEST(CatalogPowerFailure, ANewRecordIsWholeOrNotThere) {
     expect_all_or_nothing([](Catalog& catalog) { catalog.add_recording(descriptor(700)); });
 }
