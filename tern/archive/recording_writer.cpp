@@ -163,7 +163,8 @@ void RecordingWriter::stage(ConstBytes frames) {
 }
 
 std::int32_t RecordingWriter::write_staged() {
-    if (planted(Fault::position_told_before_sync)) file_->sync(false);  // of the previous block
+    // With this fault, each block is synced only when the next one is written.
+    if (planted(Fault::position_told_before_sync)) file_->sync(false);
     write(staged_, staged_);
     advance(staged_length_, have_unit_of_zeros(staged_, position_ - segment_base_, kPageLength));
     return static_cast<std::int32_t>(staged_.size());

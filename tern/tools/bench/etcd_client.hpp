@@ -1,6 +1,6 @@
 #pragma once
-// Sends puts to etcd over one gRPC connection, as etcd's own client does. It speaks only the part
-// of HTTP/2 (RFC 9113) that this needs.
+// Sends puts to etcd over one gRPC connection, as etcd's own client does. It implements only the
+// HTTP/2 features (RFC 9113) that a put needs.
 //
 // Thread safety: one thread. Errors: Error if a put fails or the connection closes.
 
