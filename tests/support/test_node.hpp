@@ -12,6 +12,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/control_toggle.hpp"
+#include "tern/cluster/recording_log.hpp"
 #include "tern/memory/archive_mark_file.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/cnc_file.hpp"
@@ -91,9 +92,17 @@ class TestNode {
         return value;
     }
 
+    /// Waits until the node leads and has committed the first entry of its term. A node that is
+    /// closed before that may leave a log without the entry.
     void await_leader() {
-        await([&] { return counter(memory::counter_type::kClusterElectionState) == 17; },
-              "a leader");
+        ASSERT_NO_FATAL_FAILURE(
+            await([&] { return counter(memory::counter_type::kClusterElectionState) == 17; },
+                  "a leader"));
+        const cluster::RecordingLog log(platform_.storage, cluster_directory(),
+                                        cluster::RecordingLog::Open::read_only, 0);
+        const std::int64_t term_start = log.find_last_term()->term_base_log_position;
+        await([&] { return counter(memory::counter_type::kClusterCommitPosition) > term_start; },
+              "the term's first commit");
     }
 
     void toggle(cluster::ControlToggle value) {
