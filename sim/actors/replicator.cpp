@@ -18,6 +18,7 @@ constexpr std::int32_t kControlStream = 10;
 constexpr std::int64_t kBeginNs = 45'000'000'000;
 constexpr std::int64_t kReplicationEndNs = 90'000'000'000;
 constexpr std::int64_t kReplicationLookNs = 20'000'000;
+constexpr std::int64_t kHeldStreamRetryNs = 1'000'000'000;
 constexpr int kAttempts = 5;
 constexpr std::int32_t kFirstSessionId = 1'000'000;
 
@@ -296,8 +297,15 @@ void Replicator::check_end(const Source& source, const Replication& replication)
 void Replicator::complete_all() {
     for (const auto& source : sources()) {
         bool is_complete = false;
-        for (int i = 0; i < kAttempts && can_go_on() && !is_complete; ++i) {
+        const std::int64_t deadline_ns = the_run().now_ns() + kReplicationEndNs;
+        for (int attempts = 0; attempts < kAttempts && can_go_on() && !is_complete;) {
             is_complete = complete(source);
+            // An earlier replication whose source went away holds the stream until it times out.
+            if (error_.contains("recording exists") && the_run().now_ns() < deadline_ns) {
+                pass(kHeldStreamRetryNs);
+            } else {
+                ++attempts;
+            }
         }
         if (!can_go_on()) return;
         if (!is_complete) found(fmt::format("recording {} cannot be replicated", source.id()));
