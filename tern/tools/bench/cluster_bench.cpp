@@ -34,6 +34,7 @@ struct ClusterBenchOptions {
     int rounds = 3;
     double seconds = 2;
     std::int64_t commands = 300'000;
+    std::int64_t bytes_in_flight = LoadClient::kDefaultBytesInFlight;
     int rate = 10'000;
     std::string only;
     std::string directory = "/var/tmp";
@@ -89,7 +90,9 @@ class ClusterRound {
                                    : nullptr),
           cluster_(cluster_setup(contender, java, directory_.get(), options.settings), platform),
           driver_(cluster_.member(0).directory() + "/client", platform),
-          client_(driver_.place(cluster_), platform) {}
+          client_(driver_.place(cluster_), platform) {
+        client_.set_bytes_in_flight(options.bytes_in_flight);
+    }
 
     void measure(ClusterFigures& figures) {
         LoadRound load(
@@ -205,6 +208,7 @@ void measure_etcd(const ClusterBenchOptions& options, const platform::Platform& 
     const BenchDirectory directory(options.directory, platform);
     const EtcdProcesses cluster(options.etcd, directory.path(), platform);
     const auto client = connect_to_etcd(cluster.leader_endpoint(), platform.clock);
+    client->set_bytes_in_flight(options.bytes_in_flight);
     LoadRound load(
         *client, [&] { return cluster.cpu_time_ns(); }, options.duration_ns(), figures);
     if (options.has("echo")) load.measure_round_trips(options.echo);
@@ -229,11 +233,10 @@ void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platf
         figures.rate_p99_us.push_back(percentile_us(times, 0.99));
     }
     if (options.has("throughput")) {
-        const auto times =
-            time_bare_syncs(directory, LoadClient::kBytesInFlight, options.duration_ns(), platform);
-        const double bytes_per_second =
-            static_cast<double>(times.size() * LoadClient::kBytesInFlight) * 1e9 /
-            std::accumulate(times.begin(), times.end(), 0.0);
+        const auto length = static_cast<std::size_t>(options.bytes_in_flight);
+        const auto times = time_bare_syncs(directory, length, options.duration_ns(), platform);
+        const double bytes_per_second = static_cast<double>(times.size() * length) * 1e9 /
+                                        std::accumulate(times.begin(), times.end(), 0.0);
         figures.small_per_second.push_back(bytes_per_second / (kLogHeaders + 32));
         figures.large_per_second.push_back(bytes_per_second / (kLogHeaders + 1024));
     }
@@ -312,6 +315,12 @@ void add_cluster_bench(Command& bench) {
                     "Number of commands in the log that recovery replays, such as 10m")
         .as_count()
         .positive()
+        .show_default();
+    command
+        .add_option("--in-flight", options->bytes_in_flight,
+                    "Most bytes that await a reply in a throughput measurement, such as 1m")
+        .as_size()
+        .in_range(4 << 10, 1 << 20)
         .show_default();
     command.add_option("--rate", options->rate, "Messages per second at the fixed rate")
         .in_range(1, 1'000'000)

@@ -29,7 +29,7 @@ std::vector<std::int64_t> LoadClient::round_trips(const EchoOptions& options) {
 
 double LoadClient::messages_per_second(std::size_t length, std::int64_t duration_ns,
                                        std::int64_t count) {
-    const auto max_in_flight = static_cast<std::int64_t>(kBytesInFlight / (length + kEchoOverhead));
+    const auto max_in_flight = bytes_in_flight_ / static_cast<std::int64_t>(length + kEchoOverhead);
     const std::int64_t first = answered();
     const auto begin_ns = clock_.nano_time();
     while (sent() - first < count && clock_.nano_time() - begin_ns < duration_ns) {

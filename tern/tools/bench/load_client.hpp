@@ -19,8 +19,7 @@ struct EchoOptions {
 
 class LoadClient {
   public:
-    /// The most that a throughput measurement keeps in flight, including headers.
-    static constexpr std::size_t kBytesInFlight = std::size_t{256} * 1024;
+    static constexpr std::int64_t kDefaultBytesInFlight = 256 << 10;
 
     explicit LoadClient(platform::Clock& clock) : clock_(clock) {}
     virtual ~LoadClient() = default;
@@ -35,7 +34,9 @@ class LoadClient {
 
     /// Sends one message at a time. Returns the round trips after the warm-up in ns, ascending.
     [[nodiscard]] std::vector<std::int64_t> round_trips(const EchoOptions& options);
-    /// Keeps up to kBytesInFlight in flight for `duration_ns`, or until `count` are answered.
+    /// Sets the most that a throughput measurement keeps in flight, including headers.
+    void set_bytes_in_flight(std::int64_t bytes) noexcept { bytes_in_flight_ = bytes; }
+    /// Keeps that much in flight for `duration_ns`, or until `count` messages are answered.
     double messages_per_second(std::size_t length, std::int64_t duration_ns,
                                std::int64_t count = INT64_MAX);
     /// Sends at a fixed rate for `duration_ns`. Returns the latencies in ns, ascending. Each runs
@@ -51,6 +52,7 @@ class LoadClient {
     virtual void poll_until(const std::function<bool()>& condition, const char* what) = 0;
 
     platform::Clock& clock_;
+    std::int64_t bytes_in_flight_ = kDefaultBytesInFlight;
 };
 
 }  // namespace tern::tools::bench
