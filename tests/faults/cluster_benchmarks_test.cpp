@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <array>
+#include <csignal>
 #include <filesystem>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -11,6 +12,7 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/latency_chart.hpp"
 #include "tern/tools/bench/ratio_estimate.hpp"
+#include "tests/support/free_endpoint.hpp"
 #include "tests/support/tern_process.hpp"
 
 namespace tern::support {
@@ -67,6 +69,26 @@ TEST_F(ClusterBenchmarks, ClusterMeasuresLatencyAtAFixedRateWithSyncing) {
         EXPECT_GT(median_us, 0) << name;
         EXPECT_GE(result.at(name).at("fixed rate 288 B p99, us").at(0).get<double>(), median_us);
     }
+}
+
+TEST_F(ClusterBenchmarks, ClusterMeasuresThroughputWithAGivenAmountInFlight) {
+    const auto result = run({"bench", "cluster", "--alone", "--sync", "--only", "throughput",
+                             "--in-flight", "1m", "--seconds", "0.1", "--rounds", "1"});
+    for (const char* name : {"tern", "tern unsynced", "bare disk"}) {
+        EXPECT_GT(result.at(name).at("1 KiB, messages/s").at(0).get<double>(), 0) << name;
+    }
+}
+
+TEST(SocketsBenchmark, WaitsForAnEchoThatStartsLater) {
+    const std::string endpoint = free_endpoint(platform::posix::make_platform());
+    const auto ping =
+        start_tern({"bench", "sockets", endpoint, "--messages", "20", "--warm-up", "1", "--json"});
+    const auto echo = start_tern({"bench", "sockets", "--echo", endpoint});
+    const auto result = nlohmann::json::parse(expect_exit(*ping, 0));
+    EXPECT_GT(result.at("p50_us").get<double>(), 0);
+    EXPECT_GE(result.at("p99_us").get<double>(), result.at("p50_us").get<double>());
+    echo->signal(SIGTERM);
+    expect_exit(*echo, 0);
 }
 
 TEST(LatencyChart, PlacesPointsOnLogarithmicAxesAndNamesOnlyMeasuredSystems) {

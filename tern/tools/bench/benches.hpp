@@ -16,6 +16,7 @@ void add_metrics_bench(Command& bench);
 void add_network_bench(Command& bench);
 void add_node_bench(Command& bench);
 void add_snapshot_bench(Command& bench);
+void add_sockets_bench(Command& bench);
 void add_transfer_bench(Command& bench);
 void add_transport_bench(Command& bench);
 

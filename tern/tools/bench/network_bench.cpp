@@ -14,6 +14,7 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/scratch_process.hpp"
+#include "tern/wire/data_header.hpp"
 
 namespace tern::tools::bench {
 namespace {
@@ -92,10 +93,11 @@ struct Way {
     bool is_upstream;
     const char* interfaces;  ///< whose streams go past the kernel
     bool is_busy_polling = false;
+    bool is_bare = false;  ///< Sockets without a driver.
 };
-constexpr std::array kWays{Way{"upstream", true, ""}, Way{"tern", false, ""},
-                           Way{"tern, busy poll", false, "", true},
-                           Way{"tern, AF_XDP", false, "eth0"}};
+constexpr std::array kWays{
+    Way{"upstream", true, ""}, Way{"tern", false, ""}, Way{"tern, busy poll", false, "", true},
+    Way{"tern, AF_XDP", false, "eth0"}, Way{"bare sockets", false, "", false, true}};
 
 constexpr std::array kNetworkColumns{"p50_us", "p99_us", "32_B_million_per_s", "1_KiB_MB_per_s"};
 /// Of one way, a value for each round; upstream's has round trips only.
@@ -117,7 +119,7 @@ class NetworkRound {
         const nlohmann::json times = round_trips();
         figures[0].push_back(times.at("p50_us"));
         figures[1].push_back(times.at("p99_us"));
-        if (way_.is_upstream) return;
+        if (way_.is_upstream || way_.is_bare) return;
         figures[2].push_back(stream(32, 10'000'000).at("messages_per_s").get<double>() / 1e6);
         figures[3].push_back(stream(1024, 500'000).at("bytes_per_s").get<double>() / 1e6);
     }
@@ -136,6 +138,13 @@ class NetworkRound {
             const Words both{channel_to(kFar), channel_to(kNear), messages, warm_up, length};
             start(pong, kFar, joined(upstreams("pong", pong), both));
             start(ping, kNear, joined(upstreams("ping", ping), both));
+        } else if (way_.is_bare) {
+            const Words bare{this_program(), "bench", "sockets", Cable::address(kFar) + ":20123"};
+            const auto datagram = fmt::to_string(sizeof(wire::DataHeader) + options_.length);
+            start(pong, kFar, joined(bare, {"--echo"}));
+            start(ping, kNear,
+                  joined(bare, {"--json", "--messages", messages, "--warm-up", warm_up, "--length",
+                                datagram}));
         } else {
             const Words back{"-C", channel_to(kNear)};
             start(pong, kFar, joined(ours("pong", pong), back));
@@ -161,8 +170,11 @@ class NetworkRound {
         return summary_of(subscriber);
     }
 
+    [[nodiscard]] std::string this_program() const {
+        return fmt::format("/proc/{}/exe", platform_.system.process_id());
+    }
     [[nodiscard]] Words ours(const char* program, const ScratchProcess& process) const {
-        return joined({fmt::format("/proc/{}/exe", platform_.system.process_id()), program},
+        return joined({this_program(), program},
                       {"--driver", "--dir", process.directory() + "/aeron", "--json", "--idle",
                        "spin", "-c", channel_to(kFar)});
     }
