@@ -57,6 +57,7 @@ class MembersScenario {
   private:
     [[nodiscard]] MembersSpec draw_spec(int members, int spares);
     void choose_icmp();
+    void choose_log_window();
     void operate();
     void replace_machine();
     void fail_over();
@@ -101,6 +102,7 @@ MembersSpec MembersScenario::draw_spec(int members, int spares) {
 void MembersScenario::play(bool with_backup) {
     draw_retention();
     choose_icmp();
+    choose_log_window();
     if (with_backup) add_backup();
     for (auto& member : stage_.members()) {
         nemesis_.add_host(*member.host, true);
@@ -172,6 +174,15 @@ void MembersScenario::choose_icmp() {
     const auto choice = run_.seed() % kIcmpNames.size();
     world_.network().options().unreachable = static_cast<virtual_world::Unreachable>(choice);
     run_.note_option(kIcmpNames.at(choice));
+}
+
+/// In a quarter of the seeds, the log's window is small enough to leave room for a backlog.
+void MembersScenario::choose_log_window() {
+    if (run_.seed() % 4 != 0) return;
+    run_.note_option("a log window of 4 KiB");
+    for (auto& member : stage_.members()) {
+        member.node->set("aeron.cluster.log.channel", "aeron:udp?term-length=64k|rcv-wnd=4k");
+    }
 }
 
 /// Asks for a snapshot now and then.

@@ -7,8 +7,9 @@
 namespace tern::sim {
 namespace {
 
-StreamPlan unicast(std::size_t from, std::size_t to, int port) {
-    const std::string channel = fmt::format("aeron:udp?endpoint={}:{}", address_of_host(to), port);
+StreamPlan unicast(std::size_t from, std::size_t to, int port, std::string_view parameters = "") {
+    const std::string channel =
+        fmt::format("aeron:udp?endpoint={}:{}{}", address_of_host(to), port, parameters);
     return {.name = fmt::format("unicast {}-{}", from, to),
             .from = from,
             .to = {to},
@@ -63,7 +64,7 @@ void play_streams(Run& run) {
     add(unicast(0, 1, 20'001));  // two streams on one endpoint
     add(unicast(1, 0, 20'002));
     add(unicast(1, 2, 20'003));
-    add(unicast(2, 0, 20'004));
+    add(unicast(2, 0, 20'004, "|rcv-wnd=16k|rcv-backlog=1m"));
     add(multicast());
     add(multi_destination());
     for (std::size_t host = 0; host < kStreamHosts; ++host) add(ipc(host));

@@ -41,6 +41,7 @@
     X(status_message_never_repeated, "driver", "a status message is not sent again while idle")    \
     X(unread_bytes_acknowledged, "driver",                                                         \
       "the window moves with what arrived, not what was read")                                     \
+    X(unread_bytes_fill_window, "driver", "a receiver's backlog does not enlarge its window")      \
     X(setup_elicited_only_once, "driver", "a lost request for a SETUP is never repeated")          \
     X(session_cools_down_for_ever, "driver",                                                       \
       "a session whose image timed out is never let in again")                                     \

@@ -15,6 +15,7 @@ class CongestionControl {
         bool loss_found = false;                 ///< a gap that was not known before
         std::int64_t consumed_position = 0;      ///< by the slowest subscriber
         std::int64_t acknowledged_position = 0;  ///< of the last scheduled status message
+        std::int64_t received_position = 0;      ///< up to the first gap
     };
     struct Decision {
         std::int32_t window_length = 0;  ///< bytes
@@ -42,7 +43,7 @@ class CongestionControl {
 };
 
 /// cc=static, the default: always the configured window.
-class StaticWindowCongestionControl final : public CongestionControl {
+class StaticWindowCongestionControl : public CongestionControl {
   public:
     /// `window_length` is already limited to half a term (logbuffer::receiver_window_length).
     explicit StaticWindowCongestionControl(std::int32_t window_length) : window_(window_length) {}

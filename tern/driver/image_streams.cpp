@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tern/driver/backlog_window.hpp"
 #include "tern/driver/cubic_congestion_control.hpp"
 #include "tern/driver/error_report.hpp"
 #include "tern/driver/stream_counters.hpp"
@@ -238,7 +239,9 @@ std::unique_ptr<CongestionControl> ImageStreams::make_congestion_control(
     const std::int32_t window =
         logbuffer::receiver_window_length(setup.term_length, window_length(*stream.endpoint));
     if ((own.empty() ? context.congestion_control : own) != "cubic") {
-        return std::make_unique<StaticWindowCongestionControl>(window);
+        const auto backlog = stream.endpoint->endpoint->channel().receiver_backlog_length();
+        if (backlog == 0) return std::make_unique<StaticWindowCongestionControl>(window);
+        return std::make_unique<BacklogWindow>(window, backlog, setup.term_length);
     }
     const auto allocate = [&](std::string_view name) {
         return allocate_stream_counter(services_.counters_manager, memory::counter_type::kPerImage,

@@ -63,7 +63,8 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
     const auto decision = congestion_control_->on_track_rebuild(
         now_ns, {.loss_found = scan.loss_found,
                  .consumed_position = consumed,
-                 .acknowledged_position = next_status_position_});
+                 .acknowledged_position = next_status_position_,
+                 .received_position = scan.rebuild_position});
     // What is told again after a while is told anew: a sender whose next message is just too long
     // for its window may have been waiting for it.
     const bool is_outdated = consumed > next_status_position_ &&

@@ -55,6 +55,7 @@ inline constexpr std::string_view kSocketRcvbuf = "so-rcvbuf";
 inline constexpr std::string_view kTrafficClass = "so-tos";
 inline constexpr std::string_view kCountUnreachable = "count-unreachable";  ///< Tern only
 inline constexpr std::string_view kReceiverWindow = "rcv-wnd";
+inline constexpr std::string_view kReceiverBacklog = "rcv-backlog";  ///< Tern only
 inline constexpr std::string_view kMediaReceiveTimestampOffset = "media-rcv-ts-offset";
 inline constexpr std::string_view kChannelReceiveTimestampOffset = "channel-rcv-ts-offset";
 inline constexpr std::string_view kChannelSendTimestampOffset = "channel-snd-ts-offset";

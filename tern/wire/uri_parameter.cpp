@@ -77,6 +77,7 @@ constexpr std::array kParameters{
     Parameter{uri_key::kPublicationWindow, Kind::size},
     Parameter{uri_key::kTrafficClass, Kind::traffic_class},
     Parameter{uri_key::kCountUnreachable, Kind::boolean},
+    Parameter{uri_key::kReceiverBacklog, Kind::size},
 };
 
 constexpr std::int64_t kInt32Min = std::numeric_limits<std::int32_t>::min();

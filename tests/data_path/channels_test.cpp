@@ -347,6 +347,19 @@ TEST_F(Channels, AWindowIsAsLargeAsAskedForAndNoLargerThanItsSocketsBuffer) {
                 ThrowsMessage<RegistrationException>(HasSubstr("MTU greater than SO_SNDBUF")));
 }
 
+TEST_F(Channels, ABacklogLetsUnreadMessagesExceedTheWindow) {
+    const std::string endpoint = "endpoint=" + free_endpoint();
+    const auto publication = publish("aeron:udp?term-length=1m|" + endpoint);
+    Reader& reader = subscribe(*there, "aeron:udp?rcv-wnd=4k|rcv-backlog=64k|" + endpoint);
+    await_connected(*publication, {&reader});
+    const std::vector<std::byte> message(992);  // 1 KiB with its header
+    for (int i = 0; i < 100; ++i) {
+        await([&] { return publication->offer(message) > 0; }, "the message to be accepted");
+    }
+    await([&] { return there->counter(type::kReceiverPosition) >= 68 * 1024; }, "the backlog");
+    EXPECT_EQ(here->counter(type::kSenderLimit), 68 * 1024);
+}
+
 TEST_F(Channels, AConnectedPublicationListensToItsReceiverAlone) {
     driver::DriverContext context = quick_driver();
     context.connect_enabled = false;

@@ -70,7 +70,9 @@ std::string follower_subscription_channel(std::string_view log_channel, std::int
     uri.put(key::kControlMode, wire::control_mode::kManual);
     uri.put_int(key::kSessionId, session_id);
     uri.put_bool(key::kGroup, true).put_bool(key::kRejoin, false).put(key::kAlias, "log-cm");
-    for (const auto copied : {key::kSocketRcvbuf, key::kReceiverWindow}) {
+    // A follower reads only committed entries, so the window alone would limit the uncommitted log.
+    uri.put(key::kReceiverBacklog, "2m");
+    for (const auto copied : {key::kSocketRcvbuf, key::kReceiverWindow, key::kReceiverBacklog}) {
         if (const auto value = log.get(copied)) uri.put(copied, *value);
     }
     return uri.to_string();
