@@ -115,7 +115,9 @@ class BackoffIdle final : public IdleStrategy {
 class SpinIdle final : public IdleStrategy {
   public:
     void idle(int work_count) override {
-        if (work_count <= 0) posix::relax_cpu();
+        if (work_count > 0) return;
+        posix::WakeSet::of_this_thread().note_spin();
+        posix::relax_cpu();
     }
     void reset() override {}
 };

@@ -14,6 +14,7 @@
 #include <numeric>
 #include <thread>
 
+#include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/clock.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/socket_poller.hpp"
@@ -212,6 +213,36 @@ TEST_P(SocketPollers, TellOfManySocketsAsOfFew) {
             sockets.pop_back();  // leaves the poller by itself
             if (sockets.size() % 5 == 4) expect_all_told();
         }
+    }
+}
+
+TEST(SocketPoller, ReadsTheLastActiveSocketDirectlyOnlyWhileItsThreadSpins) {
+    PosixNetwork network;
+    auto sender = open_socket(network);
+    PosixSocketPoller poller;
+    const std::array sockets{open_socket(network), open_socket(network)};
+    for (std::size_t i = 0; i < sockets.size(); ++i) poller.add(*sockets[i], i);
+    std::array<std::uint64_t, 4> tokens{};
+    ASSERT_EQ(poller.poll(tokens), 0U);
+    if (!ReadinessRing::open()) GTEST_SKIP() << "io_uring is not available";
+    const auto deliver_to = [&](std::size_t index) {
+        const SocketAddress to = sockets.at(index)->local_address();
+        const auto bytes = pattern(100);
+        const Train train{bytes, 100, &to};
+        ASSERT_EQ(sender->send({&train, 1}).bytes, 100);
+        ASSERT_EQ(poller.poll(tokens), 1U);
+        ASSERT_EQ(tokens[0], index);
+        ASSERT_EQ(receive(*sockets.at(index), 1).size(), 1U);
+    };
+    for (const std::size_t index : {1U, 0U}) {
+        deliver_to(index);
+        EXPECT_EQ(poller.poll(tokens), 0U);
+        make_idle_strategy("spin")->idle(0);
+        ASSERT_EQ(poller.poll(tokens), 1U);
+        EXPECT_EQ(tokens[0], index);
+        std::array<Datagram, 1> none;
+        EXPECT_EQ(sockets.at(index)->receive(none), 0U);
+        EXPECT_EQ(poller.poll(tokens), 0U);
     }
 }
 

@@ -129,6 +129,15 @@ bool PosixSocketPoller::guess() noexcept {
     return true;
 }
 
+/// A socket has its datagram about a microsecond before the ring reports it. An idle thread that
+/// spins has time for a system call, so it reads the most recently active socket in every poll.
+void PosixSocketPoller::read_directly_if_spinning() noexcept {
+    const std::uint64_t spins = WakeSet::of_this_thread().spins();
+    if (std::exchange(spins_, spins) != spins && last_told_ != nullptr) {
+        last_told_->is_drained_ = false;
+    }
+}
+
 /// Returns how many of them were of sockets that are gone.
 std::size_t PosixSocketPoller::take_known_events() noexcept {
     std::size_t gone = 0;
@@ -176,6 +185,7 @@ std::size_t PosixSocketPoller::poll(std::span<std::uint64_t> tokens) noexcept {
     if (readiness_ == Readiness::told && !epoll_.valid()) {
         if (!has_ring()) open_ring();
         if (ring_) take_events();
+        read_directly_if_spinning();
     }
     const std::size_t count = epoll_.valid() ? tell_keepers(tokens) : tell_known(tokens);
     ++first_;

@@ -55,6 +55,7 @@ class PosixSocketPoller final : public SocketPoller {
     void take_events() noexcept;
     std::size_t take_known_events() noexcept;
     [[nodiscard]] bool guess() noexcept;
+    void read_directly_if_spinning() noexcept;
     std::size_t tell_known(std::span<std::uint64_t> tokens) noexcept;
     std::size_t tell_keepers(std::span<std::uint64_t> tokens) noexcept;
     std::size_t poll_few(std::span<std::uint64_t> tokens) noexcept;
@@ -71,6 +72,7 @@ class PosixSocketPoller final : public SocketPoller {
     std::vector<PosixUdpSocket*> keepers_;  // of whom on_kept() told; has room for all
     std::vector<pollfd> questions_;         // one for each entry
     std::uint64_t woken_ = 0;  // WakeSet::number() of who is woken by all entries; 0: nobody
+    std::uint64_t spins_ = 0;  // WakeSet::spins() at the last poll
     std::size_t first_ = 0;    // where poll() looks first, so that the last ones get their turn
 };
 

@@ -26,11 +26,15 @@ class WakeSet {
     /// For so long at most; whether a socket has ended it. One that had something before does so
     /// at once.
     bool park(std::int64_t duration_ns) noexcept;
+    /// The thread has no work, and spins instead of parking.
+    void note_spin() noexcept { ++spins_; }
+    [[nodiscard]] std::uint64_t spins() const noexcept { return spins_; }
 
   private:
     WakeSet() noexcept;
 
     std::uint64_t number_;
+    std::uint64_t spins_ = 0;
     FileDescriptor epoll_;  // open from the first socket on
 };
 
