@@ -11,9 +11,13 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/exclusive_publication.hpp"
 #include "tern/client/offer_result.hpp"
+#include "tern/logbuffer/position.hpp"
 
 namespace tern::archive {
 namespace {
+
+/// For a shorter block, the system call costs more than the page faults that it saves.
+constexpr std::int64_t kMinPrefaultLength = 64 << 10;
 
 /// Upstream's waits for its subscriber in INIT.
 std::string_view name_of(ReplaySession::State state) {
@@ -154,9 +158,16 @@ int ReplaySession::replay(std::int32_t io_length, IoStatistics& statistics) {
     if (spec_.file_io_max_length > 0) io_length = std::min(io_length, spec_.file_io_max_length);
     const auto most = static_cast<std::size_t>(io_length) & ~std::size_t{wire::kFrameAlignment - 1};
     const auto before = platform_.clock.nano_time();
-    const auto block =
-        reader_.read(space.first(std::min(space.size(), most)), stop_, limit_,
-                     spec_.publication->session_id(), spec_.publication->stream_id());
+    space = space.first(std::min(space.size(), most));
+    const auto length = std::min(std::ssize(space), stop_ - reader_.position());
+    const bool is_log_new =
+        reader_.position() - spec_.start_position <
+        std::int64_t{logbuffer::kPartitionCount} * spec_.recording.term_buffer_length;
+    if (is_log_new && length >= kMinPrefaultLength) {
+        spec_.publication->prefault(space.first(static_cast<std::size_t>(length)));
+    }
+    const auto block = reader_.read(space, stop_, limit_, spec_.publication->session_id(),
+                                    spec_.publication->stream_id());
     if (!block) {
         fail(block.error(), error_code::kGeneric, advice_on(block.error()));
         return 1;

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "tern/client/client_conductor.hpp"
+#include "tern/client/mapped_log.hpp"
 
 namespace tern::client {
 
@@ -55,6 +56,8 @@ std::int64_t ExclusivePublication::begin_block(Bytes& space) {
 std::int64_t ExclusivePublication::commit_block(std::int64_t head, std::int32_t length) {
     return is_closed() ? kPublicationClosed : appender_.commit_block(head, length);
 }
+
+void ExclusivePublication::prefault(Bytes part) const noexcept { spec_.log->prefault(part); }
 
 std::int64_t ExclusivePublication::available_window() const noexcept {
     return is_closed() ? kPublicationClosed : spec_.position_limit.get() - appender_.position();

@@ -51,6 +51,9 @@ class ExclusivePublication final : public PublicationBase {
     static constexpr std::int32_t kBlockHeadLength = logbuffer::ExclusiveAppender::kBlockHeadLength;
     [[nodiscard]] std::int64_t begin_block(Bytes& space);
     std::int64_t commit_block(std::int64_t head, std::int32_t length);
+    /// Maps a part of begin_block()'s space with one system call. In a new log buffer, this is
+    /// faster than a page fault for each page.
+    void prefault(Bytes part) const noexcept;
 
     /// Position that the next message begins at; kPublicationClosed when closed.
     [[nodiscard]] std::int64_t position() const noexcept {

@@ -24,6 +24,7 @@ class MappedLog {
     [[nodiscard]] const std::string& path() const noexcept { return mapping_->path(); }
     [[nodiscard]] const logbuffer::LogBuffers& buffers() const noexcept { return buffers_; }
     [[nodiscard]] logbuffer::LogMetadata& metadata() const noexcept { return buffers_.metadata(); }
+    void prefault(Bytes part) const noexcept { mapping_->bring_in(part); }
 
   private:
     std::unique_ptr<platform::Mapping> mapping_;

@@ -145,10 +145,17 @@ class ArchiveBench {
         (void)client.replay(client.record(kLargeMessage, options_.volume / 2));
         for (const std::size_t length : {kLargeMessage, kSmallMessage}) {
             warm_memory(options_.volume);
+            warm_page_cache();
             const auto recorded = client.record(length, options_.volume);
             warm_memory(0);
             note_throughputs(kind, length, recorded.duration_ns, client.replay(recorded));
         }
+    }
+
+    /// Writes and deletes a file. The baselines overwrite theirs, and so get pages that were just
+    /// freed. In a virtual machine, other pages can be several times slower.
+    void warm_page_cache() {
+        (void)DiskAlone(directory_.path(), platform_).write_ns(options_.volume);
     }
 
     /// From the start of the process until a client is connected to the archive.
