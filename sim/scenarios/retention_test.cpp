@@ -54,6 +54,33 @@ TEST(Retention, BoundsTheFilesAndLetsAnAbsentMemberReturn) {
     });
 }
 
+TEST(Retention, LeavesNothingOfADeletionThatWasInterruptedBeforeALongAbsence) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, keeping("2"));
+        auto& member = *trio.second;
+        trio.snapshot(run);
+        trio.lose(member, true);
+        ASSERT_TRUE(
+            with_storage(member, [&](platform::Storage& storage) {  // A deletion's first step.
+                return cluster::RecordingLog(storage, member.node->layout().cluster_directory(),
+                                             cluster::RecordingLog::Open::create_or_read_write, 1)
+                    .invalidate_latest_snapshot();
+            }));
+        write_log(run, trio, 600 * 1024);
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        run.await("the start of the log to be deleted", kStoryPatienceNs, [&] {
+            return std::ranges::count(segment_files(*trio.leader), "0-131072.rec") == 0;
+        });
+        ASSERT_TRUE(has_segments(member, 1));
+        trio.bring_back();
+        trio.await_voters();
+        run.await("the old recordings to be deleted", kStoryPatienceNs, [&] {
+            return !has_segments(member, 0) && !has_segments(member, 1) && !has_segments(member, 2);
+        });
+        trio.end();
+    });
+}
+
 TEST(Retention, LetsCommandsCommitBetweenSlowDeletions) {
     expect_to_depend_on(Fault::removals_not_spaced, [](sim::Run& run) {
         constexpr std::int64_t kRemovalNs = 100 * kNanosPerMilli;

@@ -118,6 +118,11 @@ std::vector<std::int64_t> ModuleFiles::listed_recordings() const {
     for (const auto& entry : recording_log_->entries()) {
         if (entry.is_valid_term() || entry.is_valid_snapshot()) ids.push_back(entry.recording_id);
     }
+    // A deletion invalidates snapshots first, and may have been interrupted after that.
+    for (const auto& entry : recording_log_->entries()) {
+        const bool is_snapshot = entry.type == RecordingLogEntry::Type::snapshot;
+        if (is_snapshot && !entry.is_valid) ids.push_back(entry.recording_id);
+    }
     const auto damaged = platform::join_path(directory_, kRecordingLogFileName) + ".damaged";
     if (!recording_log_->entries().empty() || !platform_.storage.exists(damaged)) return ids;
     const auto bytes = read_whole_file(platform_.storage, damaged);
