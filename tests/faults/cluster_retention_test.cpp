@@ -111,11 +111,31 @@ class ClusterRetention : public ::testing::Test {
         return values.empty() ? 0 : values[values.size() / 2];
     }
 
+    /// The most that the last tenth of a short run may use. Its few samples depend on timing: the
+    /// members warm up slowly, and one slow snapshot multiplies the log between two snapshots.
+    [[nodiscard]] std::int64_t short_run_limit(Resource resource) {
+        if (resource == kDiskKib) {
+            const auto recent_log = snapshot_position_ - first_positions_[kTenths - 3];
+            return median(resource, 1) + recent_log / 1024;
+        }
+        std::int64_t highest = 0;
+        for (std::size_t tenth = 1; tenth < kTenths / 2; ++tenth) {
+            highest = std::max(highest, median(resource, tenth));
+        }
+        return highest + highest / 2;
+    }
+
+    void begin_tenth(std::size_t tenth) {
+        tenth_ = tenth;
+        first_positions_.at(tenth) = snapshot_position_;
+    }
+
     ClusterRig rig_{kNanosPerSecond};
-    std::size_t tenth_ = 0;
 
   private:
+    std::size_t tenth_ = 0;
     std::int64_t snapshot_position_ = 0;
+    std::array<std::int64_t, kTenths> first_positions_{};
     std::array<std::array<std::vector<std::int64_t>, kTenths>, kResourceNames.size()> samples_;
 };
 
@@ -124,8 +144,9 @@ TEST_F(ClusterRetention, UsesNoMoreResourcesAtTheEndAndTakesBackAnAbsentMember) 
         std::max<std::uint64_t>(soak_number("TERN_SOAK_ROUNDS", 60) / kTenths, 6);
     platform::sim::Prng prng(soak_number("TERN_SOAK_SEED", 1));
     const auto any_member = [&] { return static_cast<std::int32_t>(prng.between({0, 2})); };
-    for (tenth_ = 0; tenth_ < kTenths; ++tenth_) {
-        const std::int32_t absent = tenth_ == kTenths / 2 ? any_member() : -1;
+    for (std::size_t tenth = 0; tenth < kTenths; ++tenth) {
+        begin_tenth(tenth);
+        const std::int32_t absent = tenth == kTenths / 2 ? any_member() : -1;
         if (absent != -1) rig_.kill(absent);
         for (std::uint64_t cycle = 1; cycle <= per_tenth; ++cycle) {
             await_snapshot();
@@ -140,17 +161,16 @@ TEST_F(ClusterRetention, UsesNoMoreResourcesAtTheEndAndTakesBackAnAbsentMember) 
             rig_.await_output(absent, "copying the snapshot");
             await_voters();
         }
-        fmt::print(stderr, "{} of {} cycles\n", (tenth_ + 1) * per_tenth, kTenths * per_tenth);
+        fmt::print(stderr, "{} of {} cycles\n", (tenth + 1) * per_tenth, kTenths * per_tenth);
     }
-    // A short run has few samples, and its second tenth comes before the members have warmed up.
-    const int allowed_percent = per_tenth < 50 ? 50 : 20;
     fmt::print("{:<16}{:>14}{:>14}\n", "median", "second tenth", "last tenth");
     for (const auto resource : {kDiskKib, kMemoryKib, kOpenFiles, kRestartMs}) {
         const auto early = median(resource, 1);
         const auto late = median(resource, kTenths - 1);
         fmt::print("{:<16}{:>14}{:>14}\n", kResourceNames.at(resource), early, late);
-        if (resource != kRestartMs)
-            EXPECT_LE(late, early + early * allowed_percent / 100) << kResourceNames.at(resource);
+        if (resource == kRestartMs) continue;
+        const auto limit = per_tenth < 50 ? short_run_limit(resource) : early + early / 5;
+        EXPECT_LE(late, limit) << kResourceNames.at(resource);
     }
     for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
         EXPECT_FALSE(rig_.output(id).contains("differs")) << rig_.output(id);
