@@ -79,6 +79,16 @@ TEST_F(ClusterBenchmarks, ClusterMeasuresThroughputWithAGivenAmountInFlight) {
     }
 }
 
+TEST_F(ClusterBenchmarks, ClusterRunsTheBaselineProgramAsItsOwnContender) {
+    const auto output =
+        expect_exit(*start_tern({"bench", "cluster", "--alone", "--only", "echo", "--messages", "1",
+                                 "--warm-up", "0", "--rounds", "1", "--baseline",
+                                 scratch_.path() + "/no-such-tern"}),
+                    1);
+    EXPECT_TRUE(output.contains("round 1 of 1: baseline")) << output;
+    EXPECT_TRUE(output.contains("no-such-tern")) << output;
+}
+
 TEST(SocketsBenchmark, WaitsForAnEchoThatStartsLater) {
     const std::string endpoint = free_endpoint(platform::posix::make_platform());
     const auto ping =

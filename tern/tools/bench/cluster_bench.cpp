@@ -39,6 +39,7 @@ struct ClusterBenchOptions {
     std::string only;
     std::string directory = "/var/tmp";
     std::string etcd;
+    std::string baseline;
     std::string chart;
     std::vector<std::string> settings;
     bool syncs = false;
@@ -54,8 +55,7 @@ struct ClusterBenchOptions {
 
 /// With `directory`, the members keep their data there, and checksum it.
 ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& java,
-                           const BenchDirectory* directory,
-                           const std::vector<std::string>& settings) {
+                           const BenchDirectory* directory, const ClusterBenchOptions& options) {
     const bool is_upstream = contender == Contender::upstream;
     ClusterSetup setup{.kind = is_upstream ? ClusterKind::upstream : ClusterKind::tern,
                        .java = java};
@@ -69,7 +69,8 @@ ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& 
                               {"aeron.archive.record.checksum=io.aeron.archive.checksum.Crc32c",
                                "aeron.archive.replay.checksum=io.aeron.archive.checksum.Crc32c"});
     }
-    setup.settings.insert(setup.settings.end(), settings.begin(), settings.end());
+    if (contender == Contender::baseline) setup.program = options.baseline;
+    setup.settings.insert(setup.settings.end(), options.settings.begin(), options.settings.end());
     return setup;
 }
 
@@ -88,7 +89,7 @@ class ClusterRound {
           clock_(platform.clock),
           directory_(options.syncs ? std::make_unique<BenchDirectory>(options.directory, platform)
                                    : nullptr),
-          cluster_(cluster_setup(contender, java, directory_.get(), options.settings), platform),
+          cluster_(cluster_setup(contender, java, directory_.get(), options), platform),
           driver_(cluster_.member(0).directory() + "/client", platform),
           client_(driver_.place(cluster_), platform) {
         client_.set_bytes_in_flight(options.bytes_in_flight);
@@ -247,6 +248,7 @@ std::vector<Contender> contenders(const ClusterBenchOptions& options) {
     std::vector<Contender> all;
     if (!options.is_alone) all.push_back(Contender::upstream);
     all.push_back(Contender::tern);
+    if (!options.baseline.empty()) all.push_back(Contender::baseline);
     if (options.syncs) all.insert(all.end(), {Contender::bare_disk, Contender::tern_unsynced});
     if (!options.etcd.empty()) all.push_back(Contender::etcd);
     return all;
@@ -333,6 +335,8 @@ void add_cluster_bench(Command& bench) {
         .check(BenchDirectory::error_of_parent)
         .show_default();
     command.add_option("--etcd", options->etcd, "Also measure this etcd program; needs --sync");
+    command.add_option("--baseline", options->baseline,
+                       "Also measure this tern program, such as an earlier release");
     command.add_option("--chart", options->chart,
                        "Also measure latency at rising fixed rates, and draw it in this SVG file");
     command

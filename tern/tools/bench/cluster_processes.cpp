@@ -81,7 +81,7 @@ std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
     std::vector<std::string> arguments =
         setup_.kind == ClusterKind::upstream
             ? setup_.java
-            : std::vector<std::string>{"/proc/self/exe", "node", "--service", setup_.service};
+            : std::vector<std::string>{setup_.program, "node", "--service", setup_.service};
     arguments.insert(arguments.end(), kCommonSettings.begin(), kCommonSettings.end());
     std::vector<std::string> own;
     if (setup_.kind == ClusterKind::upstream) {

@@ -25,10 +25,11 @@ enum class ClusterKind : std::uint8_t {
 
 struct ClusterSetup {
     ClusterKind kind = ClusterKind::tern;
-    std::vector<std::string> java{};      ///< UpstreamFiles::java(), for Aeron's members
-    std::string service = "echo";         ///< Aeron's members always echo.
-    std::vector<std::string> settings{};  ///< "name=value"; these override the benchmark's own
-    std::string data_directory{};         ///< the parent of the members' data; empty: /dev/shm
+    std::vector<std::string> java{};         ///< UpstreamFiles::java(), for Aeron's members
+    std::string service = "echo";            ///< Aeron's members always echo.
+    std::vector<std::string> settings{};     ///< "name=value"; these override the benchmark's own
+    std::string data_directory{};            ///< the parent of the members' data; empty: /dev/shm
+    std::string program = "/proc/self/exe";  ///< `tern`, for Tern's members
 };
 
 /// The default heartbeat timeout, which survives a slow disk, the IPC terms of `--data`, and the

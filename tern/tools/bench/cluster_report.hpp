@@ -9,7 +9,7 @@
 
 namespace tern::tools::bench {
 
-enum class Contender : std::uint8_t { upstream, tern, tern_unsynced, etcd, bare_disk };
+enum class Contender : std::uint8_t { upstream, tern, tern_unsynced, etcd, bare_disk, baseline };
 [[nodiscard]] std::string_view to_string(Contender contender) noexcept;
 
 struct RateFigures {

@@ -85,11 +85,7 @@ void measure_sockets(const SocketsBenchOptions& options) {
     Udp::socket socket(context, endpoint.protocol());
     socket.non_blocking(true);
     boost::system::error_code error;
-    if (options.is_echo) {
-        socket.bind(endpoint, error);
-    } else {
-        socket.connect(endpoint, error);
-    }
+    error = options.is_echo ? socket.bind(endpoint, error) : socket.connect(endpoint, error);
     if (error) throw Error(fmt::format("cannot use {}: {}", options.endpoint, error.message()));
     if (options.is_echo) return echo_datagrams(socket);
 
