@@ -78,10 +78,18 @@ std::optional<std::int64_t> NodeOperator::counter(std::int32_t type_id) const {
 }
 
 bool NodeOperator::request_transfer(std::int32_t member_id) {
+    return set_request(cluster::kSuccessorTypeId, member_id);
+}
+
+bool NodeOperator::request_version(std::int32_t version) {
+    return set_request(cluster::kRequestedVersionTypeId, version);
+}
+
+bool NodeOperator::set_request(std::int32_t type_id, std::int64_t value) {
     bool done = false;
     counters_->for_each([&](std::int32_t id) {
-        if (done || counters_->type_id(id) != cluster::kSuccessorTypeId) return;
-        done = memory::Counter(cnc_->counters_values(), id).compare_and_set(-1, member_id);
+        if (done || counters_->type_id(id) != type_id) return;
+        done = memory::Counter(cnc_->counters_values(), id).compare_and_set(-1, value);
     });
     return done;
 }

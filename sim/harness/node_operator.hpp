@@ -36,6 +36,8 @@ class NodeOperator {
     bool request(cluster::ControlToggle toggle);
     /// Asks a leader to hand over to this member.
     bool request_transfer(std::int32_t member_id);
+    /// Asks a leader to put this service version in force.
+    bool request_version(std::int32_t version);
 
     /// Looks at all counters that count errors. To be called often: they go with their owners.
     void watch_error_counters();
@@ -45,6 +47,8 @@ class NodeOperator {
     [[nodiscard]] std::vector<std::string> error_log_entries();
 
   private:
+    bool set_request(std::int32_t type_id, std::int64_t value);
+
     platform::Platform platform_;
     NodeLayout layout_;
     std::unique_ptr<platform::Mapping> mapping_;

@@ -230,6 +230,7 @@
     X(log_purged_beyond_snapshot, "cluster", "the log that follows the snapshots is purged")       \
     X(unverified_snapshot_relied_on, "cluster", "a damaged snapshot replaces the intact ones")     \
     X(successor_ignored, "cluster", "another member than the chosen one takes over")               \
+    X(version_raised_unasked, "cluster", "a version that a member lacks is put in force")          \
     X(outvoted_leader_stays, "cluster", "a leader that a quorum cannot join waits for ever")       \
     X(removals_not_spaced, "archive", "a purge on a slow disk stalls all recordings")              \
     X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \

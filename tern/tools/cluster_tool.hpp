@@ -59,6 +59,8 @@ class ClusterTool {
     [[nodiscard]] static std::string command_list();
 
   private:
+    /// Prints the version in force, after raising it if `wanted` is newer.
+    int apply_service_version(std::optional<std::int32_t> wanted);
     struct Command;
     struct ToggleCommand;
     static std::span<const Command> commands();
@@ -78,6 +80,8 @@ class ClusterTool {
     // On the running node.
     int bootstrap();
     int transfer_leadership(std::span<const std::string> arguments);
+    int service_version();
+    int raise_service_version(std::span<const std::string> arguments);
     int raise_level(std::span<const std::string> arguments);
     int add_member(std::span<const std::string> arguments);
     int change_member(cluster::Change change, std::span<const std::string> arguments);

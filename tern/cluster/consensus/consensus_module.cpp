@@ -296,6 +296,7 @@ int ConsensusModule::Impl::slow_tick() {
         if (leader_) {
             work += leader_->slow_tick(now);
         } else {
+            core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
             follower_->check_leader();
             // In a shutdown, the leader may exit while this member still records the last entries.
             if (!termination_.is_pending()) follower_->check_leader_port();
@@ -353,6 +354,7 @@ void ConsensusModule::Impl::publish_standing() {
     core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
     core_.counters.set(ModuleCounter::voters, std::ssize(core_.voters()));
     core_.counters.set(ModuleCounter::is_learner, core_.is_learner() ? 1 : 0);
+    core_.counters.set(ModuleCounter::service_version, core_.versions.in_force());
 }
 
 // --- what happens to a running module

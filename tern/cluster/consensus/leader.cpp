@@ -86,6 +86,7 @@ int Leader::on_log_lost() {
 
 int Leader::slow_tick(const ClusterNow& now) {
     transfer_.poll();
+    if (!transfer_.is_handing_over()) raise_.poll();
     if (transfer_.is_handing_over()) return 0;
     snapshots_.poll(now);
     int work = check_control_toggle();

@@ -15,6 +15,7 @@
 #include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
+#include "tern/cluster/consensus/version_raise.hpp"
 
 namespace tern::cluster {
 
@@ -54,6 +55,7 @@ class Leader {
     StallDetector stall_;
     AutomaticSnapshots snapshots_;
     LeadershipTransfer transfer_{core_};
+    VersionRaise raise_{core_, transfer_};
     MembershipChanges changes_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;

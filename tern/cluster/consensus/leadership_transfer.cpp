@@ -25,7 +25,10 @@ void LeadershipTransfer::poll() {
     }
     if (can_close_log(*target)) {
         core_.elections.on_successor(target_id_, core_.now_ns());
-        const auto reason = fmt::format("handing the leadership over to member {}", target_id_);
+        const auto reason =
+            target_id_ == core_.ctx.member_id
+                ? "starting a new term to raise the service version"
+                : fmt::format("handing the leadership over to member {}", target_id_);
         core_.notify(reason);
         core_.enter_election(reason, core_.ctx.member_id);
     } else if (elapsed_ns >= core_.ctx.election_timeout_ns) {
@@ -41,6 +44,11 @@ void LeadershipTransfer::begin(std::int64_t id) {
         return give_up("aeron.cluster.appointed.leader.id is set");
     }
     enter(Step::await_target);
+}
+
+void LeadershipTransfer::begin_new_term() {
+    target_id_ = core_.ctx.member_id;
+    enter(Step::hand_over);
 }
 
 bool LeadershipTransfer::is_ready(const ClusterMember& target) const {

@@ -23,6 +23,9 @@ class LeadershipTransfer {
     LeadershipTransfer& operator=(const LeadershipTransfer&) = delete;
 
     void poll();
+    [[nodiscard]] bool is_idle() const { return step_ == Step::idle; }
+    /// Hands over to this member itself, which then leads the next term. Requires is_idle().
+    void begin_new_term();
     /// The leader appends nothing in this time.
     [[nodiscard]] bool is_handing_over() const { return step_ == Step::hand_over; }
     [[nodiscard]] std::int32_t announced_id() const { return is_handing_over() ? target_id_ : -1; }

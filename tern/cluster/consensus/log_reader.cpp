@@ -176,11 +176,7 @@ void LogReader::on_new_leadership_term(ConstBytes message) {
                                 to_string(core_.ctx.time_unit), to_string(unit)),
                     kGenericError, Severity::fatal);
     }
-    if (version_major(event.app_version) != version_major(core_.ctx.app_version)) {
-        throw Error(fmt::format("incompatible version: {:#x} log={:#x}", core_.ctx.app_version,
-                                event.app_version),
-                    kGenericError, Severity::fatal);
-    }
+    core_.versions.on_term_read(event.app_version);
     core_.events.on_replay(event, core_.is_electing());
     core_.set_term(rules::Term(event.leadership_term_id));
     if (on_new_term_) on_new_term_(event);

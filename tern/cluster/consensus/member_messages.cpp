@@ -156,10 +156,7 @@ void MemberMessages::on_leader_heartbeat(std::int32_t leader_id, rules::Term ter
 void MemberMessages::handle(const msg::NewLeadershipTerm& message) {
     auto* leader = find_member(core_.members, message.leader_member_id);
     if (leader == nullptr || leader->id == core_.ctx.member_id) return;
-    if (version_major(message.app_version) != version_major(core_.ctx.app_version)) {
-        throw fatal_error(fmt::format("incompatible version: {:#x} log={:#x}",
-                                      core_.ctx.app_version, message.app_version));
-    }
+    core_.versions.check_announced(message.app_version);
     const rules::Term term(message.leadership_term_id);
     core_.hear_leader(term);
     if (election_ != nullptr) return election_->on_new_leadership_term(*leader, message);

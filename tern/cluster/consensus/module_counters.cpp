@@ -55,6 +55,8 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {successor, kSuccessorTypeId, "Cluster leadership transfer target"},
         {voters, kVoterCountTypeId, "Cluster voter count"},
         {is_learner, kLearnerTypeId, "Cluster member is a learner"},
+        {service_version, kServiceVersionTypeId, "Cluster service version"},
+        {requested_version, kRequestedVersionTypeId, "Cluster requested service version"},
     }};
 }
 

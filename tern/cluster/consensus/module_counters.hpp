@@ -39,6 +39,8 @@ inline constexpr std::int32_t kRetentionTypeId = 296;
 inline constexpr std::int32_t kSuccessorTypeId = 297;
 inline constexpr std::int32_t kVoterCountTypeId = 298;
 inline constexpr std::int32_t kLearnerTypeId = 299;
+inline constexpr std::int32_t kServiceVersionTypeId = 288;
+inline constexpr std::int32_t kRequestedVersionTypeId = 289;
 
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
@@ -67,8 +69,10 @@ enum class ModuleCounter : std::uint8_t {
     successor,               ///< Tern's own: the member that an operator wants to lead, or -1
     voters,                  ///< Tern's own
     is_learner,              ///< Tern's own
+    service_version,         ///< Tern's own: the version in force, or -1
+    requested_version,       ///< Tern's own: the version that an operator wants, or -1
 };
-inline constexpr std::size_t kModuleCounterCount = 25;
+inline constexpr std::size_t kModuleCounterCount = 27;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

@@ -149,10 +149,7 @@ bool ModuleSnapshotReader::on_marker(ConstBytes message) {
 void ModuleSnapshotReader::on_begin(std::int32_t app_version, TimeUnit time_unit) {
     if (is_begun_) throw Error("already in snapshot");
     is_begun_ = true;
-    if (version_major(app_version) != version_major(own_.app_version)) {
-        throw fatal_error(fmt::format("incompatible version: {} snapshot={}",
-                                      version_text(own_.app_version), version_text(app_version)));
-    }
+    app_version_ = app_version;
     if (time_unit != own_.time_unit) {
         throw fatal_error(fmt::format("incompatible time unit: {} snapshot={}",
                                       to_string(own_.time_unit), to_string(time_unit)));

@@ -43,7 +43,7 @@ using SnapshotMessages = std::vector<std::vector<std::byte>>;
 
 class ModuleSnapshotReader {
   public:
-    /// `own` says what this module runs as; a snapshot of another major version or time unit is
+    /// `own` says what this module runs as; a snapshot with another time unit is
     /// refused. `parts` are empty, and outlive the reader.
     ModuleSnapshotReader(const SnapshotIdentity& own, ModuleSnapshotParts parts)
         : own_(own), parts_(parts) {}
@@ -55,6 +55,7 @@ class ModuleSnapshotReader {
     /// Of the BEGIN marker.
     [[nodiscard]] std::int64_t log_position() const noexcept { return log_position_; }
     [[nodiscard]] std::int64_t leadership_term_id() const noexcept { return leadership_term_id_; }
+    [[nodiscard]] std::int32_t app_version() const noexcept { return app_version_; }
 
   private:
     [[nodiscard]] bool on_marker(ConstBytes message);
@@ -69,6 +70,7 @@ class ModuleSnapshotReader {
 
     SnapshotIdentity own_;
     ModuleSnapshotParts parts_;
+    std::int32_t app_version_ = 0;
     bool is_begun_ = false;
     std::int64_t log_position_ = kNullPosition;
     std::int64_t leadership_term_id_ = -1;

@@ -204,6 +204,7 @@ void Recovery::await_recovery_counter() {
 
 void Recovery::load_snapshot() {
     if (!loader_->poll()) return;
+    snapshot_app_version_ = loader_->reader().app_version();
     loader_.reset();
     const auto& snapshot = plan_.snapshots.front();
     core_.timers->set_current_time(core_.cluster_time());
@@ -225,6 +226,7 @@ void Recovery::await_services() {
     recovery_counter_.close();
     if (!all_started) throw AgentTermination("failed to start clustered service(s)", false);
     check_services_are_there();
+    core_.versions.on_services_started(snapshot_app_version_);
     state_ = State::done;
 }
 

@@ -82,6 +82,7 @@ class Recovery {
     LogRecordingExtent extent_;
     client::AsyncResource<client::Counter> recovery_counter_;
     std::unique_ptr<SnapshotLoader> loader_;
+    std::optional<std::int32_t> snapshot_app_version_;
     std::vector<std::int64_t> service_client_ids_;
 };
 

@@ -142,6 +142,7 @@ void ReplicaState::advance_commit_position(rules::Position position) {
     uncommitted_timers_.sweep(committed);
     uncommitted_states_.sweep(committed);
     sessions.sweep(committed);
+    versions.on_committed(position);
 }
 
 bool ReplicaState::may_append() const noexcept {
@@ -173,6 +174,7 @@ void ReplicaState::restore_uncommitted() {
         if (state_ != ModuleState::closed) set_state(before);
     });
     sessions.prepare_for_new_leadership(committed);
+    versions.forget_uncommitted();
 }
 
 void ReplicaState::begin_snapshot(rules::Term term, rules::Position position, bool is_delegated) {

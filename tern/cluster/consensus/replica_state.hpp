@@ -34,6 +34,7 @@
 #include "tern/cluster/consensus/session_manager.hpp"
 #include "tern/cluster/consensus/timer_service.hpp"
 #include "tern/cluster/consensus/uncommitted_queue.hpp"
+#include "tern/cluster/consensus/version_state.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::cluster {
@@ -84,6 +85,7 @@ class ReplicaState {
     const std::unique_ptr<TimerService> timers;
     LogPublisher log_publisher;  ///< connected while this node leads
     SessionManager sessions;
+    VersionState versions{ctx.app_version, ctx.service_count};
 
     [[nodiscard]] std::size_t own_index() const { return own_index_; }
     [[nodiscard]] ClusterMember& own_member() { return members[own_index_]; }

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "tern/cluster/service/versions_notice.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/cluster_control_messages.hpp"
 
@@ -64,6 +65,13 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
             break;
         case ChangeRequest::kId:
             with.operator()<ChangeRequest>(on_change_request_);
+            break;
+        case VersionsNotice::kId:
+            with.operator()<VersionsNotice>([&](const auto& m) {
+                if (!core_.versions.declare(m.service_id, {m.oldest, m.newest})) {
+                    report_malformed(VersionsNotice::kId.id);
+                }
+            });
             break;
         case msg::ServiceAck::kId:
             with.operator()<msg::ServiceAck>([&](const auto& m) {

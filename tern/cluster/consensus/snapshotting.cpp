@@ -81,7 +81,7 @@ void Snapshotting::begin() {
          .term_base_log_position =
              core_.base_of(action.term).value_or(rules::Position(kNullPosition)).value(),
          .time_unit = core_.ctx.time_unit,
-         .app_version = core_.ctx.app_version},
+         .app_version = core_.versions.app_version()},
         {core_.sessions, *core_.timers, core_.trackers});
     taker_ = std::make_unique<SnapshotTaker>(
         *core_.aeron, *core_.archive, core_.platform.clock,

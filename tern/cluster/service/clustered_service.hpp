@@ -19,11 +19,13 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <span>
 #include <string_view>
 
 #include "tern/base/bytes.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/service_versions.hpp"
 
 namespace tern::client {
 class Aeron;
@@ -102,6 +104,10 @@ class Cluster {
         idle();
         return true;
     }
+
+    /// The version of the service's behaviour that applies to the current log entry, or that wrote
+    /// the snapshot being loaded. Before the first entry of a log it is kNoServiceVersion.
+    [[nodiscard]] virtual std::int32_t service_version() const { return 0; }
 };
 
 /// Sends a message to a client as a service should: waits for one that is slow, but neither for one
@@ -141,6 +147,14 @@ class ClusteredService {
         std::int32_t /*app_version*/) {}
     /// Every duty cycle and every idle; returns work done. Not deterministic: touch no state.
     virtual int do_background_work(std::int64_t /*now_ns*/) { return 0; }
+
+    /// The versions of its behaviour that this service implements (docs/service-versions.md). It is
+    /// called once, before on_start. A service that declares none implements version 0, or the
+    /// major number of its container's app_version.
+    [[nodiscard]] virtual std::optional<ServiceVersions> versions() const { return std::nullopt; }
+    /// Cluster::service_version() has been raised. This is called in log order, and may change the
+    /// state. It is not called for the version with which a log begins.
+    virtual void on_version_change(std::int32_t /*previous_version*/) {}
 };
 
 }  // namespace tern::cluster

@@ -16,6 +16,7 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/service/service_container_context.hpp"
+#include "tern/cluster/service/versions_notice.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/cluster_control_messages.hpp"
 
@@ -60,6 +61,10 @@ class ModuleLink {
     /// then consumed.
     int poll(ModuleRequests& requests);
 
+    /// They are sent before the next ack.
+    void queue_versions(ServiceVersions versions) {
+        versions_ = {context_.service_id, versions.oldest, versions.newest};
+    }
     void queue_ack(std::int64_t log_position, std::int64_t timestamp, std::int64_t relevant_id);
     /// True when none is waiting any more. Throws Error when the module cannot be told.
     [[nodiscard]] bool flush_acks();
@@ -88,6 +93,7 @@ class ModuleLink {
     ModuleRequests* polled_ = nullptr;
     client::FragmentAssembler<> assembler_{
         [this](ConstBytes message, const client::Header&) { on_message(message, *polled_); }};
+    std::optional<VersionsNotice> versions_;
     std::deque<wire::cluster::ServiceAck> acks_;
     std::int64_t next_ack_id_ = 0;
 };

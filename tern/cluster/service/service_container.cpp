@@ -264,7 +264,7 @@ int ServiceContainer::Impl::await_recovery_state() {
     cluster_time_ = recovery->timestamp;
     leadership_term_id_ = recovery->leadership_term_id;
     state_ = State::start_service;
-    if (recovery->leadership_term_id == kNullValue) return 1;
+    if (!declare_versions() || recovery->leadership_term_id == kNullValue) return 1;
     if (context_.service_id >= recovery->service_count) {
         start_error_ = fmt::format("invalid serviceId {} for count of {}", context_.service_id,
                                    recovery->service_count);
@@ -287,12 +287,27 @@ int ServiceContainer::Impl::await_recovery_state() {
     return 1;
 }
 
+bool ServiceContainer::Impl::declare_versions() {
+    const auto declared = context_.service->versions();
+    versions_ = declared.value_or(ServiceVersions::of(context_.app_version));
+    if (!versions_.is_valid()) {
+        fail_start(fmt::format(
+            "versions() returns {} to {}, but they must satisfy 0 <= oldest <= newest <= {}",
+            versions_.oldest, versions_.newest, kMaxServiceVersion));
+        return false;
+    }
+    if (declared) module_->queue_versions(versions_);
+    return true;
+}
+
 int ServiceContainer::Impl::load_snapshot() {
     const int work = loader_->do_work();
     if (loader_->is_ready()) {
-        if (version_major(loader_->app_version()) != version_major(context_.app_version)) {
-            fail_start(fmt::format("incompatible app version: {} snapshot={}", context_.app_version,
-                                   loader_->app_version()));
+        service_version_ = version_major(loader_->app_version());
+        if (!versions_.contains(service_version_)) {
+            fail_start(fmt::format("incompatible app version: {} snapshot={}: {}",
+                                   context_.app_version, loader_->app_version(),
+                                   versions_.describe_refusal(service_version_, "snapshot")));
             return work;
         }
         time_unit_ = loader_->time_unit();

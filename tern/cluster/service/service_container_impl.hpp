@@ -57,6 +57,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t offer(ConstBytes message) override;
     void idle(int work_count) override;
     bool wait_for(ClientSession& session) override;
+    [[nodiscard]] std::int32_t service_version() const override { return service_version_; }
 
     // SessionHost.
     void check_may_send() const override;
@@ -112,6 +113,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     [[nodiscard]] bool are_streams_open();
     int await_commit_position();
     int await_recovery_state();
+    [[nodiscard]] bool declare_versions();
     int load_snapshot();
     void start_service();
     void fail_start(const std::string& why);
@@ -236,6 +238,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t cluster_time_ = 0;
     std::int64_t leadership_term_id_ = kNullValue;
     TimeUnit time_unit_ = TimeUnit::milliseconds;
+    ServiceVersions versions_;
+    std::int32_t service_version_ = kNoServiceVersion;
 };
 
 }  // namespace tern::cluster

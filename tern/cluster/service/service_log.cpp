@@ -283,6 +283,7 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
             .leadership_term_id = action.leadership_term_id,
             .term_base_log_position = action.term_base_log_position,
             .time_unit = time_unit_,
+            .service_version = std::max(service_version_, versions_.oldest),
             .sessions = sessions_,
             .write_state = [this](client::ExclusivePublication& publication) {
                 context_.service->on_take_snapshot(publication);
@@ -293,9 +294,11 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
 
 void ServiceContainer::Impl::on_new_term(ConstBytes bytes) {
     const auto term = decode_logged<message::NewLeadershipTermEvent>(bytes);
-    if (version_major(term.app_version) != version_major(context_.app_version)) {
+    const std::int32_t version = version_major(term.app_version);
+    if (!versions_.contains(version)) {
         throw AgentTermination(
-            fmt::format("incompatible version: {} log={}", context_.app_version, term.app_version),
+            fmt::format("incompatible version: {} log={}: {}", context_.app_version,
+                        term.app_version, versions_.describe_refusal(version, "log")),
             false);
     }
     log_position_ = term.log_position;
@@ -303,6 +306,11 @@ void ServiceContainer::Impl::on_new_term(ConstBytes bytes) {
     leadership_term_id_ = term.leadership_term_id;
     if (term.time_unit != message::ClusterTimeUnit::null) {
         time_unit_ = static_cast<TimeUnit>(term.time_unit);
+    }
+    const std::int32_t previous = std::exchange(service_version_, version);
+    if (previous != kNoServiceVersion && previous != version) {
+        call_service({"on_version_change", "version", version},
+                     [&] { context_.service->on_version_change(previous); });
     }
     call_service({"on_new_leadership_term_event", "term", term.leadership_term_id}, [&] {
         context_.service->on_new_leadership_term_event(

@@ -180,7 +180,8 @@ bool ServiceSnapshotTaker::write_marker(std::int32_t mark) {
         .index = 0,
         .mark = static_cast<message::SnapshotMark>(mark),
         .time_unit = static_cast<message::ClusterTimeUnit>(spec_.time_unit),
-        .app_version = environment_.context.app_version,
+        .app_version =
+            with_service_version(environment_.context.app_version, spec_.service_version),
         .term_base_log_position = spec_.term_base_log_position};
     buffer_.resize(wire::encoded_length(marker));
     (void)wire::encode(Bytes(buffer_), marker);

@@ -39,6 +39,7 @@ class ServiceSnapshotTaker {
         std::int64_t leadership_term_id;
         std::int64_t term_base_log_position;  ///< as the action has it
         TimeUnit time_unit;
+        std::int32_t service_version;
         const SessionMap& sessions;
         /// Writes the service's state; may idle, may throw.
         std::function<void(client::ExclusivePublication&)> write_state;

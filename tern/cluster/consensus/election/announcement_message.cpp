@@ -39,7 +39,7 @@ wire::cluster::NewLeadershipTerm make_announcement(const ModuleCore& core, rules
             .timestamp = core.cluster_time(),
             .leader_member_id = core.ctx.member_id,
             .log_session_id = core.leader_log->publication()->session_id(),
-            .app_version = core.ctx.app_version,
+            .app_version = core.versions.app_version(),
             .is_startup = wire::BooleanType::no,  // Clients may have outlived a restart.
             .commit_position = positions.commit_position.value()};
 }

@@ -372,6 +372,7 @@ void Election::stand() {
 void Election::complete() {
     parts_.termination.cancel_unless_of(term());
     core_.elections.on_successor(-1, 0);
+    core_.versions.cancel_raise();
     core_.set_term(term());
     core_.sessions.set_leadership(term().value(), core_.leader_id(),
                                   encode_ingress_endpoints(core_.members));

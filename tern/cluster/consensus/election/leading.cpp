@@ -219,6 +219,11 @@ int Election::leader_ready() {
         return restart_if_outvoted() ? 1 : work;
     }
     if (log_.term < term()) write_row();
+    // After a long election, the members' answers about their versions are out of date.
+    if (core_.elections.successor_id(core_.now_ns()) != core_.ctx.member_id) {
+        core_.versions.cancel_raise();
+    }
+    const auto app_version = core_.versions.next_app_version();
     const auto appended = core_.log_publisher.append_new_leadership_term(
         {.leadership_term_id = term().value(),
          .timestamp = core_.cluster_time(),
@@ -226,8 +231,9 @@ int Election::leader_ready() {
          .leader_member_id = core_.ctx.member_id,
          .log_session_id = core_.leader_log->publication()->session_id(),
          .time_unit = to_wire(core_.ctx.time_unit),
-         .app_version = core_.ctx.app_version});
+         .app_version = app_version});
     if (!appended) return work;
+    core_.versions.on_term_appended(app_version, core_.published_position());
     complete_as_leader();
     return work + 1;
 }

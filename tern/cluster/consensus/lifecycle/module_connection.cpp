@@ -104,6 +104,8 @@ int ModuleConnection::await_resources() {
     core_.set_state(ModuleState::init);
     core_.set_role(Role::follower);
     core_.counters.set(ModuleCounter::successor, -1);
+    core_.counters.set(ModuleCounter::service_version, kNoServiceVersion);
+    core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
     core_.files.signal_ready();
     if (!core_.is_single_member() && core_.ctx.file_sync_level == 0) {
         core_.notify(

@@ -86,6 +86,8 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
                 .initial_term_id = reply.initial_term_id,
                 .term_buffer_length = reply.term_length,
                 .mtu_length = reply.mtu_length}};
+    const ServiceVersions versions{reply.oldest_version, reply.newest_version};
+    if (versions.is_valid()) status.versions = versions;
     for (const auto& entry : reply.snapshot) {
         if (std::cmp_greater(status.snapshot.size(), kMaxServiceCount)) return std::nullopt;
         status.snapshot.push_back({.recording_id = entry.recording_id,

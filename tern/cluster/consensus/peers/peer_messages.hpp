@@ -8,6 +8,7 @@
 
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/service_versions.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 
 namespace tern::cluster {
@@ -91,6 +92,8 @@ struct StatusReply {
     std::uint8_t standing = 0;
     std::uint8_t office = 0;
     std::uint8_t flags = 0;
+    std::int32_t oldest_version = kNoServiceVersion;  ///< that its services implement, once started
+    std::int32_t newest_version = kNoServiceVersion;
     wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -112,6 +115,8 @@ struct StatusReply {
         visit("standing", m.standing);
         visit("office", m.office);
         visit("flags", m.flags);
+        visit("oldestVersion", m.oldest_version);
+        visit("newestVersion", m.newest_version);
         visit.group("snapshot", m.snapshot);
     }
 };
@@ -136,6 +141,7 @@ struct PeerStatus {
     LogRecordingExtent log{};
     /// The consensus module's entry first, then each service's. Empty if there is none.
     std::vector<RecordingLogEntry> snapshot{};
+    std::optional<ServiceVersions> versions{};  ///< Empty until its services have started.
 
     [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };

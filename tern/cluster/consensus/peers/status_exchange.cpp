@@ -105,6 +105,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto digest = integrity_.own_digest();
     const auto flags = core_.standing.status_flags_for(query.nonce) |
                        (integrity_.has_damage() ? status_flags::kDamaged : 0);
+    const auto versions =
+        core_.versions.supported().value_or(ServiceVersions{kNoServiceVersion, kNoServiceVersion});
     core_.send(member,
                StatusReply{.query_nonce = query.nonce,
                            .query_sent_ns = query.sent_ns,
@@ -125,6 +127,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .standing = std::to_underlying(core_.standing.state().standing),
                            .office = std::to_underlying(own.office),
                            .flags = static_cast<std::uint8_t>(flags),
+                           .oldest_version = versions.oldest,
+                           .newest_version = versions.newest,
                            .snapshot = snapshot});
 }
 

@@ -1,0 +1,25 @@
+#pragma once
+// A service that declares its versions sends this to its consensus module, before it acknowledges
+// its start (CON-27).
+
+#include <cstdint>
+
+#include "tern/wire/cluster_control_messages.hpp"
+
+namespace tern::cluster {
+
+struct VersionsNotice {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30007};
+
+    std::int32_t service_id = -1;
+    std::int32_t oldest = 0;
+    std::int32_t newest = 0;
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("serviceId", m.service_id);
+        visit("oldest", m.oldest);
+        visit("newest", m.newest);
+    }
+};
+
+}  // namespace tern::cluster
