@@ -17,7 +17,7 @@ using namespace tern;
 namespace {
 
 class Visitors final : public cluster::StateMachine {
-    [[nodiscard]] std::optional<cluster::ServiceVersions> versions() const override {
+    [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override {
         return cluster::ServiceVersions{.oldest = 0, .newest = 1};
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {

@@ -23,7 +23,7 @@ class TracingService final : public cluster::StateMachine {
         : versions_(versions), trace_(std::move(trace)) {}
 
   private:
-    [[nodiscard]] std::optional<ServiceVersions> versions() const override { return versions_; }
+    [[nodiscard]] std::optional<ServiceVersions> implemented_versions() const override { return versions_; }
     void on_new_leadership_term_event(std::int64_t, std::int64_t, std::int64_t, std::int64_t,
                                       std::int32_t, std::int32_t, cluster::TimeUnit,
                                       std::int32_t) override {
@@ -33,7 +33,7 @@ class TracingService final : public cluster::StateMachine {
         *trace_ += std::to_string(cluster().service_version());
         cluster().schedule_timer(id, timestamp + 50);
     }
-    void on_version_change(std::int32_t previous) override {
+    void on_service_version_change(std::int32_t previous) override {
         *trace_ += fmt::format("<{}>", previous);
     }
     void on_message(cluster::ClientSession* /*sender*/, ConstBytes /*message*/) override {}

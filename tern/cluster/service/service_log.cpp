@@ -309,8 +309,8 @@ void ServiceContainer::Impl::on_new_term(ConstBytes bytes) {
     }
     const std::int32_t previous = std::exchange(service_version_, version);
     if (previous != kNoServiceVersion && previous != version) {
-        call_service({"on_version_change", "version", version},
-                     [&] { context_.service->on_version_change(previous); });
+        call_service({"on_service_version_change", "version", version},
+                     [&] { context_.service->on_service_version_change(previous); });
     }
     call_service({"on_new_leadership_term_event", "term", term.leadership_term_id}, [&] {
         context_.service->on_new_leadership_term_event(
