@@ -64,6 +64,7 @@ std::int64_t ExclusivePublication::available_window() const noexcept {
 }
 
 void ExclusivePublication::close() noexcept {
+    if (spec_.conductor == nullptr) return mark_closed();  // its log is in private memory
     spec_.conductor->close(*this, revoke_on_close_.load(std::memory_order_acquire));
 }
 
