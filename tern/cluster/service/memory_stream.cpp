@@ -48,7 +48,9 @@ class HeapLogStorage final : public platform::Storage {
     using Path = const std::string&;
     using Options = const platform::CreateOptions&;
     [[noreturn]] static void refuse() { throw Error("a stream in memory has no files"); }
-    std::unique_ptr<platform::Mapping> create_mapped(Path, std::int64_t, Options) override { refuse(); }
+    std::unique_ptr<platform::Mapping> create_mapped(Path, std::int64_t, Options) override {
+        refuse();
+    }
     std::unique_ptr<platform::File> open(Path, platform::Access) override { refuse(); }
     std::unique_ptr<platform::File> create(Path, Options) override { refuse(); }
     bool exists(Path) override { refuse(); }
@@ -66,7 +68,8 @@ class HeapLogStorage final : public platform::Storage {
     logbuffer::LogParameters parameters_;
 };
 
-std::shared_ptr<client::MappedLog> make_heap_log(std::int32_t term_length, std::int32_t mtu_length) {
+std::shared_ptr<client::MappedLog> make_heap_log(std::int32_t term_length,
+                                                 std::int32_t mtu_length) {
     logbuffer::check_term_length(term_length);
     HeapLogStorage storage({.type = logbuffer::LogType::exclusive_publication,
                             .stream_id = kServiceSnapshotStreamId,
@@ -106,7 +109,8 @@ client::Image::Spec MemoryStream::image_spec() {
 void MemoryStream::reclaim() {
     const logbuffer::LogBuffers& log = log_->buffers();
     while (reclaimed_position_ < image_.position()) {
-        const std::int32_t offset = logbuffer::term_offset_of(reclaimed_position_, log.term_length());
+        const std::int32_t offset =
+            logbuffer::term_offset_of(reclaimed_position_, log.term_length());
         const std::int64_t length = std::min<std::int64_t>(log.term_length() - offset,
                                                            image_.position() - reclaimed_position_);
         std::fill_n(log.term_at(reclaimed_position_).begin() + offset, length, std::byte{0});

@@ -112,8 +112,9 @@ class OfflineHost::Impl final : public Cluster {
         if (move_snapshot_ && move_snapshot_()) {
             fruitless_idles_ = 0;
         } else if (++fruitless_idles_ >= kMaxFruitlessIdles) {
-            throw Error("the service keeps calling Cluster::idle(), but nothing more can arrive: "
-                        "check that it reads no more from a snapshot than it wrote");
+            throw Error(
+                "the service keeps calling Cluster::idle(), but nothing more can arrive: "
+                "check that it reads no more from a snapshot than it wrote");
         }
     }
 
@@ -221,7 +222,9 @@ class OfflineHost::Impl final : public Cluster {
         std::int64_t id() const override { return details_.id; }
         std::int32_t response_stream_id() const override { return details_.response_stream_id; }
         std::string_view response_channel() const override { return details_.response_channel; }
-        ConstBytes encoded_principal() const override { return as_bytes(details_.encoded_principal); }
+        ConstBytes encoded_principal() const override {
+            return as_bytes(details_.encoded_principal);
+        }
         bool is_closing() const override { return is_closing_; }
         std::int64_t offer(ConstBytes bytes) override { return offer({&bytes, 1}); }
         std::int64_t offer(std::span<const ConstBytes> parts) override {

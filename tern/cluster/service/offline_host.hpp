@@ -84,7 +84,8 @@ class OfflineHost {
     /// Returns the next complete message, valid until the next call, or nullopt at the end.
     using MessageSource = std::function<std::optional<ConstBytes>()>;
 
-    explicit OfflineHost(std::shared_ptr<ClusteredService> service, OfflineHostOptions options = {});
+    explicit OfflineHost(std::shared_ptr<ClusteredService> service,
+                         OfflineHostOptions options = {});
     ~OfflineHost();  ///< does not call on_terminate
     OfflineHost(const OfflineHost&) = delete;
     OfflineHost& operator=(const OfflineHost&) = delete;
