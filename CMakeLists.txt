@@ -53,6 +53,27 @@ if(ZLIB_FOUND AND ISAL_FOUND)
     tern_room(cluster USES tern_cluster_service tern_archive WITHOUT ${cluster_client} ${cluster_service})
     tern_room(node    USES tern_cluster tern_driver)
 endif()
+
+# The test kit, and the part of the simulator that it needs. The simulator's stacks come from Boost. An
+# installed Tern names that library directly, so that find_package(Tern) does not look for Boost.
+set(sim_core harness/actor harness/fault_options harness/nemesis harness/node_layout harness/node_operator
+    harness/run actors/driver_actor actors/node_actor)
+list(TRANSFORM sim_core REPLACE ".+" "sim/\\0.cpp")
+if(PROJECT_IS_TOP_LEVEL)
+    find_package(Boost REQUIRED COMPONENTS context)
+else()
+    find_package(Boost QUIET COMPONENTS context)
+endif()
+if(TARGET Boost::context AND TARGET tern_node)
+    tern_part(platform_sim OF platform FILES sim/.*
+        USES tern_platform $<BUILD_INTERFACE:Boost::context> $<INSTALL_INTERFACE:boost_context>)
+    list(TRANSFORM sim_core PREPEND ${TERN_ROOT}/ OUTPUT_VARIABLE sim_core_sources)
+    tern_library(sim_core SOURCES ${sim_core_sources} USES tern_node tern_platform_sim)
+    tern_room(testing USES tern_sim_core)
+    tern_without_lto(tern_platform_sim)
+    tern_without_lto(tern_sim_core)
+    tern_without_lto(tern_testing)
+endif()
 if(NOT PROJECT_IS_TOP_LEVEL)
     return()  # another project builds the libraries along, and needs none of what follows
 endif()
@@ -61,7 +82,6 @@ find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
 find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
-find_package(Boost REQUIRED COMPONENTS context)  # stacks of the simulator's threads
 pkg_check_modules(XDP REQUIRED IMPORTED_TARGET libxdp libbpf)
 
 # Streams past the kernel, for the programs that run drivers.
@@ -90,9 +110,7 @@ tern_quick_to_build(tern_tools)
 
 # The simulator of the whole house: a harness for tests, and a subcommand. Tests of it can do without
 # the tools, whose command lines take long to compile.
-tern_part(platform_sim OF platform FILES sim/.* USES tern_platform Boost::context)
-tern_harness(sim USES tern_node tern_platform_sim WITHOUT sim/command/sim_command.cpp sim/model/.*)
-tern_without_lto(tern_platform_sim)
+tern_harness(sim USES tern_sim_core WITHOUT ${sim_core} sim/command/sim_command.cpp sim/model/.*)
 tern_without_lto(tern_sim)
 
 add_library(tern_main OBJECT apps/tern.cpp sim/command/sim_command.cpp)

@@ -28,6 +28,7 @@ LEFT_OF["client"] = set(_line)
 LEFT_OF["archive"] = set(_line) | {"client"}
 LEFT_OF["cluster"] = LEFT_OF["archive"] | {"archive"}
 LEFT_OF["node"] = LEFT_OF["cluster"] | {"cluster", "driver"}
+LEFT_OF["testing"] = LEFT_OF["node"] | {"node"}
 LEFT_OF["tools"] = LEFT_OF["node"] | {"node"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
@@ -109,7 +110,9 @@ def findings(path: pathlib.Path):
         include = INCLUDE.match(line)
         if include:
             target = include.group(1).split("/")
-            if target[0] != "tern":
+            if room == "testing" and target[0] == "sim":
+                pass  # the test kit is built on the simulator
+            elif target[0] != "tern":
                 yield f'{where}: arrow: include as "tern/<room>/<file>.hpp", not {include.group(1)}'
             elif target[1] != room and target[1] not in LEFT_OF[room] and not is_test:
                 yield f"{where}: arrow: {room} may not include {target[1]}"

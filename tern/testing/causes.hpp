@@ -1,0 +1,23 @@
+#pragma once
+// Guesses from the bytes why two replicas differ. A guess only chooses a report's wording; it never
+// decides whether a test fails.
+
+#include <string_view>
+
+#include "tern/testing/replica.hpp"
+
+namespace tern::testkit {
+
+inline constexpr std::string_view kUnrepeatableCause =
+    "The service uses something that is not in the log: a random number that is not seeded from "
+    "the log, a clock, an address, uninitialised memory, or a global or static variable.";
+
+inline constexpr std::string_view kExceptionCause =
+    "See the exception. A member would log it and continue, perhaps with a half-applied change. "
+    "Reply with an error instead of throwing.";
+
+/// Recognises reordered bytes and readings of this machine's clocks. Otherwise returns `fallback`.
+[[nodiscard]] std::string_view guess_cause(const Outcome& first, const Outcome& second,
+                                           std::string_view fallback);
+
+}  // namespace tern::testkit

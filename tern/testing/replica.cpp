@@ -1,0 +1,79 @@
+#include "tern/testing/replica.hpp"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+#include "tern/base/error.hpp"
+#include "tern/testing/descriptions.hpp"
+
+namespace tern::testkit {
+
+Outcome Replica::start(const cluster::OfflineSnapshot* snapshot) {
+    return observe(snapshot == nullptr ? "starting" : "loading a snapshot", [&] {
+        auto instance = options_.service();
+        if (instance && instance == service_) {
+            throw Error("the service factory must return a new instance each time");
+        }
+        service_ = std::move(instance);
+        host_.emplace(service_,
+                      cluster::OfflineHostOptions{
+                          .member_id = member_id_,
+                          .on_output = [this](const auto& output) { outputs_.push_back(output); },
+                          .snapshot_term_length = options_.snapshot_term_length});
+        snapshot == nullptr ? host_->start() : host_->start(*snapshot);
+    });
+}
+
+Outcome Replica::restart() {
+    const cluster::OfflineSnapshot saved = std::move(snapshot_);
+    return start(&saved);
+}
+
+Outcome Replica::apply(const LogEntry& entry) {
+    return observe("applying the entry", [&] { deliver(entry); });
+}
+
+Outcome Replica::change_role(cluster::Role role) {
+    return observe("running on_role_change", [&] { host_.value().change_role(role); });
+}
+
+Outcome Replica::do_background_work(std::int64_t now_ns) {
+    return observe("running do_background_work", [&] { host_.value().do_background_work(now_ns); });
+}
+
+void Replica::deliver(const LogEntry& entry) {
+    cluster::OfflineHost& host = host_.value();
+    switch (entry.kind) {
+        case LogEntry::Kind::session_open:
+            return host.open_session(entry.point, entry.session);
+        case LogEntry::Kind::session_close:
+            return host.close_session(entry.point, entry.id, entry.close_reason);
+        case LogEntry::Kind::command:
+        case LogEntry::Kind::offered_message:
+            return host.deliver_message(entry.point, entry.id, as_bytes(entry.message));
+        case LogEntry::Kind::timer:
+            return host.fire_timer(entry.point, entry.id);
+        case LogEntry::Kind::new_term:
+            return host.begin_term(entry.point, entry.term);
+    }
+}
+
+Outcome Replica::observe(std::string_view callback, FunctionRef<void()> step) {
+    Outcome outcome;
+    try {
+        step();
+        callback = "saving a snapshot";
+        snapshot_ = host_.value().take_snapshot();
+        if (options_.compare_snapshots) {
+            for (const std::string& part : snapshot_.messages) outcome.state += part;
+        }
+    } catch (const std::exception& error) {
+        outcome.error =
+            fmt::format("threw {} while {}", quote(error.what(), kMaxQuotedErrorLength), callback);
+    }
+    outcome.outputs = std::exchange(outputs_, {});
+    return outcome;
+}
+
+}  // namespace tern::testkit

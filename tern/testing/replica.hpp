@@ -1,0 +1,55 @@
+#pragma once
+// One instance of the service under test, observed: each step returns what the service sent and
+// what it would save afterwards. The service's exceptions become part of that outcome.
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tern/base/function_ref.hpp"
+#include "tern/testing/simulation.hpp"
+
+namespace tern::testkit {
+
+struct Outcome {
+    std::vector<cluster::ServiceOutput> outputs{};
+    std::string state{};  ///< the snapshot's bytes; empty if snapshots are not compared
+    std::string error{};  ///< which callback threw what; empty if none did
+    bool operator==(const Outcome&) const = default;
+};
+
+class Replica {
+  public:
+    /// `options` must outlive every step.
+    Replica(const SimulationOptions& options, std::int32_t member_id)
+        : options_(options), member_id_(member_id) {}
+    Replica(const Replica&) = delete;
+    Replica& operator=(const Replica&) = delete;
+
+    /// Replaces the instance with a new one. `snapshot` is null for a fresh start.
+    Outcome start(const cluster::OfflineSnapshot* snapshot);
+    /// Starts again from the snapshot of the last step.
+    Outcome restart();
+    Outcome apply(const LogEntry& entry);
+    Outcome change_role(cluster::Role role);
+    Outcome do_background_work(std::int64_t now_ns);
+
+    /// The snapshot after the last step.
+    [[nodiscard]] const cluster::OfflineSnapshot& snapshot() const noexcept { return snapshot_; }
+    [[nodiscard]] cluster::ClusteredService* service() const noexcept { return service_.get(); }
+
+  private:
+    Outcome observe(std::string_view callback, FunctionRef<void()> step);
+    void deliver(const LogEntry& entry);
+
+    const SimulationOptions& options_;
+    std::int32_t member_id_;
+    std::shared_ptr<cluster::ClusteredService> service_;
+    std::optional<cluster::OfflineHost> host_;
+    std::vector<cluster::ServiceOutput> outputs_;
+    cluster::OfflineSnapshot snapshot_;
+};
+
+}  // namespace tern::testkit

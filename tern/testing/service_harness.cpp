@@ -1,0 +1,149 @@
+#include "tern/testing/service_harness.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/base/error.hpp"
+
+namespace tern::testkit {
+
+namespace {
+/// Every event takes this much of the harness's imaginary log.
+constexpr std::int64_t kHarnessEntryLength = 96;
+}  // namespace
+
+ServiceHarness::ServiceHarness(ServiceFactory factory) : factory_(std::move(factory)) {
+    if (!factory_) throw Error("the service factory is empty");
+    start(nullptr);
+}
+
+void ServiceHarness::start(const Snapshot* snapshot) {
+    auto instance = factory_();
+    if (instance && instance == service_) {
+        throw Error("the service factory must return a new instance each time");
+    }
+    auto host = std::make_unique<cluster::OfflineHost>(
+        instance, cluster::OfflineHostOptions{
+                      .on_output = [this](const auto& output) { on_output(output); }});
+    if (snapshot == nullptr) {
+        host->start();
+    } else {
+        host->start(snapshot->service);
+        point_ = snapshot->service.point;
+        timers_ = snapshot->timers;
+    }
+    service_ = std::move(instance);
+    host_ = std::move(host);
+    requests_.clear();
+    host_->change_role(cluster::Role::leader);
+    const cluster::OfflineTerm term{.leadership_term_id = next_term_id_++,
+                                    .term_base_log_position = point_.position};
+    host_->begin_term(next_point(), term);
+    run_until(time());
+}
+
+std::int64_t ServiceHarness::connect(std::string_view principal) {
+    const std::int64_t client = next_session_id_++;
+    host_->open_session(next_point(), {.id = client, .encoded_principal = std::string(principal)});
+    run_until(time());
+    return client;
+}
+
+void ServiceHarness::disconnect(std::int64_t client, cluster::CloseReason reason) {
+    host_->close_session(next_point(), client, reason);
+    run_until(time());
+}
+
+bool ServiceHarness::is_connected(std::int64_t client) const {
+    return host_->cluster().session(client) != nullptr;
+}
+
+std::vector<std::string> ServiceHarness::send(std::int64_t client, std::string_view message) {
+    if (!is_connected(client)) throw Error(fmt::format("client {} is not connected", client));
+    host_->deliver_message(next_point(), client, as_bytes(message));
+    run_until(time());
+    return take_replies(client);
+}
+
+std::vector<std::string> ServiceHarness::take_replies(std::int64_t client) {
+    return std::exchange(replies_[client], {});
+}
+
+void ServiceHarness::advance(std::chrono::milliseconds duration) {
+    if (duration.count() < 0 || duration.count() > INT64_MAX - time()) {
+        throw Error(fmt::format("cluster time cannot advance by {} ms", duration.count()));
+    }
+    run_until(time() + duration.count());
+}
+
+ServiceHarness::Snapshot ServiceHarness::take_snapshot() {
+    run_until(time());
+    Snapshot snapshot{.service = host_->take_snapshot(), .timers = timers_};
+    snapshot.service.point = point_;
+    return snapshot;
+}
+
+void ServiceHarness::restart(const Snapshot& snapshot) {
+    for (const auto& session : snapshot.service.sessions) {
+        next_session_id_ = std::max(next_session_id_, session.id + 1);
+    }
+    start(&snapshot);
+}
+
+void ServiceHarness::on_output(const cluster::ServiceOutput& output) {
+    using enum cluster::ServiceOutput::Kind;
+    if (output.kind == reply) {
+        if (is_connected(output.id)) replies_[output.id].push_back(output.message);
+    } else if (output.kind == schedule_timer) {
+        timers_[output.id] = output.deadline;
+    } else if (output.kind == cancel_timer) {
+        timers_.erase(output.id);
+    } else {
+        requests_.push_back(output);
+    }
+}
+
+cluster::LogPoint ServiceHarness::next_point() {
+    point_.position += kHarnessEntryLength;
+    return point_;
+}
+
+void ServiceHarness::run_until(std::int64_t end_time) {
+    for (int events = 0; events <= kMaxEventsPerInstant; ++events) {
+        if (!requests_.empty()) {
+            const cluster::ServiceOutput request = std::move(requests_.front());
+            requests_.pop_front();
+            carry_out(request);
+            continue;
+        }
+        const auto timer =
+            std::ranges::min_element(timers_, {}, [](const auto& entry) { return entry.second; });
+        if (timer == timers_.end() || timer->second > end_time) {
+            point_.time = end_time;
+            return;
+        }
+        const auto [id, deadline] = *timer;
+        timers_.erase(timer);
+        if (deadline > point_.time) {
+            point_.time = deadline;
+            events = 0;
+        }
+        host_->fire_timer(next_point(), id);
+    }
+    throw Error(
+        fmt::format("the service caused more than {} events while no time passed: check "
+                    "for a message or a timer that always causes another",
+                    kMaxEventsPerInstant));
+}
+
+void ServiceHarness::carry_out(const cluster::ServiceOutput& request) {
+    if (request.kind == cluster::ServiceOutput::Kind::offer) {
+        host_->deliver_message(next_point(), kNullValue, as_bytes(request.message));
+    } else if (is_connected(request.id)) {
+        host_->close_session(next_point(), request.id, cluster::CloseReason::service_action);
+    }
+}
+
+}  // namespace tern::testkit
