@@ -154,6 +154,7 @@ endforeach()
 target_compile_definitions(consensus_model_of_five PRIVATE TERN_MODEL_OF_FIVE)
 
 tern_examples(USES tern_node)
+target_link_libraries(example_ledger_test PRIVATE tern_testing)
 
 # A program for every decoder, any bytes into it.
 tern_fuzz_target(channel_uri      USES tern_wire)

@@ -202,7 +202,7 @@ def install(tier: Tier) -> None:
 
 def sim(tier: Tier) -> None:
     models = ["consensus_model", "consensus_model_of_five", "membership_model"]
-    tier.build("debug", "sim_tests", *models)
+    tier.build("debug", "sim_tests", "example_ledger_test", *models)
     chosen = WITHOUT_SANITIZER if "sanitizers" in tier.later else "*"  # none runs twice
     transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
     of_five = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/five/*.txt"))
@@ -214,6 +214,7 @@ def sim(tier: Tier) -> None:
         tier.step_beside(
             "transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts
         ),
+        tier.step_beside("ledger example", "build/debug/bin/example_ledger_test"),
         tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
         tier.step_beside("membership model", "build/debug/bin/membership_model"),
     ):
