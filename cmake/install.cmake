@@ -21,8 +21,9 @@ if(TERN_LTO AND NOT TERN_LTO_AND_PLAIN)
 endif()
 
 set(libraries base platform memory wire logbuffer client archive_client cluster_client cluster_service
-    driver archive cluster node)
+    driver archive cluster node platform_sim sim_core testing)
 list(TRANSFORM libraries PREPEND tern_)
+add_dependencies(tern tern_testing)  # building the program builds everything that is installed
 install(TARGETS ${libraries} EXPORT Tern ARCHIVE COMPONENT development)
 if(TERN_LTO)
     install(CODE "
@@ -50,11 +51,12 @@ endforeach()
 set(package_config_dir ${CMAKE_INSTALL_LIBDIR}/pkgconfig)
 file(RELATIVE_PATH to_prefix /${package_config_dir} /)
 
-# tern_pkg_config(NAME DESCRIPTION text LIBRARIES libs... REQUIRES packages...): tern-NAME.pc. A library
-# stands before those that it uses.
+# tern_pkg_config(NAME DESCRIPTION text LIBRARIES libs... REQUIRES packages... [FLAGS flags]): tern-NAME.pc.
+# A library stands before those that it uses. FLAGS links a dependency that has no pkg-config file.
 function(tern_pkg_config name)
-    cmake_parse_arguments(PACKAGE "" "DESCRIPTION" "LIBRARIES;REQUIRES" ${ARGN})
+    cmake_parse_arguments(PACKAGE "" "DESCRIPTION" "LIBRARIES;REQUIRES;FLAGS" ${ARGN})
     list(TRANSFORM PACKAGE_LIBRARIES PREPEND -ltern_)
+    list(APPEND PACKAGE_LIBRARIES ${PACKAGE_FLAGS})
     list(JOIN PACKAGE_LIBRARIES " " libraries)
     list(JOIN PACKAGE_REQUIRES " " requires)
     set(file ${PROJECT_BINARY_DIR}/package/tern-${name}.pc)
@@ -93,6 +95,11 @@ tern_pkg_config(node
     DESCRIPTION "Aeron media driver, archive and cluster node, embedded"
     LIBRARIES node cluster archive driver
     REQUIRES tern-cluster-service zlib libisal)
+tern_pkg_config(testing
+    DESCRIPTION "Test kit for clustered services, with a simulated cluster"
+    LIBRARIES testing sim_core platform_sim
+    FLAGS -lboost_context
+    REQUIRES tern-node)
 
 # tern_service(NAME DESCRIPTION text COMMAND command... [AFTER unit]): a unit of systemd, in the package.
 # Once enabled, it stops and starts with the unit AFTER.
@@ -147,7 +154,7 @@ set(CPACK_COMPONENT_GROUP_PROGRAM_DESCRIPTION
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libtern-dev)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_DEPENDS libfmt-dev)
-set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "pkg-config, libisal-dev, zlib1g-dev")
+set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_RECOMMENDS "pkg-config, libboost-context-dev, libisal-dev, zlib1g-dev")
 set(CPACK_COMPONENT_DEVELOPMENT_DESCRIPTION
     "Aeron client, archive client, clustered services and nodes for C++\nStatic libraries, headers, and files for CMake and pkg-config.")
 include(CPack)

@@ -5,7 +5,8 @@ Steps:
   headers  each public header compiles by itself, where only public ones are installed
   package  programs are built with find_package and pkg-config against the Debian packages, and run;
            so are the programs of the README and of docs/publish-subscribe.md, and the README's
-           service also meets a client that reads nothing
+           service also meets a client that reads nothing; the test of docs/testing.md is built
+           with Tern::testing and with pkg-config, and passes
   source   the same programs, where FetchContent brings the sources and builds what they need
 
 How they are built is read from the section "Link against it" of docs/api.md. The programs are
@@ -66,7 +67,13 @@ def write_project(directory: pathlib.Path, *, fetched: bool) -> None:
     project, fetching = documented("cmake")
     if fetched:
         project = project.replace("find_package(Tern REQUIRED)\n", fetching)
-    (directory / "CMakeLists.txt").write_text(project)
+    guide = (ROOT / "docs" / "testing.md").read_text()
+    (test_target,) = re.findall(r"```cmake\n(.*?)```", guide, re.DOTALL)
+    (test_source,) = re.findall(r"```cpp\n(.*?)```", guide, re.DOTALL)
+    if fetched:  # The kit needs a whole node, which takes minutes to compile: only configure it.
+        test_target += "set_target_properties(visitors_test PROPERTIES EXCLUDE_FROM_ALL ON)\n"
+    (directory / "CMakeLists.txt").write_text(project + test_target)
+    (directory / "visitors_test.cpp").write_text(test_source)
     for name in FIRST_EXAMPLES:
         file = f"examples/{name}.cpp"
         source = run_quietly("git", "show", f"{FIRST_RELEASE}:{file}")
@@ -252,13 +259,17 @@ def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:
     prefix = scratch / "root" / "usr"
     project = scratch / "project"
     write_project(project, fetched=False)
-    programs = build_project(project, f"-DCMAKE_PREFIX_PATH={prefix}")
+    without_boost = "-DCMAKE_DISABLE_FIND_PACKAGE_Boost=ON"  # the package must not look for it
+    programs = build_project(project, f"-DCMAKE_PREFIX_PATH={prefix}", without_boost)
+    run(programs / "visitors_test")
     run_programs(prefix / "bin" / "tern", programs, scratch)
 
     os.environ["PKG_CONFIG_PATH"] = str(next(prefix.rglob("pkgconfig")))
     for line in documented("sh"):
         run("sh", "-ec", line, cwd=project)
     assert run(project / "embedded_driver", str(scratch / "embedded"), "hello") == "hello\n"
+    build_as_documented("testing.md", project)
+    run(project / "visitors_test", "--gtest_filter=*Restart*")
     serve_as_the_readme(prefix / "bin" / "tern", scratch / "readme")
     publish_as_the_guide(prefix / "bin" / "tern", scratch / "guide")
 
