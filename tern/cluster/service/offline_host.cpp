@@ -130,7 +130,7 @@ class OfflineHost::Impl final : public Cluster {
         if (is_started_) throw Error("the service has already been started");
         point_ = snapshot.point;
         time_unit_ = snapshot.time_unit;
-        for (const OfflineSession& open : snapshot.sessions) add_session(open);
+        for (const OfflineSession& open : snapshot.sessions) add_session(OfflineSession(open));
         MemoryStream stream(options_.snapshot_term_length, options_.snapshot_mtu_length);
         std::optional<ConstBytes> pending = next();
         std::int64_t read_position = 0;
@@ -154,9 +154,11 @@ class OfflineHost::Impl final : public Cluster {
         ClusteredService& service = enter(point_);
         OfflineSnapshot snapshot{.point = point_, .time_unit = time_unit_};
         for (const auto& [id, open] : sessions_) snapshot.sessions.push_back(open.details());
-        // The stream is reused, unless a failed snapshot has left part of itself in it.
+        // The stream is reused only after a success, and only while the end of its term is far
+        // away: a small snapshot never has to retry an offer in a container either.
         std::unique_ptr<MemoryStream> stream = std::move(spare_stream_);
-        if (!stream || stream->publication().is_closed()) {
+        if (!stream || stream->publication().is_closed() ||
+            stream->publication().position() > options_.snapshot_term_length / 4) {
             stream = std::make_unique<MemoryStream>(options_.snapshot_term_length,
                                                     options_.snapshot_mtu_length);
         }
@@ -191,7 +193,7 @@ class OfflineHost::Impl final : public Cluster {
         return action(enter(point_));
     }
 
-    ClientSession& add_session(OfflineSession details) {
+    ClientSession& add_session(OfflineSession&& details) {
         const std::int64_t id = details.id;
         const auto [entry, is_new] = sessions_.try_emplace(id, *this, std::move(details));
         if (!is_new) throw Error(fmt::format("session {} is already open", id));

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "tern/base/error.hpp"
+#include "tern/client/exclusive_publication.hpp"
 #include "tern/client/header.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 #include "tern/wire/cluster_snapshot_messages.hpp"
@@ -149,6 +150,22 @@ TEST(OfflineHost, GivesAMessageAHeaderWithItsPosition) {
     host.start();
     host.deliver_message({10'000'000'032, 0}, -1, {});
     EXPECT_EQ(service->position, 10'000'000'032);
+}
+
+/// Offers its small state once, as works on the new publication that a container provides.
+class SingleOffer final : public ClusteredService {
+    void on_start(Cluster&, client::Image*) override {}
+    void on_session_message(ClientSession*, std::int64_t, ConstBytes,
+                            const client::Header&) override {}
+    void on_take_snapshot(client::ExclusivePublication& snapshot) override {
+        snapshot.offer("state");
+    }
+};
+
+TEST(OfflineHost, NeverMakesASmallSnapshotRetry) {
+    OfflineHost host(std::make_shared<SingleOffer>(), {.snapshot_term_length = 64 * 1024});
+    host.start();
+    for (int i = 0; i < 2000; ++i) ASSERT_EQ(host.take_snapshot().messages.size(), 1) << i;
 }
 
 }  // namespace
