@@ -2,6 +2,7 @@
 
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/console_pages.hpp"
+#include "tern/tools/log_command.hpp"
 #include "tern/tools/manual.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/program.hpp"
@@ -36,6 +37,7 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_counter_command(tern);
         add_metrics_command(tern);
         add_console_command(tern);
+        add_log_command(tern);
         add_cluster_tool_command(tern);
         add_archive_tool_commands(tern);
         add_bench_command(tern);

@@ -1,0 +1,91 @@
+#include "tern/cluster/log/log_entry.hpp"
+
+#include <utility>
+
+#include "tern/cluster/consensus/delegation_flags.hpp"
+#include "tern/cluster/consensus/pending_service_message_tracker.hpp"
+#include "tern/cluster/session_message.hpp"
+#include "tern/wire/cluster_log_messages.hpp"
+
+namespace tern::cluster {
+namespace {
+
+template <typename Event>
+LogEntry log_entry_of(LogEntryType type, const Event& event,
+                      std::vector<LogEntry::Detail> details) {
+    LogEntry entry{.type = type,
+                   .term = event.leadership_term_id,
+                   .timestamp = event.timestamp,
+                   .details = std::move(details)};
+    if constexpr (requires { event.cluster_session_id; }) entry.session = event.cluster_session_id;
+    return entry;
+}
+
+LogEntry message_entry(ConstBytes bytes) {
+    const auto header = session_header_of(bytes);
+    LogEntry entry = log_entry_of(LogEntryType::message, header, {});
+    entry.payload = bytes.subspan(kSessionHeaderLength);
+    if (header.cluster_session_id < 0) {
+        entry.type = LogEntryType::service_message;
+        entry.session.reset();
+        entry.details.push_back(
+            {"service", PendingServiceMessageTracker::service_id_of(header.cluster_session_id)});
+    }
+    return entry;
+}
+
+LogEntry action_entry(const wire::cluster::ClusterActionRequest& action) {
+    LogEntry entry = log_entry_of(LogEntryType::action, action,
+                                  {{"action", std::string(to_string(action.action))}});
+    if (is_delegation(action.flags)) entry.details.push_back({"member", taker_of(action.flags)});
+    return entry;
+}
+
+}  // namespace
+
+std::string_view to_string(LogEntryType type) noexcept {
+    switch (type) {
+        case LogEntryType::message:
+            return "message";
+        case LogEntryType::service_message:
+            return "service-message";
+        case LogEntryType::timer:
+            return "timer";
+        case LogEntryType::session_open:
+            return "session-open";
+        case LogEntryType::session_close:
+            return "session-close";
+        case LogEntryType::action:
+            return "action";
+        case LogEntryType::new_term:
+            return "new-term";
+        case LogEntryType::unknown:
+            break;
+    }
+    return "unknown";
+}
+
+LogEntry decode_log_entry(ConstBytes bytes) {
+    namespace events = wire::cluster;
+    if (is_session_message(bytes)) return message_entry(bytes);
+    if (const auto timer = wire::decode<events::TimerEvent>(bytes)) {
+        return log_entry_of(LogEntryType::timer, *timer, {{"timer", timer->correlation_id}});
+    }
+    if (const auto open = wire::decode<events::SessionOpenEvent>(bytes)) {
+        return log_entry_of(LogEntryType::session_open, *open,
+                            {{"channel", std::string(open->response_channel)}});
+    }
+    if (const auto close = wire::decode<events::SessionCloseEvent>(bytes)) {
+        return log_entry_of(LogEntryType::session_close, *close,
+                            {{"reason", std::string(to_string(close->close_reason))}});
+    }
+    if (const auto action = wire::decode<events::ClusterActionRequest>(bytes)) {
+        return action_entry(*action);
+    }
+    if (const auto term = wire::decode<events::NewLeadershipTermEvent>(bytes)) {
+        return log_entry_of(LogEntryType::new_term, *term, {{"leader", term->leader_member_id}});
+    }
+    return {.payload = bytes};
+}
+
+}  // namespace tern::cluster

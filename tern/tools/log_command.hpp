@@ -1,0 +1,10 @@
+#pragma once
+// `tern log`: prints the entries of a member's log.
+
+namespace tern::tools {
+
+class Command;
+
+void add_log_command(Command& tern);
+
+}  // namespace tern::tools
