@@ -154,6 +154,7 @@ tern_fuzz_target(log_buffer       USES tern_logbuffer)
 tern_fuzz_target(catalog          USES tern_archive)
 tern_fuzz_target(checksum_table   USES tern_archive)
 tern_fuzz_target(recording_log    USES tern_cluster)
+tern_fuzz_target(stored_log       USES tern_cluster)
 tern_fuzz_target(member_status    USES tern_cluster)
 tern_fuzz_target(member_file      USES tern_node)
 
