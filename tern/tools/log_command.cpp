@@ -141,8 +141,9 @@ class LogPrinter {
             complain("no entries match; the log reaches from position {} to {}", log.start(),
                      log.end());
         } else if (selection_.from < log.start() && !selection_.last) {
-            complain("the log starts after position {}; a snapshot has replaced the earlier entries",
-                     log.start());
+            complain(
+                "the log starts after position {}; a snapshot has replaced the earlier entries",
+                log.start());
         }
         if (has_unconfirmed_ && !options_.json) {
             complain("entries marked ? are not known to be committed, because {}",
@@ -152,9 +153,11 @@ class LogPrinter {
         }
         const auto& recording = log.recording();
         if (recording && recording->has_partial_frame && selection_.to > log.end()) {
-            warn("{}: the frame at position {} is incomplete or damaged, so the log ends there. That "
-                 "is normal if the member is writing it, or crashed while it did",
-                 recording->segment_path(log.end()), log.end());
+            warn(
+                "{}: the frame at position {} is incomplete or damaged, so the log ends there. "
+                "That "
+                "is normal if the member is writing it, or crashed while it did",
+                recording->segment_path(log.end()), log.end());
         }
     }
 
@@ -256,9 +259,9 @@ void add_log_command(Command& tern) {
         .value_name("N");
     command.add_flag("-f,--follow", options->follow, "Wait for new entries, until interrupted");
     command.add_flag("--json", options->json, "Print one JSON object per entry");
-    command.add_flag("--full", options->full,
-                     fmt::format("Print whole payloads, not just the first {} bytes",
-                                 kShownPayloadLength));
+    command.add_flag(
+        "--full", options->full,
+        fmt::format("Print whole payloads, not just the first {} bytes", kShownPayloadLength));
     command.footer(std::string(kLogHelp));
     command.run([options] { print_log(*options); });
 }

@@ -90,7 +90,8 @@ std::string log_line_json(const LogLine& line) {
     json["position"] = line.position;
     json["known_committed"] = line.is_committed;
     json["term"] = number(entry.term);
-    json["time"] = entry.timestamp ? Json(log_entry_time(*entry.timestamp, line.time_unit)) : Json();
+    json["time"] =
+        entry.timestamp ? Json(log_entry_time(*entry.timestamp, line.time_unit)) : Json();
     json["timestamp"] = number(entry.timestamp);
     json["session"] = number(entry.session);
     json["type"] = to_string(entry.type);

@@ -37,9 +37,10 @@ MemberDirectories find_member_directories(platform::Storage& storage, const std:
                                         {directory, join_path(directory, kClusterSubdirectory),
                                          join_path(directory, "aeron-cluster")});
     if (!cluster) {
-        throw Error(fmt::format("{} is neither a member's data directory nor its cluster "
-                                "directory: it has no {}",
-                                directory, kRecordingLogFileName));
+        throw Error(
+            fmt::format("{} is neither a member's data directory nor its cluster "
+                        "directory: it has no {}",
+                        directory, kRecordingLogFileName));
     }
     std::vector<std::string> candidates{archive};
     if (archive.empty()) {
@@ -52,9 +53,10 @@ MemberDirectories find_member_directories(platform::Storage& storage, const std:
     }
     const auto found = directory_with(storage, archive::kCatalogFileName, candidates);
     if (!found) {
-        throw Error(fmt::format("there is no {} in {}. Name the member's aeron.archive.dir with "
-                                "--archive DIR",
-                                archive::kCatalogFileName, candidates.front()));
+        throw Error(
+            fmt::format("there is no {} in {}. Name the member's aeron.archive.dir with "
+                        "--archive DIR",
+                        archive::kCatalogFileName, candidates.front()));
     }
     return {*cluster, *found};
 }
@@ -107,10 +109,10 @@ void StoredLog::adopt(const CommittedLog& stored) {
         recording_->has_partial_frame = false;
         return;
     }
-    warnings_.push_back(
-        fmt::format("the log ends at position {}, although it was committed up to {}. Either it was "
-                    "copied while the member was running, or its end has been lost",
-                    recording_->end, committed_));
+    warnings_.push_back(fmt::format(
+        "the log ends at position {}, although it was committed up to {}. Either it was "
+        "copied while the member was running, or its end has been lost",
+        recording_->end, committed_));
 }
 
 std::vector<RecordingLogEntry> StoredLog::snapshots(std::int32_t service_id) const {
@@ -157,7 +159,8 @@ TimeUnit StoredLog::time_unit() const {
 
 StoredLogReader::StoredLogReader(StoredLog log, std::int64_t from)
     : log_(std::move(log)), from_(from) {
-    if (const auto& recording = log_.recording()) messages_.emplace(log_.storage(), *recording, from);
+    if (const auto& recording = log_.recording())
+        messages_.emplace(log_.storage(), *recording, from);
 }
 
 StoredLogReader::LastEntry StoredLogReader::identify(const StoredMessage& entry) {
@@ -176,8 +179,9 @@ std::optional<StoredMessage> StoredLogReader::next(std::int64_t limit) {
         const StoredLog later = log_.reopened();
         check_continuity(later);
         if (later.end() < log_.end()) {
-            throw LogChanged(fmt::format(
-                "the member truncated its log at position {} while it was being read", later.end()));
+            throw LogChanged(
+                fmt::format("the member truncated its log at position {} while it was being read",
+                            later.end()));
         }
         throw;
     }

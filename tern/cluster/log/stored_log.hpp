@@ -85,8 +85,8 @@ class StoredLogReader {
     /// Returns nothing at the end of the log as last seen, and instead of an entry whose position
     /// is after `limit`. Throws DamagedRecording or LogChanged.
     [[nodiscard]] std::optional<StoredMessage> next(std::int64_t limit = INT64_MAX);
-    /// Continues in a later state of the log. Throws LogChanged if that would leave a gap, or if the
-    /// last entry that was returned is no longer in the log.
+    /// Continues in a later state of the log. Throws LogChanged if that would leave a gap, or if
+    /// the last entry that was returned is no longer in the log.
     void update(StoredLog log);
     [[nodiscard]] const StoredLog& log() const noexcept { return log_; }
 

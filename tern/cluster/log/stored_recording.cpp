@@ -152,8 +152,8 @@ void StoredMessageReader::update(StoredRecording recording) {
 void StoredMessageReader::seek() {
     const std::int64_t target = std::min(from_, recording_.end);
     if (target <= position_) return;
-    position_ = std::max(position_,
-                         target - 1 - recording_.summary.geometry().term_offset(target - 1));
+    position_ =
+        std::max(position_, target - 1 - recording_.summary.geometry().term_offset(target - 1));
     archive::SegmentFrames& frames = segment(position_);
     for (std::int64_t at = position_; at < target;) {
         const wire::DataHeader header = frames.header(at);
@@ -224,8 +224,8 @@ StoredMessageReader::Frame StoredMessageReader::read_frame(std::int64_t position
     if (header.type == wire::kPadFrameType) return {header, {}};
     const auto payload = frames.payload(position, header, archive::FrameChecksum::none);
     if (!payload || position + header.frame_length > recording_.end) fail(position, "is cut short");
-    return {header,
-            payload->first(static_cast<std::size_t>(header.frame_length - wire::kDataHeaderLength))};
+    return {header, payload->first(
+                        static_cast<std::size_t>(header.frame_length - wire::kDataHeaderLength))};
 }
 
 archive::SegmentFrames& StoredMessageReader::segment(std::int64_t position) {

@@ -28,7 +28,8 @@ class DamagedRecording : public Error {
 struct StoredRecording {
     std::string archive_directory;
     archive::RecordingSummary summary;
-    std::int32_t stamp = 0;  ///< changes when the recording is extended, stopped, truncated or purged
+    std::int32_t stamp =
+        0;  ///< changes when the recording is extended, stopped, truncated or purged
     archive::ChecksumRanges checksums;
     std::int64_t end = 0;  ///< the position after the last complete frame
     /// The bytes at `end` are not a complete frame. It is being written, torn, or damaged.

@@ -18,8 +18,8 @@ std::int64_t parse_typed_number(std::string_view option, std::string_view text) 
     bool is_valid = true;
     std::string digits;
     for (std::size_t i = 0; i < text.size(); ++i) {
-        if (is_grouped && i > 0 && (text.size() - i) % 4 == 0) {
-            is_valid = is_valid && text[i] == ',';
+        if (is_grouped && (text.size() - i) % 4 == 0) {
+            is_valid = is_valid && i > 0 && text[i] == ',';
         } else {
             is_valid = is_valid && text[i] >= '0' && text[i] <= '9';
             digits += text[i];
@@ -29,7 +29,8 @@ std::int64_t parse_typed_number(std::string_view option, std::string_view text) 
     const auto result = std::from_chars(digits.data(), digits.data() + digits.size(), number);
     if (is_valid && result.ec == std::errc{}) return number;
     std::string shown(text);
-    std::ranges::replace_if(shown, [](char c) { return c < ' ' || c > '~'; }, '?');
+    std::ranges::replace_if(
+        shown, [](char c) { return c < ' ' || c > '~'; }, '?');
     throw ConfigurationError(fmt::format(
         "{} needs a whole number from 0 to 2^63 - 1, such as 4096, but got \"{}\"", option, shown));
 }
