@@ -7,15 +7,18 @@
 #include <cstdio>
 #include <map>
 #include <mutex>
-#include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tern/base/timestamp.hpp"
+#include "tern/cluster/log/typed_number.hpp"
+#include "tern/cluster/service/run_service.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/node_loop.hpp"
 #include "tern/node/own_hosts.hpp"
+#include "tern/node/service_replay.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/platform/posix/service_manager.hpp"
 
@@ -34,6 +37,23 @@ constexpr std::string_view kMemberUsage =
     "  --id N           This member's position in the list, from 0; default: this machine's entry\n"
     "  -Dname=value     Set one property; may be repeated\n"
     "  FILE             Read a property file\n";
+
+constexpr std::string_view kServiceUsage =
+    "Runs a service beside a `tern node` that was started without --service.\n\n"
+    "Options:\n"
+    "  --data DIR       The node's data directory\n"
+    "  -Dname=value     Set one property; may be repeated\n"
+    "  FILE             Read a property file\n";
+
+constexpr std::string_view kReplayUsage =
+    "Options for replaying a member's log on one thread, which changes no file:\n"
+    "  --replay DIR     The member's data directory or cluster directory, or a copy of it\n"
+    "  --until POSITION The last entry to apply; default: the last one in the log\n"
+    "  --from-start     Ignore snapshots; default: load the latest one before that entry\n"
+    "  --archive DIR    The archive directory; default: the one beside the cluster directory\n\n"
+    "Example: stop in a debugger just before the entry at position 4096 is applied.\n"
+    "  gdb -ex 'break tern_replay_break' -ex run --args PROGRAM --replay DIR --until 4096\n\n"
+    "Exit codes of a replay: 0 success, 1 failure, 2 usage error, 3 the service threw.\n";
 
 /// Writes lines in the format of `tern node`. Thread safety: any thread.
 class MemberOutput {
@@ -153,22 +173,49 @@ void run_member_with(const ServiceFactory& make_service, Properties properties,
              {platform.clock, network, platform.storage, platform.random, platform.system}, stop);
 }
 
-}  // namespace
+ReplayOptions read_replay_options(int argc, const char* const* argv,
+                                  const platform::Platform& platform) {
+    std::vector<const char*> arguments(argv, argv + argc);
+    const bool from_start =
+        std::erase_if(arguments, [](std::string_view word) { return word == "--from-start"; }) > 0;
+    constexpr std::array kFlags{cluster::SettingFlag{"--replay", "tern.replay.dir"},
+                                cluster::SettingFlag{"--until", "tern.replay.until"},
+                                cluster::SettingFlag{"--archive", "tern.replay.archive.dir"}};
+    const Properties properties = cluster::read_program_arguments(
+        static_cast<int>(arguments.size()), arguments.data(), kFlags, platform);
+    ReplayOptions options{
+        .directory = properties.get("tern.replay.dir", ""),
+        .archive_directory = properties.get("tern.replay.archive.dir", ""),
+        .from_start = from_start,
+        .service_id = cluster::ServiceContainerContext::from_properties(properties).service_id};
+    if (const auto until = properties.find("tern.replay.until")) {
+        options.until = cluster::parse_typed_number("--until", *until);
+    }
+    return options;
+}
 
-int run_member(const ServiceFactory& make_service, int argc, const char* const* argv) {
-    const std::span arguments(argv, static_cast<std::size_t>(argc));
-    const auto is_help = [](std::string_view word) { return word == "--help" || word == "-h"; };
-    if (std::ranges::any_of(arguments, is_help)) {
-        fmt::print("{}", kMemberUsage);
+/// Handles what both kinds of program have in common, and leaves the rest to `run`.
+int run_or_replay(const ServiceFactory& make_service, int argc, const char* const* argv,
+                  std::string_view usage,
+                  const std::function<int(const platform::Platform&, MemberOutput&)>& run) {
+    const auto has = [&](std::string_view flag) {
+        return cluster::has_program_flag(argc, argv, flag);
+    };
+    if (has("--help") || has("-h")) {
+        fmt::print("{}\n{}", usage, kReplayUsage);
         return 0;
     }
     const platform::Platform platform = platform::posix::make_platform();
     MemberOutput output(platform.clock);
     try {
-        run_member_with(make_service,
-                        cluster::read_program_arguments(argc, argv, kMemberFlags, platform),
-                        platform, output);
-        return 0;
+        if (has("--replay")) {
+            const ReplayOptions options = read_replay_options(argc, argv, platform);
+            return replay_service(make_service(), options, platform);
+        }
+        if (has("--until") || has("--from-start")) {
+            throw ConfigurationError("--until and --from-start need --replay DIR");
+        }
+        return run(platform, output);
     } catch (const ConfigurationError& error) {
         output.fail(error.what());
         return 2;
@@ -176,6 +223,26 @@ int run_member(const ServiceFactory& make_service, int argc, const char* const* 
         output.fail(error.what());
         return 1;
     }
+}
+
+}  // namespace
+
+int run_member(const ServiceFactory& make_service, int argc, const char* const* argv) {
+    const auto run = [&](const platform::Platform& platform, MemberOutput& output) {
+        run_member_with(make_service,
+                        cluster::read_program_arguments(argc, argv, kMemberFlags, platform),
+                        platform, output);
+        return 0;
+    };
+    return run_or_replay(make_service, argc, argv, kMemberUsage, run);
+}
+
+int run_service_or_replay(std::shared_ptr<cluster::ClusteredService> service, int argc,
+                          const char* const* argv) {
+    const auto run = [&](const platform::Platform& /*platform*/, MemberOutput& /*output*/) {
+        return cluster::run_service(std::move(service), argc, argv);
+    };
+    return run_or_replay([&] { return service; }, argc, argv, kServiceUsage, run);
 }
 
 }  // namespace tern::node

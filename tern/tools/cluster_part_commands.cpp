@@ -6,9 +6,11 @@
 
 #include "tern/archive/archive_context.hpp"
 #include "tern/cluster/consensus/consensus_module.hpp"
+#include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/builtin_services.hpp"
+#include "tern/node/service_replay.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -27,6 +29,9 @@ namespace {
 struct PartOptions {
     ConfigurationArguments configuration;
     std::string service;  ///< of `tern service`
+    std::optional<std::string> replay_directory;
+    std::optional<std::string> replay_until;
+    node::ReplayOptions replay;
 };
 
 /// One part: what it tells of errors, and what ends it.
@@ -140,6 +145,41 @@ void run_service(const PartOptions& options) {
     say("service closed");
 }
 
+int replay_builtin_service(const PartOptions& options, const std::string& directory) {
+    const platform::Platform platform = platform::posix::make_platform();
+    const Properties properties = read_configuration(options.configuration, platform);
+    node::ReplayOptions replay = options.replay;
+    replay.directory = directory;
+    replay.service_id = cluster::ServiceContainerContext::from_properties(properties).service_id;
+    if (options.replay_until) {
+        replay.until = cluster::parse_typed_number("--until", *options.replay_until);
+    }
+    return node::replay_service(node::make_builtin_service(options.service), replay, platform);
+}
+
+void add_replay_options(Command& command, PartOptions& options) {
+    command
+        .add_option("--replay", options.replay_directory,
+                    "Do not attach; apply the log in this member's directory, changing no file")
+        .value_name("DIR");
+    command
+        .add_option("--until", options.replay_until,
+                    "The last entry to apply; default: the last one in the log")
+        .value_name("POSITION")
+        .needs("--replay");
+    command.add_flag("--from-start", options.replay.from_start, "Replay without loading a snapshot")
+        .needs("--replay");
+    command
+        .add_option("--archive", options.replay.archive_directory,
+                    "Archive directory to replay; default: the one beside the cluster directory")
+        .value_name("DIR")
+        .needs("--replay");
+}
+
+constexpr std::string_view kServiceReplayHelp =
+    "To see how the service replied to the entry at position 4096:\n"
+    "  tern service kv --replay data --until 4096\n";
+
 constexpr std::string_view kPartHelp =
     "A node can run as several processes that share one property file. The module and the\n"
     "service exit when the cluster is shut down or aborted; the archive keeps running:\n"
@@ -167,8 +207,16 @@ void add_service_command(Command& tern) {
         .one_of({"echo", "counter", "kv"})
         .required();
     add_configuration_arguments(command, options->configuration);
-    command.footer(fmt::format("{}\n\n{}", configuration_help(), kPartHelp));
-    command.run([options] { run_service(*options); });
+    add_replay_options(command, *options);
+    command.footer(
+        fmt::format("{}\n\n{}\n{}", configuration_help(), kPartHelp, kServiceReplayHelp));
+    command.run_for_code([options] {
+        if (const auto& directory = options->replay_directory) {
+            return replay_builtin_service(*options, *directory);
+        }
+        run_service(*options);
+        return kExitSuccess;
+    });
 }
 
 }  // namespace tern::tools

@@ -153,11 +153,7 @@ class LogPrinter {
         }
         const auto& recording = log.recording();
         if (recording && recording->has_partial_frame && selection_.to > log.end()) {
-            warn(
-                "{}: the frame at position {} is incomplete or damaged, so the log ends there. "
-                "That "
-                "is normal if the member is writing it, or crashed while it did",
-                recording->segment_path(log.end()), log.end());
+            warn("{}", recording->describe_partial_frame());
         }
     }
 

@@ -78,7 +78,7 @@ StoredLog::StoredLog(platform::Storage& storage, MemberDirectories directories,
     }
     const RecordingLog index(storage, directories_.cluster, RecordingLog::Open::read_only, 0);
     index_.assign(index.entries().begin(), index.entries().end());
-    stores_commit_position_ = state.state() && state.state()->member_id >= 0;
+    if (const auto& stored = state.state()) member_id_ = stored->member_id;
     const RecordingLogEntry* const term = index.find_last_term();
     if (term == nullptr) return;
 

@@ -10,6 +10,7 @@
 //
 // Errors: tern::Error. Thread safety: none.
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -41,6 +42,8 @@ class StoredLog {
 
     [[nodiscard]] platform::Storage& storage() const noexcept { return *storage_; }
     [[nodiscard]] const MemberDirectories& directories() const noexcept { return directories_; }
+    /// 0 if the directory does not say.
+    [[nodiscard]] std::int32_t member_id() const noexcept { return std::max(member_id_, 0); }
     /// Empty if the member has not joined a leadership term yet.
     [[nodiscard]] const std::optional<StoredRecording>& recording() const { return recording_; }
     /// Above 0 if the log was purged, or the member installed a snapshot.
@@ -50,7 +53,7 @@ class StoredLog {
     [[nodiscard]] std::int64_t committed() const noexcept { return committed_; }
     /// Whether the member stores its commit position, which it does once a second. Aeron, backups
     /// and earlier releases do not, so that only their snapshots prove a commit.
-    [[nodiscard]] bool stores_commit_position() const noexcept { return stores_commit_position_; }
+    [[nodiscard]] bool stores_commit_position() const noexcept { return member_id_ >= 0; }
     /// The service's entries of all complete and valid snapshots, the latest first.
     [[nodiscard]] std::vector<RecordingLogEntry> snapshots(std::int32_t service_id) const;
     /// Reads the first entry of a term, or a snapshot. Milliseconds if neither can be read.
@@ -68,7 +71,7 @@ class StoredLog {
     std::vector<RecordingLogEntry> index_;  // the entries of recording.log
     std::optional<StoredRecording> recording_;
     std::int64_t committed_ = 0;
-    bool stores_commit_position_ = false;
+    std::int32_t member_id_ = -1;  // from tern-state.dat
     std::vector<std::string> warnings_;
 };
 

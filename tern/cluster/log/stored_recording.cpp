@@ -112,6 +112,13 @@ std::string StoredRecording::segment_path(std::int64_t position) const {
                                                       summary.geometry().segment_base(position)));
 }
 
+std::string StoredRecording::describe_partial_frame() const {
+    return fmt::format(
+        "{}: the frame at position {} is incomplete or damaged, so the log ends there. That is "
+        "normal if the member is writing it, or crashed while it did",
+        segment_path(end), end);
+}
+
 StoredRecording find_recording(platform::Storage& storage, const std::string& archive_directory,
                                std::int64_t recording_id, const StoredRecording* earlier) {
     const archive::CatalogFile catalog(storage, archive_directory, platform::Access::read_only);

@@ -38,6 +38,8 @@ struct StoredRecording {
 
     [[nodiscard]] std::int64_t start() const noexcept { return summary.start_position; }
     [[nodiscard]] std::string segment_path(std::int64_t position) const;
+    /// A warning for the case of `has_partial_frame`.
+    [[nodiscard]] std::string describe_partial_frame() const;
 };
 
 /// `earlier` is a previous result, whose work is reused if it still applies.

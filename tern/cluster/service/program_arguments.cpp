@@ -33,6 +33,12 @@ void set_from_flag(Properties& properties, const SettingFlag& flag, std::string_
     properties.set(flag.setting, value);
 }
 
+bool has_program_flag(int argc, const char* const* argv, std::string_view flag) {
+    return std::any_of(argv, argv + argc, [&](std::string_view argument) {
+        return argument.substr(0, argument.find('=')) == flag;
+    });
+}
+
 Properties read_program_arguments(int argc, const char* const* argv,
                                   std::span<const SettingFlag> flags,
                                   const platform::Platform& platform) {

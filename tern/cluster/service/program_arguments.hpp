@@ -19,6 +19,9 @@ struct SettingFlag {
 /// that a shell variable was not set.
 void set_from_flag(Properties& properties, const SettingFlag& flag, std::string_view value);
 
+/// Whether the arguments contain `--flag` or `--flag=VALUE`.
+[[nodiscard]] bool has_program_flag(int argc, const char* const* argv, std::string_view flag);
+
 /// Reads the environment, then -Dname=value and property files from left to right, then `flags`.
 /// The last value wins. Applies the data directory. Throws ConfigurationError.
 [[nodiscard]] Properties read_program_arguments(int argc, const char* const* argv,

@@ -70,6 +70,11 @@ void run_container(ServiceContainerContext context, const platform::Platform& pl
 
 int run_service(std::shared_ptr<ClusteredService> service, int argc, const char* const* argv) {
     try {
+        if (has_program_flag(argc, argv, "--replay")) {
+            throw Error(
+                "this program cannot replay a log. Call tern::node::run_service_or_replay "
+                "(tern/node/run_member.hpp) instead of run_service, and link tern-node");
+        }
         const platform::Platform platform = platform::posix::make_platform();
         const std::array flags{SettingFlag{"--data", kDataDirectorySetting}};
         const Properties properties = read_program_arguments(argc, argv, flags, platform);

@@ -16,7 +16,7 @@ namespace tern::cluster {
 /// as systemd is told when it has started, that it lives, and when it ends (sd_notify).
 ///
 /// Beside `tern node --data DIR`, pass `--data DIR`. To run the whole member in this process
-/// instead, use node/run_member.hpp.
+/// instead, or to offer --replay, use node/run_member.hpp.
 [[nodiscard]] int run_service(std::shared_ptr<ClusteredService> service, int argc,
                               const char* const* argv);
 

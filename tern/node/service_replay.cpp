@@ -1,0 +1,261 @@
+#include "tern/node/service_replay.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstdio>
+#include <utility>
+
+#include "tern/base/duration.hpp"
+#include "tern/cluster/log/entry_delivery.hpp"
+#include "tern/cluster/log/log_entry.hpp"
+#include "tern/cluster/log/stored_log.hpp"
+
+extern "C" {
+volatile std::int64_t tern_replay_position = 0;
+/// The body keeps a linker from merging this function with another empty one.
+[[gnu::noinline]] void tern_replay_break() { tern_replay_position = tern_replay_position + 0; }
+}
+
+namespace tern::node {
+namespace {
+
+constexpr std::int64_t kMaxReportedExceptions = 100;
+
+/// Writes ASCII only, and at once, because the service may be about to crash.
+void print_replay_line(std::FILE* stream, std::string_view text) {
+    std::string line;
+    for (const char c : text) {
+        const auto byte = static_cast<unsigned char>(c);
+        line += byte < ' ' || byte > '~' ? fmt::format("\\x{:02x}", byte) : std::string(1, c);
+    }
+    line += '\n';
+    std::fputs(line.c_str(), stream);
+    std::fflush(stream);
+}
+
+void print_replay_warning(std::string_view text) {
+    print_replay_line(stderr, fmt::format("warning: {}", text));
+}
+
+std::string in_quotes(std::string_view bytes) {
+    std::string text = "\"";
+    for (const char c : bytes) {
+        if (c == '\\' || c == '"') text += '\\';
+        text += c;
+    }
+    return text + '"';
+}
+
+std::string describe_entry(const cluster::StoredMessage& stored) {
+    const cluster::LogEntry entry = cluster::decode_log_entry(stored.bytes);
+    std::string text(to_string(entry.type));
+    if (entry.session) text += fmt::format(" session={}", *entry.session);
+    for (const auto& [name, value] : entry.details) {
+        text += fmt::format(" {}={}", name,
+                            std::visit([](const auto& v) { return fmt::to_string(v); }, value));
+    }
+    if (entry.payload) text += " " + in_quotes(as_text(*entry.payload));
+    return text;
+}
+
+std::string describe_output(const cluster::ServiceOutput& output) {
+    using Kind = cluster::ServiceOutput::Kind;
+    switch (output.kind) {
+        case Kind::reply:
+            return fmt::format("replies to session {}: {}", output.id, in_quotes(output.message));
+        case Kind::offer:
+            return fmt::format("offers {}", in_quotes(output.message));
+        case Kind::schedule_timer:
+            return fmt::format("schedules timer {} for {}", output.id, output.deadline);
+        case Kind::cancel_timer:
+            return fmt::format("cancels timer {}", output.id);
+        case Kind::close_session:
+            break;
+    }
+    return fmt::format("closes session {}", output.id);
+}
+
+/// Entries can only be read forwards, so the search goes back one term buffer at a time.
+std::int64_t last_entry_position(const cluster::StoredLog& log, std::int64_t term_length) {
+    for (std::int64_t before = log.end(); before > log.start();) {
+        before = (before - 1) / term_length * term_length;
+        cluster::StoredLogReader reader(log, before + 1);
+        std::optional<std::int64_t> last;
+        while (const auto entry = reader.next()) last = entry->end;
+        if (last) return *last;
+    }
+    throw Error("the log has no entries");
+}
+
+std::int64_t checked_entry_position(const cluster::StoredLog& log, std::int64_t position) {
+    const auto entry = cluster::StoredLogReader(log, position).next();
+    if (entry && entry->end == position) return position;
+    if (entry && position > log.start()) {
+        throw Error(fmt::format("no entry has position {}; the next one has position {}", position,
+                                entry->end));
+    }
+    throw Error(fmt::format("no entry has position {}; the log reaches from position {} to {}",
+                            position, log.start(), log.end()));
+}
+
+class ServiceReplay {
+  public:
+    ServiceReplay(std::shared_ptr<cluster::ClusteredService> service, const cluster::StoredLog& log,
+                  std::int64_t until)
+        : log_(log),
+          until_(until),
+          host_(std::move(service),
+                {.member_id = log.member_id(), .on_output = [this](const auto& output) {
+                     if (!is_at_last_) return;
+                     print_replay_line(stdout, "  the service " + describe_output(output));
+                 }}) {}
+
+    /// Starts the service, and returns the position of its state.
+    std::int64_t start(const ReplayOptions& options) {
+        for (const auto& snapshot : log_.snapshots(options.service_id)) {
+            const bool fits =
+                snapshot.log_position < until_ && snapshot.log_position >= log_.start();
+            if (fits && !options.from_start && load(snapshot)) return snapshot.log_position;
+        }
+        if (log_.start() > 0) {
+            throw Error(fmt::format(
+                "the log before position {} has been deleted, {}. Another member or a backup may "
+                "still have it",
+                log_.start(),
+                options.from_start
+                    ? "so it cannot be replayed from the start"
+                    : "and there is no usable snapshot between there and the entry"));
+        }
+        print_replay_line(stdout, "starting from the beginning of the log");
+        run_on_start(0, [&] { host_.start(); });
+        return 0;
+    }
+
+    /// Returns the number of exceptions.
+    std::int64_t apply_entries(std::int64_t from, const cluster::StoredRecording& recording,
+                               const platform::Clock& clock) {
+        cluster::StoredLogReader reader(log_, from + 1);
+        std::int64_t count = 0;
+        std::int64_t next_progress_ns = clock.nano_time() + kNanosPerSecond;
+        while (const auto entry = reader.next(until_)) {
+            apply(*entry, recording);
+            ++count;
+            if (is_at_last_ || clock.nano_time() < next_progress_ns) continue;
+            next_progress_ns = clock.nano_time() + kNanosPerSecond;
+            print_replay_line(stdout, fmt::format("at position {} of {}", entry->end, until_));
+        }
+        if (!is_at_last_) throw Error("the log changed during the replay; replay a copy of it");
+        print_replay_line(stdout, fmt::format("replayed to position {}: {} {}, {} {}", until_,
+                                              count, count == 1 ? "entry" : "entries", exceptions_,
+                                              exceptions_ == 1 ? "exception" : "exceptions"));
+        return exceptions_;
+    }
+
+  private:
+    /// Verifies the whole snapshot first, because a service that has loaded part of one is spoilt.
+    bool load(const cluster::RecordingLogEntry& snapshot) {
+        std::optional<cluster::StoredMessageReader> reader;
+        try {
+            const auto recording = cluster::find_recording(
+                log_.storage(), log_.directories().archive, snapshot.recording_id);
+            cluster::StoredMessageReader check(log_.storage(), recording, 0);
+            while (check.next()) {
+            }
+            if (recording.has_partial_frame || check.position() != recording.end ||
+                recording.end == 0) {
+                throw Error(fmt::format("recording {} is incomplete", snapshot.recording_id));
+            }
+            reader.emplace(log_.storage(), recording, 0);
+        } catch (const Error& error) {
+            print_replay_warning(fmt::format("the snapshot at position {} cannot be used: {}",
+                                             snapshot.log_position, error.what()));
+            return false;
+        }
+        print_replay_line(
+            stdout, fmt::format("loading the snapshot at position {}", snapshot.log_position));
+        const auto next = [&] {
+            return reader->next().transform([](const auto& message) { return message.bytes; });
+        };
+        run_on_start(snapshot.log_position,
+                     [&] { host_.start_from_recording(next, snapshot.timestamp); });
+        return true;
+    }
+
+    static void run_on_start(std::int64_t position, const std::function<void()>& start) {
+        tern_replay_position = position;
+        try {
+            start();
+        } catch (const std::exception& error) {
+            throw Error(fmt::format("the service failed to start at log position {}: {}", position,
+                                    error.what()));
+        }
+    }
+
+    void apply(const cluster::StoredMessage& entry, const cluster::StoredRecording& recording) {
+        tern_replay_position = entry.end;
+        is_at_last_ = entry.end == until_;
+        if (is_at_last_) {
+            print_replay_line(
+                stdout, fmt::format("applying position {}: {}", entry.end, describe_entry(entry)));
+            // Through this pointer, no optimiser can call a renamed copy of the function.
+            void (*const volatile stop_here)() = tern_replay_break;
+            stop_here();
+        }
+        cluster::CallbackSite site{"on_take_snapshot"};
+        try {
+            if (is_at_last_ && cluster::is_snapshot_action(entry, log_.member_id())) {
+                static_cast<void>(host_.take_snapshot());
+            }
+            cluster::deliver_entry(host_, entry, recording, site);
+        } catch (const cluster::DamagedRecording&) {
+            throw;
+        } catch (const AgentTermination& error) {
+            throw cluster::locate_error(error, site, entry.end);
+        } catch (const std::exception& error) {
+            report(cluster::locate_error(error, site, entry.end));
+        }
+    }
+
+    /// Like a container, the replay continues after an exception.
+    void report(const Error& error) {
+        if (++exceptions_ <= kMaxReportedExceptions || is_at_last_) {
+            print_replay_line(stderr, error.what());
+        } else if (exceptions_ == kMaxReportedExceptions + 1) {
+            print_replay_warning("further exceptions before the last entry are only counted");
+        }
+    }
+
+    const cluster::StoredLog& log_;
+    std::int64_t until_;
+    bool is_at_last_ = false;
+    std::int64_t exceptions_ = 0;
+    cluster::OfflineHost host_;
+};
+
+}  // namespace
+
+int replay_service(std::shared_ptr<cluster::ClusteredService> service, const ReplayOptions& options,
+                   const platform::Platform& platform) {
+    const cluster::StoredLog log(
+        platform.storage, cluster::find_member_directories(platform.storage, options.directory,
+                                                           options.archive_directory));
+    for (const std::string& warning : log.warnings()) print_replay_warning(warning);
+    const auto& recording = log.recording();
+    if (!recording) throw Error("the log has no entries");
+    const std::int64_t until =
+        options.until ? checked_entry_position(log, *options.until)
+                      : last_entry_position(log, recording->summary.term_buffer_length);
+    if (!options.until && recording->has_partial_frame) {
+        print_replay_warning(recording->describe_partial_frame());
+    }
+    if (until > log.committed()) {
+        print_replay_warning(fmt::format(
+            "the entries after position {} are not known to be committed", log.committed()));
+    }
+    ServiceReplay replay(std::move(service), log, until);
+    const std::int64_t from = replay.start(options);
+    return replay.apply_entries(from, *recording, platform.clock) == 0 ? 0 : kExitServiceThrew;
+}
+
+}  // namespace tern::node
