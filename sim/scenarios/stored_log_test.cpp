@@ -9,6 +9,7 @@
 #include <set>
 
 #include "sim/harness/nemesis.hpp"
+#include "sim/scenarios/backup_options.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/log/log_entry.hpp"
 
@@ -22,14 +23,14 @@ class LogReadings {
   public:
     explicit LogReadings(Run& run) : run_(run) {}
 
-    void read(StagedMember& member) {
-        with_storage(member, [&](platform::Storage& storage) {
-            const NodeLayout& layout = member.node->layout();
-            if (!storage.exists(layout.cluster_directory() + "/recording.log")) return false;
+    void read(virtual_world::Host& host, const NodeLayout& layout) {
+        auto& process = host.start("log-reader");
+        platform::Storage& storage = process.platform().storage;
+        if (storage.exists(layout.cluster_directory() + "/recording.log")) {
             read(cluster::StoredLog(storage,
                                     {layout.cluster_directory(), layout.archive_directory()}));
-            return true;
-        });
+        }
+        process.kill();
     }
 
     void compare(const ServiceHistory& history) {
@@ -51,8 +52,9 @@ class LogReadings {
         }
     }
 
-    int truncated = 0;  ///< entries that were read, and never committed
-    int purged = 0;     ///< readings of a log that starts after 0
+    int truncated = 0;     ///< entries that were read, and never committed
+    int purged = 0;        ///< readings of a log that starts after 0
+    std::int64_t end = 0;  ///< the position of the entry that was read last
 
   private:
     using Entries = std::map<std::int64_t, std::string>;
@@ -83,6 +85,7 @@ class LogReadings {
         while (const auto stored = reader.next()) {
             const cluster::LogEntry entry = cluster::decode_log_entry(stored->bytes);
             if (entry.type == LogEntryType::action) continue;
+            end = stored->end;
             const ConstBytes payload =
                 entry.type == LogEntryType::message ? entry.payload.value() : ConstBytes{};
             auto text = describe(kKinds.at(entry.type), entry.timestamp.value(), as_text(payload));
@@ -100,12 +103,13 @@ class LogReadings {
     std::set<std::pair<std::int64_t, std::string>> unconfirmed_;
 };
 
-void read_during_failures(Run& run, const NodeSettings& settings, LogReadings& readings) {
+void read_during_failures(Run& run, const NodeSettings& settings, std::int64_t min_length,
+                          LogReadings& readings) {
     Trio trio(run, {.sync_level = 1, .settings = settings});
     const auto read_for_a_while = [&] {
         for (int i = 0; i < 5; ++i) {
             trio.pass(run.prng().between({1, 200}) * kNanosPerMilli);
-            for (auto& member : trio.members()) readings.read(member);
+            for (auto& member : trio.members()) readings.read(*member.host, member.node->layout());
         }
     };
     Nemesis nemesis(run);
@@ -121,6 +125,7 @@ void read_during_failures(Run& run, const NodeSettings& settings, LogReadings& r
         read_for_a_while();
         trio.await_voters();
     }
+    while (trio.checks().history().end_position() < min_length) read_for_a_while();
     trio.snapshot(run);
     trio.wipe(*trio.follower());
     trio.await_voters();
@@ -132,7 +137,7 @@ void read_during_failures(Run& run, const NodeSettings& settings, LogReadings& r
 TEST(TheLogReader, ReturnsWhatWasAppliedAfterCrashesTruncationsAndInstallations) {
     expect_to_work([](sim::Run& run) {
         LogReadings readings(run);
-        read_during_failures(run, {}, readings);
+        read_during_failures(run, {}, 0, readings);
         EXPECT_GT(readings.truncated, 0);
         EXPECT_GT(readings.purged, 0);
     });
@@ -145,8 +150,26 @@ TEST(TheLogReader, ReturnsWhatWasAppliedWhileMembersPurgeTheirLogs) {
                              {{"tern.cluster.snapshot.log.length", "16k"},
                               {"tern.cluster.retention.snapshots", "1"},
                               {"aeron.archive.segment.file.length", "64k"}},
-                             readings);
+                             100'000, readings);
         EXPECT_GT(readings.purged, 5);
+    });
+}
+
+TEST(TheLogReader, ReadsABackup) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.snapshot(run);
+        auto& host = run.world().add_host("backup");
+        BackupActor backup(run, host, backup_options(trio, host));
+        backup.start();
+        trio.finish();
+        const std::int64_t end = trio.checks().history().end_position();
+        run.await("the copy", kStoryPatienceNs, [&] { return backup.position() >= end; });
+        LogReadings readings(run);
+        readings.read(host, backup.layout());
+        readings.compare(trio.checks().history());
+        EXPECT_EQ(readings.truncated, 0);
+        EXPECT_EQ(readings.end, end);
     });
 }
 

@@ -9,7 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/log/entry_delivery.hpp"
 #include "tern/cluster/log/log_entry.hpp"
-#include "tern/cluster/log/stored_log.hpp"
+#include "tern/node/stored_member.hpp"
 
 extern "C" {
 volatile std::int64_t tern_replay_position = 0;
@@ -166,6 +166,10 @@ class ServiceReplay {
                 recording.end == 0) {
                 throw Error(fmt::format("recording {} is incomplete", snapshot.recording_id));
             }
+            if (const auto gap = recording.first_checksum_gap()) {
+                throw Error(fmt::format("{} is damaged at position {}",
+                                        recording.segment_path(*gap), *gap));
+            }
             reader.emplace(log_.storage(), recording, 0);
         } catch (const Error& error) {
             print_replay_warning(fmt::format("the snapshot at position {} cannot be used: {}",
@@ -237,9 +241,8 @@ class ServiceReplay {
 
 int replay_service(std::shared_ptr<cluster::ClusteredService> service, const ReplayOptions& options,
                    const platform::Platform& platform) {
-    const cluster::StoredLog log(
-        platform.storage, cluster::find_member_directories(platform.storage, options.directory,
-                                                           options.archive_directory));
+    const cluster::StoredLog log =
+        open_stored_log(platform.storage, options.directory, options.archive_directory);
     for (const std::string& warning : log.warnings()) print_replay_warning(warning);
     const auto& recording = log.recording();
     if (!recording) throw Error("the log has no entries");

@@ -10,6 +10,7 @@
 
 #include "tern/cluster/log/stored_log.hpp"
 #include "tern/cluster/log/typed_number.hpp"
+#include "tern/node/stored_member.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/tools/command_line.hpp"
@@ -205,9 +206,8 @@ void print_log(const LogOptions& options) {
     const auto directory = named_directory(options.where);
     if (!directory) throw ConfigurationError("name the member's directory: tern log DIR");
     const platform::Platform platform = platform::posix::make_platform();
-    platform::Storage& storage = platform.storage;
-    const cluster::StoredLog log(
-        storage, cluster::find_member_directories(storage, *directory, options.archive));
+    const cluster::StoredLog log =
+        node::open_stored_log(platform.storage, *directory, options.archive);
     try {
         LogPrinter printer(options, selection, log);
         if (options.follow) return printer.follow();

@@ -42,13 +42,13 @@ MemberDirectories find_member_directories(platform::Storage& storage, const std:
                         "directory: it has no {}",
                         directory, kRecordingLogFileName));
     }
+    std::string parent = directory;
+    if (*cluster == directory) {
+        parent = storage.absolute(directory);
+        parent.erase(parent.rfind('/', parent.find_last_not_of('/')) + 1);
+    }
     std::vector<std::string> candidates{archive};
     if (archive.empty()) {
-        std::string parent = directory;
-        if (*cluster == directory) {
-            parent = storage.absolute(directory);
-            parent.erase(parent.rfind('/', parent.find_last_not_of('/')) + 1);
-        }
         candidates = {join_path(parent, kArchiveSubdirectory), join_path(parent, "aeron-archive")};
     }
     const auto found = directory_with(storage, archive::kCatalogFileName, candidates);
@@ -58,7 +58,7 @@ MemberDirectories find_member_directories(platform::Storage& storage, const std:
                         "--archive DIR",
                         archive::kCatalogFileName, candidates.front()));
     }
-    return {*cluster, *found};
+    return {*cluster, *found, parent};
 }
 
 StoredLog::StoredLog(platform::Storage& storage, MemberDirectories directories)
@@ -88,6 +88,13 @@ StoredLog::StoredLog(platform::Storage& storage, MemberDirectories directories,
             "the log's entry in {} does not match its checksum, so its start and end may be wrong",
             platform::join_path(directories_.archive, archive::kCatalogFileName)));
     }
+    if (const auto gap = recording_->first_checksum_gap()) {
+        warnings_.push_back(fmt::format(
+            "{}: the frame at position {} matches no checksum, although other frames do. It is "
+            "damaged, unless checksums were off when it was recorded",
+            recording_->segment_path(*gap), *gap));
+    }
+    if (directories_.is_single_member && !stores_commit_position()) committed_ = recording_->end;
     if (state.committed().recording_id == term->recording_id) adopt(state.committed());
     if (const auto snapshot = index.latest_snapshots(0); !snapshot.empty()) {
         committed_ = std::max(committed_, snapshot.front().log_position);

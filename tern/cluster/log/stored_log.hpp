@@ -25,6 +25,9 @@ namespace tern::cluster {
 struct MemberDirectories {
     std::string cluster;
     std::string archive;
+    std::string parent = {};  ///< of the cluster directory
+    /// The cluster is known to have no other member, so nobody can replace an entry.
+    bool is_single_member = false;
 };
 
 /// `directory` is a data directory or a cluster directory. Unless `archive` names the archive
@@ -51,8 +54,8 @@ class StoredLog {
     [[nodiscard]] std::int64_t end() const { return recording_ ? recording_->end : 0; }
     /// Entries up to here are known to be committed. Later ones may be committed too.
     [[nodiscard]] std::int64_t committed() const noexcept { return committed_; }
-    /// Whether the member stores its commit position, which it does once a second. Aeron, backups
-    /// and earlier releases do not, so that only their snapshots prove a commit.
+    /// Whether the member stores its commit position, which it does once a second. Aeron, backups,
+    /// earlier releases and single-member clusters do not.
     [[nodiscard]] bool stores_commit_position() const noexcept { return member_id_ >= 0; }
     /// The service's entries of all complete and valid snapshots, the latest first.
     [[nodiscard]] std::vector<RecordingLogEntry> snapshots(std::int32_t service_id) const;

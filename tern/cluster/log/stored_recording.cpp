@@ -48,16 +48,20 @@ bool is_entry_intact(const archive::CatalogFile& catalog, const archive::Catalog
            entry.checksum == catalog.compute_checksum(entry, archive::Checksum::crc32);
 }
 
-/// Aeron and earlier releases do not store the ranges. Then the frames have to be surveyed.
-archive::ChecksumRanges find_checksums(platform::Storage& storage, const StoredRecording& recording,
-                                       bool has_record_checksum) {
+/// Aeron and earlier releases do not store the ranges. Then the frames have to be surveyed,
+/// unless that was done for `same`, an earlier look at this state of the recording.
+void find_checksums(platform::Storage& storage, StoredRecording& recording,
+                    bool has_record_checksum, const StoredRecording* same) {
     const archive::ChecksumFile file(storage, recording.archive_directory);
     const std::int64_t id = recording.summary.recording_id;
-    const bool needs_survey =
+    recording.checksums = file.ranges(id);
+    recording.are_checksums_surveyed =
         file.contains(id) ? file.is_outdated(id, recording.stamp) : has_record_checksum;
-    if (!needs_survey) return file.ranges(id);
-    return archive::survey_checksums(storage, recording.archive_directory, recording.summary,
-                                     file.ranges(id));
+    if (!recording.are_checksums_surveyed) return;
+    recording.checksums = same != nullptr
+                              ? same->checksums
+                              : archive::survey_checksums(storage, recording.archive_directory,
+                                                          recording.summary, recording.checksums);
 }
 
 /// Whether the last frame of a recording that has not been stopped was written completely.
@@ -112,6 +116,13 @@ std::string StoredRecording::segment_path(std::int64_t position) const {
                                                       summary.geometry().segment_base(position)));
 }
 
+std::optional<std::int64_t> StoredRecording::first_checksum_gap() const {
+    if (!are_checksums_surveyed || checksums.all().empty()) return std::nullopt;
+    std::int64_t position = start();
+    while (const auto* range = checksums.find(position)) position = range->end;
+    return position < end ? std::optional(position) : std::nullopt;
+}
+
 std::string StoredRecording::describe_partial_frame() const {
     return fmt::format(
         "{}: the frame at position {} is incomplete or damaged, so the log ends there. That is "
@@ -131,8 +142,7 @@ StoredRecording find_recording(platform::Storage& storage, const std::string& ar
     const bool is_same = earlier != nullptr && earlier->stamp == recording.stamp &&
                          earlier->summary.stop_position == entry.summary.stop_position &&
                          earlier->start() == recording.start() && earlier->end > earlier->start();
-    recording.checksums =
-        is_same ? earlier->checksums : find_checksums(storage, recording, entry.checksum != 0);
+    find_checksums(storage, recording, entry.checksum != 0, is_same ? earlier : nullptr);
     if (entry.summary.is_live()) {
         recording.end = is_same ? earlier->end : recording.start();
         find_live_end(storage, recording);

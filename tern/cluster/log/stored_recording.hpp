@@ -31,13 +31,17 @@ struct StoredRecording {
     std::int32_t stamp =
         0;  ///< changes when the recording is extended, stopped, truncated or purged
     archive::ChecksumRanges checksums;
-    std::int64_t end = 0;  ///< the position after the last complete frame
+    bool are_checksums_surveyed = false;  ///< found by reading the frames, not stored
+    std::int64_t end = 0;                 ///< the position after the last complete frame
     /// The bytes at `end` are not a complete frame. It is being written, torn, or damaged.
     bool has_partial_frame = false;
     bool is_catalog_entry_intact = true;  ///< false if it has a checksum that does not match
 
     [[nodiscard]] std::int64_t start() const noexcept { return summary.start_position; }
     [[nodiscard]] std::string segment_path(std::int64_t position) const;
+    /// A survey cannot tell a badly damaged frame from one that never had a checksum. Returns the
+    /// first such position, if other frames have checksums.
+    [[nodiscard]] std::optional<std::int64_t> first_checksum_gap() const;
     /// A warning for the case of `has_partial_frame`.
     [[nodiscard]] std::string describe_partial_frame() const;
 };
