@@ -75,7 +75,8 @@ constexpr const char* kWitnessArguments = "TERN_TEST_WITNESS_ARGUMENTS";  // one
 /// The service's program. Its first argument selects the main function.
 TEST(WitnessProgram, DISABLED_Run) {
     // NOLINTBEGIN(concurrency-mt-unsafe): no other thread is running
-    std::istringstream lines(std::getenv(kWitnessArguments));
+    const char* const arguments = std::getenv(kWitnessArguments);
+    std::istringstream lines(arguments != nullptr ? arguments : "member");
     Words words;
     for (std::string word; std::getline(lines, word);) words.push_back(word);
     std::vector<const char*> argv;

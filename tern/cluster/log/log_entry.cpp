@@ -1,6 +1,6 @@
 #include "tern/cluster/log/log_entry.hpp"
 
-#include <utility>
+#include <initializer_list>
 
 #include "tern/cluster/consensus/delegation_flags.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
@@ -12,11 +12,11 @@ namespace {
 
 template <typename Event>
 LogEntry log_entry_of(LogEntryType type, const Event& event,
-                      std::vector<LogEntry::Detail> details) {
+                      std::initializer_list<LogEntry::Detail> details) {
     LogEntry entry{.type = type,
                    .term = event.leadership_term_id,
                    .timestamp = event.timestamp,
-                   .details = std::move(details)};
+                   .details = details};
     if constexpr (requires { event.cluster_session_id; }) entry.session = event.cluster_session_id;
     return entry;
 }
