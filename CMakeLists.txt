@@ -76,7 +76,7 @@ set(tools_demo buffer_room.cpp cluster_mark_text.cpp cluster_tool.* component_fi
     module_snapshot_text.cpp node_command.cpp service_process.cpp stat/counter_samples.cpp
     stat/stream_counters.cpp thread_room.cpp upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
-set(tools_load bench/echo.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
+set(tools_load bench/echo.cpp bench/exactly_once_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
     USES tern_platform nlohmann_json::nlohmann_json CLI11::CLI11)
 tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line tern_node tern_platform_xdp)
@@ -149,6 +149,7 @@ tern_fuzz_target(cnc_file         USES tern_memory)
 tern_fuzz_target(reports          USES tern_memory)
 tern_fuzz_target(rings            USES tern_memory)
 tern_fuzz_target(snapshot_records USES tern_cluster)
+tern_fuzz_target(exactly_once     USES tern_cluster)
 tern_fuzz_target(mark_files       USES tern_memory)
 tern_fuzz_target(log_buffer       USES tern_logbuffer)
 tern_fuzz_target(catalog          USES tern_archive)
