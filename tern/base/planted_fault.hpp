@@ -212,6 +212,10 @@
     X(snapshot_causes_election, "cluster", "a long snapshot costs the leader its quorum")          \
     X(service_request_dropped, "cluster", "a back-pressured timer request is dropped")             \
     X(kv_snapshot_loses_last_chunk, "node", "a snapshot of kv lacks its last entries")             \
+    /* Exactly-once commands. */                                                                   \
+    X(repeated_call_applied, "cluster", "a command that is resent is applied again")               \
+    X(replies_not_in_snapshot, "cluster", "a restart loses the stored replies")                    \
+    X(calls_not_resent, "cluster", "a command that was lost with the leader is never resent")      \
     /* Lost disks and other clusters. */                                                           \
     X(recovering_member_votes, "cluster", "a member that lost its disk votes at once")             \
     X(standing_forgotten, "cluster", "a restart turns a recovering member into a voter")           \

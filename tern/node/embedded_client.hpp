@@ -11,6 +11,7 @@
 #include <memory>
 
 #include "tern/cluster/client/cluster_client.hpp"
+#include "tern/cluster/client/exactly_once_client.hpp"
 
 namespace tern::node {
 
@@ -22,6 +23,11 @@ namespace tern::node {
 /// except for its directory.
 [[nodiscard]] std::shared_ptr<cluster::ClusterClient> connect_with_embedded_driver(
     cluster::ClusterClientContext context,
+    platform::Platform platform = platform::posix::make_platform());
+
+/// The same driver and defaults for an ExactlyOnceClient, which connects when it is first used.
+[[nodiscard]] std::shared_ptr<cluster::ExactlyOnceClient> exactly_once_client(
+    cluster::ClusterClientContext context, cluster::CallOptions options = {},
     platform::Platform platform = platform::posix::make_platform());
 
 }  // namespace tern::node

@@ -19,12 +19,17 @@
 // (sessions, timers, roles) can be overridden, too. Scheduling or cancelling a timer, offering a
 // message and closing a session need no retry. Thread safety: as there.
 
+#include <memory>
+#include <optional>
 #include <string_view>
 
 #include "tern/cluster/service/clustered_service.hpp"
+#include "tern/cluster/service/exactly_once_limits.hpp"
 #include "tern/cluster/service/snapshot_records.hpp"
 
 namespace tern::cluster {
+
+class CallDispatcher;
 
 class StateMachine : public ClusteredService {
   public:
@@ -41,6 +46,10 @@ class StateMachine : public ClusteredService {
     void on_take_snapshot(client::ExclusivePublication& snapshot) override;
 
   protected:
+    /// Call it in the constructor to serve ExactlyOnceClient. on_message() then sees each of its
+    /// commands once, and the last answer() to the sender is the reply. Plain clients keep working.
+    void enable_exactly_once(const ExactlyOnceLimits& limits = {});
+
     /// From the first load() on.
     [[nodiscard]] Cluster& cluster() noexcept { return *cluster_; }
     /// Waits for a slow client, and gives up on one that does not read (answer() of
@@ -52,6 +61,8 @@ class StateMachine : public ClusteredService {
 
   private:
     Cluster* cluster_ = nullptr;
+    std::optional<ExactlyOnceLimits> exactly_once_;
+    std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_
 };
 
 }  // namespace tern::cluster

@@ -1,0 +1,222 @@
+#include "tern/cluster/client/call_window.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::cluster {
+namespace {
+
+constexpr std::size_t kCallDeadlineLength = sizeof(std::int64_t);
+constexpr std::string_view kNotEnabledAdvice =
+    "check that the service calls enable_exactly_once(), or that a built-in service runs with "
+    "tern.cluster.builtin.exactly.once=true";
+
+}  // namespace
+
+CallWindow::CallWindow(CallOptions options, platform::Random& random)
+    : options_(std::move(options)), random_(random), client_(random.next_u64()) {
+    if (options_.timeout_ns <= 0 || options_.max_calls == 0 || options_.max_bytes == 0) {
+        throw ConfigurationError(
+            "CallOptions: timeout_ns, max_calls and max_bytes must be positive");
+    }
+}
+
+std::optional<CallId> CallWindow::add(ConstBytes command) {
+    if (is_full()) return std::nullopt;
+    static constexpr std::array<std::byte, kCallDeadlineLength + CallEnvelope::kLength> kBlank{};
+    calls_.push(kBlank, command);
+    return end_id() - 1;
+}
+
+void CallWindow::advance(std::int64_t now_ns, std::string_view obstacle) {
+    fail_doomed();
+    const std::int64_t deadline_ns =
+        now_ns + std::min(options_.timeout_ns, kNever - std::max<std::int64_t>(now_ns, 0));
+    for (timed_end_ = std::max(timed_end_, first_id_); timed_end_ < end_id(); ++timed_end_) {
+        store(calls_[timed_end_ - first_id_].data(), deadline_ns);
+    }
+    check_progress(now_ns);
+    while (first_id_ < timed_end_ && now_ns >= load<std::int64_t>(calls_[0].data())) {
+        if (obstacle.empty()) {
+            obstacle = phase_ == Phase::probing ? kNotEnabledAdvice : "the service did not respond";
+        }
+        fail_first(fmt::format("the call timed out after {}: {}",
+                               format_duration_ns(options_.timeout_ns), obstacle));
+    }
+}
+
+void CallWindow::check_progress(std::int64_t now_ns) {
+    if (std::exchange(has_response_, false)) {
+        response_ns_ = now_ns;
+        resend_delay_ns_ = kFirstResendDelayNs;
+        resend_ns_ = kNever;
+    }
+    // The service may soon evict this client. With no call at stake, a new registration is safe.
+    const auto idle_ms = static_cast<std::uint64_t>((now_ns - response_ns_) / kNanosPerMilli);
+    if (phase_ == Phase::registered && sent_end_ <= first_id_ && idle_ms > client_timeout_ms_ / 2) {
+        renew_client();
+    }
+    if (has_plain_response_) {
+        grace_end_ns_ = std::min(grace_end_ns_, now_ns + kProbeGraceNs);
+        if (now_ns < grace_end_ns_) return;
+        renew_client();
+        fail_all(fmt::format("the service treated the exactly-once probe as a plain message: {}",
+                             kNotEnabledAdvice));
+    } else if (!is_request_sent_ && next_id_ == first_id_) {
+        resend_ns_ = kNever;
+    } else if (resend_ns_ == kNever) {
+        resend_ns_ = now_ns + resend_delay_ns_;
+    } else if (now_ns >= resend_ns_) {
+        resend_delay_ns_ = std::min(2 * resend_delay_ns_, kMaxResendDelayNs);
+        resend();
+    }
+}
+
+ConstBytes CallWindow::next_message() {
+    if (next_id_ == end_id() || first_id_ < doomed_end_ || is_request_sent_) return {};
+    if (phase_ == Phase::probing) return request(Kind::probe);
+    if (phase_ == Phase::registering) return request(Kind::register_client);
+    const bool is_cancelled = !cancelled_.empty() && cancelled_.contains(next_id_);
+    const Bytes message = calls_[next_id_ - first_id_].subspan(kCallDeadlineLength);
+    CallEnvelope{.sequence = next_id_,
+                 .kind = is_cancelled ? Kind::cancel : Kind::command,
+                 .client = client_,
+                 .registration = registration_,
+                 .unanswered = static_cast<std::uint32_t>(next_id_ - first_id_)}
+        .write(message);
+    return is_cancelled ? message.first(CallEnvelope::kLength) : message;
+}
+
+ConstBytes CallWindow::request(Kind kind) {
+    CallEnvelope{.kind = kind, .client = client_, .registration = registration_}.write(request_);
+    return request_;
+}
+
+ConstBytes CallWindow::farewell() {
+    return phase_ == Phase::registered ? request(Kind::unregister) : ConstBytes{};
+}
+
+void CallWindow::on_sent() noexcept {
+    if (phase_ == Phase::registered) {
+        sent_end_ = std::max(sent_end_, ++next_id_);
+    } else {
+        is_request_sent_ = true;
+    }
+}
+
+void CallWindow::resend() noexcept {
+    if (!planted(Fault::calls_not_resent)) next_id_ = first_id_;
+    is_request_sent_ = has_plain_response_ = false;
+    resend_ns_ = grace_end_ns_ = kNever;
+}
+
+void CallWindow::enter(Phase phase) noexcept {
+    phase_ = phase;
+    resend();
+}
+
+/// Responses to the former client id are ignored from now on.
+void CallWindow::renew_client() noexcept {
+    client_ = random_.next_u64();
+    registration_ = 0;
+    enter(Phase::probing);
+}
+
+bool CallWindow::on_message(ConstBytes message) {
+    const auto response = CallEnvelope::read(message);
+    if (!response || !response->is_response()) {
+        if (phase_ == Phase::probing && is_request_sent_) has_plain_response_ = true;
+        return false;
+    }
+    if (response->client != client_ || response->version != CallEnvelope::kVersion) return true;
+    if (phase_ != Phase::registered) {
+        on_handshake(*response);
+    } else if (response->kind == Kind::unknown_client) {
+        renew_client();
+        fail_before(
+            sent_end_,
+            "the service has evicted this client, which it had not heard from for too long");
+    } else if (response->sequence == first_id_ && first_id_ < sent_end_) {
+        on_outcome(response->kind, message.subspan(CallEnvelope::kLength));
+    }
+    return true;
+}
+
+void CallWindow::on_handshake(const CallEnvelope& response) {
+    has_response_ = true;
+    if (response.kind == Kind::supported && phase_ == Phase::probing) {
+        enter(Phase::registering);
+    } else if (response.kind == Kind::registered && phase_ == Phase::registering) {
+        registration_ = response.registration;
+        client_timeout_ms_ = response.sequence;
+        enter(Phase::registered);
+    } else if (response.kind == Kind::unsupported) {
+        renew_client();
+        fail_all(
+            fmt::format("the service does not accept exactly-once calls: {}", kNotEnabledAdvice));
+    } else if (response.kind == Kind::table_full) {
+        renew_client();
+        fail_all(
+            "the service has as many exactly-once clients as it allows: close some, or wait until "
+            "it evicts idle ones");
+    }
+}
+
+void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
+    if (kind < Kind::applied || kind > Kind::reply_lost) return;  // The resend timer closes a gap.
+    has_response_ = true;
+    if (kind == Kind::applied) {
+        finish_first(CallStatus::ok, reply, {});
+    } else if (kind == Kind::failed) {
+        finish_first(CallStatus::failed, {},
+                     "the service threw an exception while it applied the command: `tern errors` "
+                     "shows it on any member");
+    } else if (const auto found = cancelled_.find(first_id_); found != cancelled_.end()) {
+        const std::string error = "the command is too long: " + found->second;
+        finish_first(
+            kind == Kind::cancelled ? CallStatus::not_applied : CallStatus::outcome_unknown, {},
+            error);
+    } else {
+        finish_first(CallStatus::reply_lost, {},
+                     "the command was applied, but its reply was too long to send or to store");
+    }
+}
+
+/// Only the service can say that a command was not applied, so it gets a `cancel` in its place.
+void CallWindow::refuse(std::size_t length, std::string_view reason) {
+    for (CallId id = first_id_; id < end_id(); ++id) {
+        if (calls_[id - first_id_].size() - kCallDeadlineLength < length) continue;
+        if (cancelled_.try_emplace(id, reason).second) next_id_ = std::min(next_id_, id);
+    }
+}
+
+void CallWindow::fail_before(CallId end, std::string reason) {
+    doomed_end_ = std::max(doomed_end_, end);
+    doom_ = std::move(reason);
+    fail_doomed();
+}
+
+void CallWindow::fail_doomed() {
+    while (first_id_ < doomed_end_) fail_first(doom_);
+}
+
+void CallWindow::fail_first(std::string_view reason) {
+    const bool was_sent = first_id_ < sent_end_;
+    finish_first(was_sent ? CallStatus::outcome_unknown : CallStatus::not_applied, {},
+                 fmt::format("{}; the command {}", reason,
+                             was_sent ? "may or may not have been applied" : "was not sent"));
+}
+
+void CallWindow::finish_first(CallStatus status, ConstBytes reply, std::string_view error) {
+    const CallId id = first_id_++;
+    calls_.pop();
+    if (!cancelled_.empty()) cancelled_.erase(id);
+    next_id_ = std::max(next_id_, first_id_);
+    options_.on_result({.id = id, .status = status, .reply = reply, .error = error});
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,252 @@
+#include "tern/cluster/client/exactly_once_client.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+
+#include "tern/base/retry_delay.hpp"
+#include "tern/client/aeron.hpp"
+#include "tern/cluster/client/call_window.hpp"
+#include "tern/platform/idle_strategy.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// The length of the message that an ERROR event refuses as too long for the log.
+std::optional<std::size_t> refused_length(const wire::cluster::SessionEvent& event) {
+    constexpr std::string_view kBefore = "a message of ";
+    const std::string_view text = event.detail;
+    if (event.code != wire::cluster::EventCode::error || !text.starts_with(kBefore)) return {};
+    std::size_t length = 0;
+    std::from_chars(text.data() + kBefore.size(), text.data() + text.size(), length);
+    return length > CallEnvelope::kLength ? std::optional(length) : std::nullopt;
+}
+
+}  // namespace
+
+class ExactlyOnceClient::Impl {
+  public:
+    Impl(ClusterClientContext context, CallOptions options, client::Aeron& aeron,
+         platform::Platform platform, ClusterClient::Idle idle);
+
+    std::string call(ConstBytes command);
+    std::optional<CallId> call_async(ConstBytes command);
+    int poll();
+    [[nodiscard]] std::size_t pending() const noexcept { return window_.size(); }
+    void close();
+    void abandon_calls() noexcept { on_result_ = nullptr; }
+
+  private:
+    /// Marks the time in which callbacks can run.
+    class Busy {
+      public:
+        explicit Busy(Impl& client) : is_busy_(client.is_busy_) {
+            client.refuse_callback();
+            is_busy_ = true;
+        }
+        ~Busy() { is_busy_ = false; }
+        Busy(const Busy&) = delete;
+        Busy& operator=(const Busy&) = delete;
+
+      private:
+        bool& is_busy_;
+    };
+
+    CallOptions intercept(CallOptions options);
+    void intercept(EgressListener& listener);
+    void refuse_callback() const;
+    std::optional<CallId> add(ConstBytes command);
+    void on_result(const CallResult& result);
+    int keep_session(std::int64_t now_ns);
+    int send();
+
+    ClusterClientContext context_;
+    client::Aeron& aeron_;
+    platform::Platform platform_;
+    ClusterClient::Idle idle_;
+    std::function<void(const CallResult&)> on_result_;
+    CallWindow window_;
+    bool is_busy_ = false;
+    bool is_closed_ = false;
+
+    CallId awaited_id_ = 0;  // of the blocking call, until it has its result
+    CallStatus awaited_status_ = CallStatus::ok;
+    std::string awaited_text_;  // its reply or its error
+
+    std::string obstacle_ = "no leader was reached";
+    bool is_refused_ = false;  // Only a new call is a reason to connect again.
+    std::int64_t connect_ns_ = INT64_MIN;
+    RetryDelay connect_delay_{100 * kNanosPerMilli, kNanosPerSecond};
+    std::optional<AsyncClusterClient> session_;
+};
+
+ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
+                              client::Aeron& aeron, platform::Platform platform,
+                              ClusterClient::Idle idle)
+    : context_(std::move(context)),
+      aeron_(aeron),
+      platform_(platform),
+      idle_(std::move(idle)),
+      window_(intercept(std::move(options)), platform.random) {
+    intercept(context_.listener);
+    context_.validate();
+    if (!idle_) {
+        std::shared_ptr<platform::IdleStrategy> backoff = platform::make_idle_strategy("backoff");
+        idle_ = [backoff](int work_count) { backoff->idle(work_count); };
+    }
+}
+
+CallOptions ExactlyOnceClient::Impl::intercept(CallOptions options) {
+    on_result_ =
+        std::exchange(options.on_result, [this](const CallResult& result) { on_result(result); });
+    return options;
+}
+
+void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
+    if (listener.on_controlled_message) {
+        throw ConfigurationError(
+            "ExactlyOnceClient supports on_message, but not on_controlled_message");
+    }
+    listener.on_message = [this, next = listener.on_message](const EgressMessage& message) {
+        if (!window_.on_message(message.payload) && next) next(message);
+    };
+    listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
+        window_.resend();
+        if (next) next(event);
+    };
+    listener.on_session_event = [this, next = listener.on_session_event](const auto& event) {
+        if (const auto length = refused_length(event)) window_.refuse(*length, event.detail);
+        if (next) next(event);
+    };
+}
+
+void ExactlyOnceClient::Impl::refuse_callback() const {
+    if (is_busy_)
+        throw Error("a callback must not use call(), poll() or close(): use call_async()");
+}
+
+std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command) {
+    if (is_closed_) throw CallError("the client is closed", CallStatus::not_applied);
+    return window_.add(command);
+}
+
+std::optional<CallId> ExactlyOnceClient::Impl::call_async(ConstBytes command) {
+    if (!on_result_) throw ConfigurationError("call_async() needs CallOptions::on_result");
+    return add(command);
+}
+
+std::string ExactlyOnceClient::Impl::call(ConstBytes command) {
+    refuse_callback();
+    while (window_.is_full() && !is_closed_) idle_(poll());
+    awaited_id_ = add(command).value();
+    for (int work = poll(); awaited_id_ != 0; work = poll()) idle_(work);
+    if (awaited_status_ != CallStatus::ok) throw CallError(awaited_text_, awaited_status_);
+    return std::move(awaited_text_);
+}
+
+void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
+    if (result.id == awaited_id_) {
+        awaited_id_ = 0;
+        awaited_status_ = result.status;
+        awaited_text_ = result.status == CallStatus::ok ? as_text(result.reply) : result.error;
+    } else if (on_result_) {
+        on_result_(result);
+    }
+}
+
+int ExactlyOnceClient::Impl::poll() {
+    const Busy busy(*this);
+    if (is_closed_) return 0;
+    const std::int64_t now_ns = platform_.clock.nano_time();
+    int work = aeron_.do_work();
+    work += keep_session(now_ns);
+    const bool is_connected = session_ && session_->is_connected();
+    window_.advance(now_ns, is_connected ? std::string_view() : obstacle_);
+    return session_ ? work + send() : work;
+}
+
+int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
+    if (!session_) {
+        if (now_ns < connect_ns_ || (is_refused_ && pending() == 0)) return 0;
+        session_.emplace(context_, aeron_, platform_);
+    }
+    const int work = session_->do_work();
+    if (!session_->is_closed()) return work;
+    using EndReason = AsyncClusterClient::EndReason;
+    const EndReason reason = session_->end_reason();
+    obstacle_ =
+        fmt::format("no leader was reached; the last session ended with: {}", session_->error());
+    is_refused_ = reason == EndReason::authentication_rejected || reason == EndReason::aeron_closed;
+    connect_ns_ = now_ns + connect_delay_.next(now_ns);
+    const std::string error = session_->error();
+    session_.reset();
+    window_.resend();
+    if (is_refused_) window_.fail_all(fmt::format("cannot connect to the cluster: {}", error));
+    return 1;
+}
+
+int ExactlyOnceClient::Impl::send() {
+    int count = 0;
+    for (ConstBytes message = window_.next_message(); !message.empty();
+         message = window_.next_message()) {
+        try {
+            if (session_->offer(message) <= 0) break;
+        } catch (const Error& too_long) {
+            window_.refuse(std::max(message.size(), CallEnvelope::kLength + 1), too_long.what());
+            break;
+        }
+        window_.on_sent();
+        ++count;
+    }
+    return count;
+}
+
+void ExactlyOnceClient::Impl::close() {
+    const Busy busy(*this);
+    is_closed_ = true;
+    if (session_) {
+        // One attempt is enough: if it fails, the service evicts this client later.
+        const ConstBytes farewell = window_.farewell();
+        if (!farewell.empty()) static_cast<void>(session_->offer(farewell));
+        session_->begin_close();
+        while (!session_->is_closed()) {
+            const int work = aeron_.do_work();
+            idle_(work + session_->do_work());
+        }
+        session_.reset();
+    }
+    window_.fail_all("the client was closed");
+}
+
+ExactlyOnceClient::ExactlyOnceClient(ClusterClientContext context, CallOptions options,
+                                     client::Context aeron, platform::Platform platform)
+    : owned_aeron_(client::Aeron::connect(std::move(aeron), platform)),
+      impl_(std::make_unique<Impl>(std::move(context), std::move(options), *owned_aeron_, platform,
+                                   ClusterClient::Idle{})) {}
+
+ExactlyOnceClient::ExactlyOnceClient(ClusterClientContext context, CallOptions options,
+                                     client::Aeron& aeron, platform::Platform platform,
+                                     ClusterClient::Idle idle)
+    : impl_(std::make_unique<Impl>(std::move(context), std::move(options), aeron, platform,
+                                   std::move(idle))) {}
+
+ExactlyOnceClient::~ExactlyOnceClient() {
+    impl_->abandon_calls();
+    try {
+        impl_->close();
+    } catch (const std::exception&) {
+        // The idle function has refused to wait. The session's destructor makes a last attempt.
+    }
+}
+
+std::string ExactlyOnceClient::call(ConstBytes command) { return impl_->call(command); }
+std::optional<CallId> ExactlyOnceClient::call_async(ConstBytes command) {
+    return impl_->call_async(command);
+}
+int ExactlyOnceClient::poll() { return impl_->poll(); }
+std::size_t ExactlyOnceClient::pending() const noexcept { return impl_->pending(); }
+void ExactlyOnceClient::close() { impl_->close(); }
+
+}  // namespace tern::cluster

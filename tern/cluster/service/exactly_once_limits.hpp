@@ -1,0 +1,23 @@
+#pragma once
+// The bounds of a service's table of exactly-once clients. They decide which commands are applied,
+// so they must be the same on every member and in every replay, like the rest of the service.
+
+#include <cstddef>
+#include <cstdint>
+
+#include "tern/base/duration.hpp"
+
+namespace tern::cluster {
+
+struct ExactlyOnceLimits {
+    /// A client that has sent nothing for this much cluster time is evicted.
+    std::int64_t client_timeout_ns = 600 * kNanosPerSecond;
+    /// Further registrations are refused.
+    std::size_t max_clients = 65'536;
+    /// Beyond either limit, a client's oldest stored replies are dropped. A reply counts with its
+    /// envelope of 32 bytes, so these also limit the number of replies.
+    std::size_t max_bytes_per_client = std::size_t{8} << 20;
+    std::size_t max_bytes = std::size_t{256} << 20;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,80 @@
+#pragma once
+// The service's rules for exactly-once commands: which clients are registered, which command each
+// may send next, and the replies that it may not have received. It is replicated state and does no
+// I/O. Times are cluster time in nanoseconds. Spec: chapter 54 ONC-3 and ONC-5.
+//
+// Thread safety: none.
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <map>
+
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/client/message_queue.hpp"
+#include "tern/cluster/service/exactly_once_limits.hpp"
+
+namespace tern::cluster {
+
+class ReplyTable {
+  public:
+    struct Decision {
+        bool is_new_command = false;  ///< Apply it, and then call store().
+        ConstBytes response{};        ///< Send it unless it is empty. Valid until the next call.
+    };
+
+    /// Throws ConfigurationError.
+    explicit ReplyTable(const ExactlyOnceLimits& limits);
+    ReplyTable(const ReplyTable&) = delete;
+    ReplyTable& operator=(const ReplyTable&) = delete;
+
+    [[nodiscard]] std::size_t client_count() const noexcept { return index_.size(); }
+    [[nodiscard]] std::size_t stored_bytes() const noexcept { return stored_bytes_; }
+
+    void evict_idle(std::int64_t now_ns);
+    [[nodiscard]] Decision decide(const CallEnvelope& request, std::int64_t now_ns);
+    /// Stores the whole response to the command that decide() has just admitted.
+    void store(ConstBytes response);
+
+    /// An empty table writes no records.
+    void save(const std::function<void(ConstBytes)>& write) const;
+    [[nodiscard]] static bool is_first_record(ConstBytes record) noexcept;
+    /// Takes the records of save() in order, and returns true for the last. Throws Error.
+    bool load(ConstBytes record);
+
+  private:
+    struct Client {
+        std::uint64_t id = 0;
+        std::uint32_t registration = 0;
+        std::int64_t active_ns = 0;
+        std::uint64_t next_sequence = 1;
+        MessageQueue responses{};  // to the commands just before next_sequence
+
+        [[nodiscard]] std::uint64_t first_stored() const noexcept {
+            return next_sequence - responses.size();
+        }
+    };
+    using Clients = std::list<Client>;
+    using Kind = CallEnvelope::Kind;
+
+    [[nodiscard]] Decision respond(const CallEnvelope& response);
+    [[nodiscard]] Decision register_client(const CallEnvelope& request, std::int64_t now_ns);
+    [[nodiscard]] Decision admit(const CallEnvelope& request, std::int64_t now_ns);
+    [[nodiscard]] Clients::iterator find(const CallEnvelope& request);
+    Clients::iterator add(std::uint64_t id, std::uint32_t registration);
+    void touch(Clients::iterator client, std::int64_t now_ns);
+    void erase(Clients::iterator client);
+    void drop_oldest_response(Client& client);
+    void load_client(ConstBytes record);
+
+    ExactlyOnceLimits limits_;
+    Clients clients_;  // the least recently active first
+    std::map<std::uint64_t, Clients::iterator> index_;
+    std::size_t stored_bytes_ = 0;
+    std::array<std::byte, CallEnvelope::kLength> response_{};
+    std::uint32_t clients_to_load_ = 0;
+    std::uint32_t responses_to_load_ = 0;
+};
+
+}  // namespace tern::cluster
