@@ -5,12 +5,15 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <optional>
 #include <utility>
 
 #include "tern/base/error.hpp"
 #include "tern/client/exclusive_publication.hpp"
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/client/image.hpp"
+#include "tern/cluster/service/call_dispatcher.hpp"
+#include "tern/cluster/service/snapshot_records.hpp"
 #include "tern/node/kv_history.hpp"
 #include "tern/node/kv_state.hpp"
 #include "tern/node/session_answers.hpp"
@@ -25,12 +28,24 @@ using cluster::ClusteredService;
 /// What the three have in common: answering, and snapshots as a sequence of messages.
 class BuiltinService : public ClusteredService {
   public:
+    void announce_exactly_once(bool is_announced) noexcept { is_announced_ = is_announced; }
+
     void on_start(Cluster& cluster, client::Image* snapshot) override {
         cluster_ = &cluster;
+        calls_.emplace(cluster, cluster::ExactlyOnceLimits{}, is_announced_);
         if (snapshot == nullptr) return;
         bool complete = false;
-        client::ImageFragmentAssembler<> assembler(
-            [&](ConstBytes message, const client::Header&) { complete = restore(message); });
+        bool is_first = true;
+        bool has_table = false;
+        cluster::SnapshotRecords table([&](ConstBytes record) { calls_->table().load(record); });
+        client::ImageFragmentAssembler<> assembler([&](ConstBytes message, const client::Header&) {
+            if (std::exchange(is_first, false)) has_table = begins_table(message);
+            if (has_table && !table.is_complete()) {
+                table.take(message);
+            } else {
+                complete = restore(message);
+            }
+        });
         while (!complete) {
             const int fragments = snapshot->poll(assembler, 1);
             if (fragments == 0 && snapshot->is_closed()) {
@@ -38,6 +53,19 @@ class BuiltinService : public ClusteredService {
             }
             cluster.idle(fragments);
         }
+    }
+    void on_session_message(ClientSession* session, std::int64_t, ConstBytes message,
+                            const client::Header&) override {
+        calls_->dispatch(session, message, [&](ConstBytes command) { apply(session, command); });
+    }
+    /// Without exactly-once clients, the snapshot has the format of earlier releases.
+    void on_take_snapshot(client::ExclusivePublication& snapshot) final {
+        if (calls_->table().client_count() > 0) {
+            cluster::SnapshotWriter writer(*cluster_, snapshot);
+            calls_->table().save([&](ConstBytes record) { writer.write(record); });
+            writer.finish();
+        }
+        save_state(snapshot);
     }
     void on_session_open(ClientSession& session, std::int64_t) override {
         answers_.open(session.id());
@@ -47,11 +75,13 @@ class BuiltinService : public ClusteredService {
     }
 
   protected:
+    virtual void apply(ClientSession* session, ConstBytes message) = 0;
+    virtual void save_state(client::ExclusivePublication& snapshot) = 0;
     /// Takes one snapshot message; true when the state is complete.
     virtual bool restore(ConstBytes message) = 0;
 
     void answer(ClientSession* session, ConstBytes message) {
-        if (session != nullptr) cluster::answer(*cluster_, *session, message);
+        if (session != nullptr) calls_->answer(*session, message);
     }
     /// To what has changed the state.
     void answer_change(ClientSession* session, ConstBytes message) {
@@ -83,18 +113,26 @@ class BuiltinService : public ClusteredService {
     static bool is_retryable(std::int64_t result) {
         return result == client::kBackPressured || result == client::kAdminAction;
     }
+    /// No state begins like this: a number is shorter, and a key of `kv` cannot be that long.
+    static bool begins_table(ConstBytes message) {
+        return message.size() > sizeof(std::int64_t) && as_text(message).starts_with("TERNREC");
+    }
     Cluster* cluster_ = nullptr;
+    bool is_announced_ = false;
+    std::optional<cluster::CallDispatcher> calls_;
     SessionAnswers answers_;
 };
 
 class EchoService final : public BuiltinService {
   public:
-    void on_session_message(ClientSession* session, std::int64_t, ConstBytes message,
-                            const client::Header&) override {
+    /// Probes count too, as they do on a member of an earlier release.
+    void on_session_message(ClientSession* session, std::int64_t timestamp, ConstBytes message,
+                            const client::Header& header) override {
         ++count_;
-        answer(session, message);
+        BuiltinService::on_session_message(session, timestamp, message, header);
     }
-    void on_take_snapshot(client::ExclusivePublication& snapshot) override {
+    void apply(ClientSession* session, ConstBytes message) override { answer(session, message); }
+    void save_state(client::ExclusivePublication& snapshot) override {
         save_number(snapshot, count_);
     }
 
@@ -108,8 +146,7 @@ class EchoService final : public BuiltinService {
 
 class CounterService final : public BuiltinService {
   public:
-    void on_session_message(ClientSession* session, std::int64_t, ConstBytes message,
-                            const client::Header&) override {
+    void apply(ClientSession* session, ConstBytes message) override {
         if (message.size() < sizeof(total_)) return;
         const auto number = load<std::uint64_t>(message.data());
         // Modulo 2^64, so that every member agrees on an overflow.
@@ -122,7 +159,7 @@ class CounterService final : public BuiltinService {
         }
         answer(session, total);
     }
-    void on_take_snapshot(client::ExclusivePublication& snapshot) override {
+    void save_state(client::ExclusivePublication& snapshot) override {
         save_number(snapshot, total_);
     }
 
@@ -141,8 +178,7 @@ class KvService final : public BuiltinService {
         BuiltinService::on_start(cluster, snapshot);
         history_.begin(cluster.log_position());
     }
-    void on_session_message(ClientSession* session, std::int64_t, ConstBytes message,
-                            const client::Header&) override {
+    void apply(ClientSession* session, ConstBytes message) override {
         switch (kv_operation(message)) {
             case KvOperation::put:
             case KvOperation::del: {
@@ -173,7 +209,7 @@ class KvService final : public BuiltinService {
                                       std::int32_t) override {
         watchers_.clear();
     }
-    void on_take_snapshot(client::ExclusivePublication& snapshot) override {
+    void save_state(client::ExclusivePublication& snapshot) override {
         state_->save([&](ConstBytes chunk) { save(snapshot, chunk); });
     }
 
@@ -206,7 +242,8 @@ class KvService final : public BuiltinService {
     }
     void tell(ClientSession& watcher, std::string_view prefix, const KvHistory::Change& change) {
         if (!decode_kv_command(change.command)->key.starts_with(prefix)) return;
-        answer(&watcher, message_at(KvStatus::change, change.position, change.command));
+        cluster::answer(cluster(), watcher,
+                        message_at(KvStatus::change, change.position, change.command));
     }
     static std::vector<std::byte> message_at(KvStatus status, std::int64_t position,
                                              ConstBytes rest) {
@@ -228,13 +265,23 @@ std::unique_ptr<ClusteredService> make_kv_service(std::shared_ptr<KvState> state
     return std::make_unique<KvService>(std::move(state));
 }
 
-std::unique_ptr<ClusteredService> make_builtin_service(std::string_view name) {
+bool announces_exactly_once(const Properties& properties) {
+    return properties.get_bool("tern.cluster.builtin.exactly.once", false);
+}
+
+std::unique_ptr<ClusteredService> make_builtin_service(std::string_view name,
+                                                       bool announces_exactly_once) {
     if (name == "none") return nullptr;
-    if (name == "echo") return std::make_unique<EchoService>();
-    if (name == "counter") return std::make_unique<CounterService>();
-    if (name == "kv") return make_kv_service(std::make_shared<KvState>());
-    throw ConfigurationError(
-        fmt::format("unknown service '{}': expected none, echo, counter or kv", name));
+    std::unique_ptr<BuiltinService> service;
+    if (name == "echo") service = std::make_unique<EchoService>();
+    if (name == "counter") service = std::make_unique<CounterService>();
+    if (name == "kv") service = std::make_unique<KvService>(std::make_shared<KvState>());
+    if (!service) {
+        throw ConfigurationError(
+            fmt::format("unknown service '{}': expected none, echo, counter or kv", name));
+    }
+    service->announce_exactly_once(announces_exactly_once);
+    return service;
 }
 
 }  // namespace tern::node

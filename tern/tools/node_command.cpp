@@ -113,6 +113,7 @@ void run(const NodeOptions& options) {
     ErrorLines errors(platform.clock, fallback_logger(properties));
     OwnHosts hosts(properties);
     auto source_ports = node::SourcePorts::from_properties(properties);
+    const bool exactly_once = node::announces_exactly_once(properties);
     node::NodeContext context = make_context(service, properties, platform);
     context.error_handler = [&errors](const std::exception& error) { errors(error); };
     context.archive.event_sink = [](std::string_view line) { say("archive: {}", printable(line)); };
@@ -137,13 +138,13 @@ void run(const NodeOptions& options) {
             {node.context().module.cluster_directory, node.context().archive.archive_directory});
         process.wait();
     };
-    node::run_node(std::move(context),
-                   {.log = command_log(),
-                    .make_service = [&] { return node::make_builtin_service(service); },
-                    .wait = wait,
-                    .on_closing = [&] { process.closing(); }},
-                   {platform.clock, sockets, platform.storage, platform.random, platform.system},
-                   stop);
+    node::run_node(
+        std::move(context),
+        {.log = command_log(),
+         .make_service = [&] { return node::make_builtin_service(service, exactly_once); },
+         .wait = wait,
+         .on_closing = [&] { process.closing(); }},
+        {platform.clock, sockets, platform.storage, platform.random, platform.system}, stop);
 }
 
 std::string node_help() {

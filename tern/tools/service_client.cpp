@@ -5,6 +5,9 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/client/aeron.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
@@ -21,6 +24,9 @@ constexpr const char* kEndpointsSetting = "aeron.cluster.ingress.endpoints";
 constexpr const char* kDefaultEndpoints = "localhost:9000,localhost:9002";
 /// The longest message of the services, 33 KiB, needs terms of 8 times that.
 constexpr const char* kServiceTermLength = "term-length=512k";
+
+constexpr std::string_view kUnconfirmedText =
+    "unconfirmed: the command was sent, and may or may not have been applied";
 
 constexpr std::int64_t kNamedDriverTimeoutMs = 10'000;
 
@@ -105,13 +111,18 @@ ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answ
 /// The session closes first, because its listener uses the other members.
 ServiceClient::~ServiceClient() { session_.reset(); }
 
-void ServiceClient::connect() {
-    session_.reset();
+client::Context ServiceClient::aeron_context() {
     client::Context aeron;
     aeron.aeron_directory = setup_.aeron_directory();
     aeron.await_idle = [this] { idle(0); };
     aeron.error_handler = [](const std::exception&) {};  // what matters makes a call fail
-    session_ = cluster::ClusterClient::connect(context_, std::move(aeron), platform_,
+    aeron.use_conductor_invoker = true;
+    return aeron;
+}
+
+void ServiceClient::connect() {
+    session_.reset();
+    session_ = cluster::ClusterClient::connect(context_, aeron_context(), platform_,
                                                [this](int work_count) { idle(work_count); });
     changes_.reset();
 }
@@ -177,7 +188,36 @@ std::optional<std::uint64_t> ServiceClient::count_changes(const Message& told,
     return load<std::uint64_t>(told.data() + last_answer_.offset);
 }
 
+/// The built-in services of earlier releases answer the probe, and change nothing.
+bool ServiceClient::is_exactly_once_announced() {
+    if (!is_exactly_once_) {
+        Message probe(cluster::CallEnvelope::kLength);
+        cluster::CallEnvelope{.kind = cluster::CallEnvelope::Kind::probe}.write(probe);
+        const auto response = cluster::CallEnvelope::read(read(probe));
+        is_exactly_once_ = response && response->kind == cluster::CallEnvelope::Kind::supported;
+    }
+    return *is_exactly_once_;
+}
+
+ServiceClient::Message ServiceClient::call_exactly_once(ConstBytes command) {
+    session_->close();  // The members allow only a few sessions.
+    const auto aeron = client::Aeron::connect(aeron_context(), platform_);
+    cluster::ExactlyOnceClient caller(setup_.context(), {.timeout_ns = timeout_ns_}, *aeron,
+                                      platform_, [this](int work_count) { idle(work_count); });
+    try {
+        const std::string reply = caller.call(command);
+        const ConstBytes bytes = as_bytes(reply);
+        return {bytes.begin(), bytes.end()};
+    } catch (const Error& error) {
+        const auto* result = dynamic_cast<const cluster::CallError*>(&error);
+        if (result != nullptr && result->status() == cluster::CallStatus::not_applied) throw;
+        throw Unconfirmed(fmt::format("{}: {}", kUnconfirmedText, error.what()));
+    }
+}
+
 ServiceClient::Message ServiceClient::change(ConstBytes command) {
+    // This may open another session, so it precedes the counting of the session's changes.
+    const bool is_exactly_once = is_exactly_once_announced();
     Message answer;
     // Once the service has answered, the cluster has the session: it outlives the leader.
     if (session_->is_closed() || !changes_) {
@@ -188,6 +228,7 @@ ServiceClient::Message ServiceClient::change(ConstBytes command) {
         }
         changes_ = count_changes(told, answer);
     }
+    if (is_exactly_once) return call_exactly_once(command);
     deadline_ns_ = platform_.clock.nano_time() + timeout_ns_;
     for (;;) {
         send(command);
@@ -205,9 +246,7 @@ ServiceClient::Message ServiceClient::change(ConstBytes command) {
         } catch (const cluster::SessionError&) {
             throw;  // the cluster refused the command, so it was not applied
         } catch (const Error& error) {
-            throw Unconfirmed(fmt::format(
-                "unconfirmed: the command was sent, and may or may not have been applied: {}",
-                error.what()));
+            throw Unconfirmed(fmt::format("{}: {}", kUnconfirmedText, error.what()));
         }
     }
 }

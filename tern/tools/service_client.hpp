@@ -2,7 +2,8 @@
 // A client of a built-in service for who types commands: finds the leader, lives through failovers,
 // and has each change applied once.
 //
-// What became of a change whose answer was lost with the leader, it asks the next one
+// If the service announces exactly-once commands, a change is such a call. Otherwise:
+// what became of a change whose answer was lost with the leader, it asks the next one
 // (tern/node/session_answers.hpp): then the change is confirmed, or sent again because the cluster
 // never had it. A message of an old term is not taken any more, so it cannot follow later.
 //
@@ -41,8 +42,7 @@ inline constexpr std::string_view kServiceClientHelp =
     "endpoints. One reachable member is enough to find the leader, but it is best to list them "
     "all.\n"
     "  export AERON_CLUSTER_INGRESS_ENDPOINTS=alpha:9000,beta:9000,gamma:9000\n"
-    "A change that is in flight when the leader dies is applied only once, because the command\n"
-    "asks the next leader whether it was applied.";
+    "A change that is in flight when the leader dies is applied only once.";
 
 struct ServiceOptions {
     DirectoryArgument where;
@@ -106,7 +106,10 @@ class ServiceClient {
     [[nodiscard]] bool is_interrupted() const noexcept { return stop_.is_raised(); }
 
   private:
+    [[nodiscard]] client::Context aeron_context();
     void connect();
+    [[nodiscard]] bool is_exactly_once_announced();
+    Message call_exactly_once(ConstBytes command);
     void send(ConstBytes message);
     Message ask(ConstBytes question);
     std::optional<std::uint64_t> count_changes(const Message& told, Message& last_answer) const;
@@ -123,6 +126,7 @@ class ServiceClient {
     std::unique_ptr<cluster::ClusterClient> session_;
     std::int64_t term_id_ = -1;             // in which the last message was sent
     std::optional<std::uint64_t> changes_;  // of the session, that the service has applied
+    std::optional<bool> is_exactly_once_;   // unknown until the first change
     std::deque<Message> received_;
 };
 

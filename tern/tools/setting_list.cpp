@@ -15,6 +15,7 @@
 #include "tern/cluster/service/service_container_context.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/driver/settings.hpp"
+#include "tern/node/builtin_services.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/source_ports.hpp"
@@ -135,8 +136,10 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
         (void)cluster::ConsensusModuleContext::from_properties(p);
         const OwnHosts hosts(p);
     });
-    add("service",
-        [](const Properties& p) { (void)cluster::ServiceContainerContext::from_properties(p); });
+    add("service", [](const Properties& p) {
+        (void)cluster::ServiceContainerContext::from_properties(p);
+        (void)node::announces_exactly_once(p);
+    });
     add("backup", [](Properties& p) {
         p.set("aeron.cluster.members", kSomeMembers);
         (void)cluster::BackupContext::from_properties(p);

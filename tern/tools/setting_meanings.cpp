@@ -692,6 +692,9 @@ constexpr SettingMeaning kService[] = {
     {"tern.cluster.service.slow.session.limit",
      "Sets how long a client that does not read its responses may block the service before its "
      "session is closed."},
+    {"tern.cluster.builtin.exactly.once",
+     "If true, a built-in service accepts new exactly-once clients. Set it only when every member "
+     "runs a release that has this setting."},
     {"aeron.cluster.service.snapshot.threshold",
      "A snapshot of the service that takes longer than this increments a counter."},
     {"aeron.cluster.service.error.buffer.length",

@@ -1,0 +1,189 @@
+// ExactlyOnceClient against a StateMachine and the built-in services, in a real node.
+
+#include <gmock/gmock.h>
+
+#include <memory>
+#include <stdexcept>
+#include <string>
+#include <vector>
+
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/service/state_machine.hpp"
+#include "tern/node/embedded_client.hpp"
+#include "tests/support/tern_process.hpp"
+#include "tests/support/test_node.hpp"
+
+namespace tern::integration {
+namespace {
+
+/// Counts its messages, and replies with the count unless the message says otherwise.
+class CountingMachine final : public cluster::StateMachine {
+  public:
+    explicit CountingMachine(bool is_exactly_once) {
+        if (is_exactly_once) enable_exactly_once();
+    }
+    void on_message(cluster::ClientSession* sender, ConstBytes message) override {
+        const std::string_view command = as_text(message);
+        ++count_;
+        if (command == "silent") return;
+        if (command == "twice") answer(sender, "notice");
+        if (command == "hang up") sender->close();
+        answer(sender,
+               command == "long reply" ? std::string(100'000, 'r') : std::to_string(count_));
+        if (command == "throw") throw std::out_of_range("no such account");
+    }
+    void save(cluster::SnapshotWriter& snapshot) override {
+        snapshot.write(std::to_string(count_));
+    }
+    void load(ConstBytes record) override { count_ = std::stoll(std::string(as_text(record))); }
+
+  private:
+    std::int64_t count_ = 0;
+};
+
+class ExactlyOnceInNode : public ::testing::Test {
+  protected:
+    using Status = cluster::CallStatus;
+
+    void start(const std::shared_ptr<cluster::ClusteredService>& service) {
+        node_.on_start = [service](node::NodeContext& context) {
+            context.container->service = service;
+        };
+        node_.start();
+        node_.await_leader();
+    }
+    void start_machine(bool is_exactly_once) {
+        start(std::make_shared<CountingMachine>(is_exactly_once));
+    }
+    void stop_after_snapshot() {
+        node_.take_snapshot();
+        node_.close();
+    }
+    [[nodiscard]] cluster::ClusterClientContext context(
+        const std::string& ingress_term_length = "64k") {
+        cluster::ClusterClientContext context;
+        context.ingress_endpoints = node_.ingress_endpoints();
+        context.ingress_channel = "aeron:udp?term-length=" + ingress_term_length;
+        context.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=64k";
+        context.message_timeout_ns = support::kPatienceNs;
+        context.listener.on_message = [this](const auto& message) {
+            plain_.emplace_back(as_text(message.payload));
+        };
+        return context;
+    }
+    std::string send_plain(ConstBytes message) {
+        plain_.clear();
+        const auto client = node::connect_with_embedded_driver(context());
+        client->send(message);
+        client->poll_until([&] { return !plain_.empty(); }, "the response");
+        return plain_.front();
+    }
+    static void expect_error(cluster::ExactlyOnceClient& client, std::string_view command,
+                             Status status, const std::string& text) {
+        try {
+            client.call(command);
+            ADD_FAILURE() << "the call succeeded";
+        } catch (const cluster::CallError& error) {
+            EXPECT_EQ(error.status(), status) << error.what();
+            EXPECT_THAT(error.what(), ::testing::HasSubstr(text));
+        }
+    }
+    [[nodiscard]] std::string tool(std::vector<std::string> arguments, int exit_code) const {
+        arguments.insert(arguments.end(), {"--endpoints", node_.ingress_endpoints()});
+        return support::expect_exit(*support::start_tern(arguments), exit_code);
+    }
+
+    platform::Platform platform_ = platform::posix::make_platform();
+    support::TestNode node_{platform_, node::NodeThreading::shared};
+    std::vector<std::string> plain_;
+};
+
+TEST_F(ExactlyOnceInNode, EveryKindOfAnswerEndsTheCall) {
+    start_machine(true);
+    const auto client = node::exactly_once_client(context());
+    EXPECT_EQ(client->call("silent"), "");
+    EXPECT_EQ(client->call("twice"), "2");
+    EXPECT_THAT(plain_, ::testing::ElementsAre("notice"));
+    expect_error(*client, "throw", Status::failed, "tern errors");
+    expect_error(*client, "long reply", Status::reply_lost, "too long");
+    EXPECT_EQ(client->call("hang up"), "5");
+    EXPECT_EQ(client->call(""), "6");
+    EXPECT_EQ(send_plain(as_bytes("plain")), "7");
+    EXPECT_THAT(node_.errors(), ::testing::Contains(::testing::HasSubstr("no such account")));
+}
+
+TEST_F(ExactlyOnceInNode, ACommandThatIsTooLongDoesNotBlockLaterOnes) {
+    start_machine(true);
+    // First the client's own channel refuses it, and then the log.
+    for (const char* term_length : {"64k", "1m"}) {
+        const auto client = node::exactly_once_client(context(term_length));
+        const int before = std::stoi(client->call("count"));
+        expect_error(*client, std::string(20'000, 'x'), Status::not_applied, "too long");
+        EXPECT_EQ(client->call("count"), std::to_string(before + 1));
+    }
+}
+
+TEST_F(ExactlyOnceInNode, OnlyACallCanCarryAMessageThatLooksLikeAnEnvelope) {
+    start_machine(true);
+    std::vector<std::byte> message(cluster::CallEnvelope::kLength);
+    cluster::CallEnvelope{.version = 9}.write(message);
+    EXPECT_EQ(cluster::CallEnvelope::read(as_bytes(send_plain(message))).value().kind,
+              cluster::CallEnvelope::Kind::unsupported);
+    EXPECT_EQ(node::exactly_once_client(context())->call(message), "1");
+}
+
+TEST_F(ExactlyOnceInNode, AServiceOptsInWithItsOldSnapshotAndKeepsItsClients) {
+    start_machine(false);
+    const auto client = node::exactly_once_client(context());
+    expect_error(*client, "count", Status::not_applied, "enable_exactly_once()");
+    const int before = std::stoi(send_plain(as_bytes("count")));
+    stop_after_snapshot();
+    start_machine(true);
+    EXPECT_EQ(client->call("count"), std::to_string(before + 1));
+    stop_after_snapshot();
+    start_machine(true);
+    EXPECT_EQ(client->call("count"), std::to_string(before + 2));
+    node_.close();
+
+    node_.on_start = [](node::NodeContext& context) {
+        context.container->service = std::make_shared<CountingMachine>(false);
+    };
+    node_.start();
+    node_.await([&] { return node_.node().ended(); }, "the service to refuse the snapshot");
+    EXPECT_THAT(node_.node().failure(), ::testing::HasSubstr("must call enable_exactly_once()"));
+}
+
+TEST_F(ExactlyOnceInNode, CallsEndWhenThereIsNoCluster) {
+    std::vector<Status> statuses;
+    const auto on_result = [&](const auto& result) { statuses.push_back(result.status); };
+    const auto client = node::exactly_once_client(
+        context(), {.on_result = on_result, .timeout_ns = 100 * kNanosPerMilli});
+    expect_error(*client, "count", Status::not_applied, "timed out after 100ms: no leader");
+    ASSERT_TRUE(client->call_async("count"));
+    client->close();
+    EXPECT_THAT(statuses, ::testing::ElementsAre(Status::not_applied));
+    expect_error(*client, "count", Status::not_applied, "closed");
+}
+
+TEST_F(ExactlyOnceInNode, ABuiltInServiceTakesNewClientsOnlyWhenAnnounced) {
+    const auto put = node::encode_kv_command(node::KvOperation::put, "key", "value");
+    start(node::make_builtin_service("kv"));
+    const auto client = node::exactly_once_client(context());
+    expect_error(*client, as_text(put), Status::not_applied, "tern.cluster.builtin.exactly.once");
+    node_.close();
+    start(node::make_builtin_service("kv", true));
+    EXPECT_EQ(client->call(put), std::string(1, '\0'));
+    EXPECT_EQ(tool({"kv", "put", "colour", "green"}, 0), "done\n");
+    EXPECT_EQ(tool({"kv", "delete", "key"}, 0), "done\n");
+    EXPECT_EQ(tool({"kv", "delete", "key"}, 3), "tern: there is no key key\n");
+    EXPECT_THAT(tool({"kv", "put", "key", std::string(20'000, 'x')}, 1),
+                ::testing::HasSubstr("bytes for the cluster's log"));
+    EXPECT_THAT(tool({"counter", "add", "5"}, 1), ::testing::HasSubstr("a different service"));
+    stop_after_snapshot();
+    start(node::make_builtin_service("kv"));
+    EXPECT_EQ(client->call(node::encode_kv_command(node::KvOperation::get, "colour")).substr(1),
+              "green");
+}
+
+}  // namespace
+}  // namespace tern::integration
