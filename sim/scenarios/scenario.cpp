@@ -6,6 +6,7 @@
 #include <array>
 
 #include "sim/scenarios/archive.hpp"
+#include "sim/scenarios/calls.hpp"
 #include "sim/scenarios/channels.hpp"
 #include "sim/scenarios/cluster.hpp"
 #include "sim/scenarios/durability.hpp"
@@ -30,6 +31,8 @@ constexpr std::array kScenarios{
              "cluster", play_accidents},
     Scenario{"membership", "the members scenario, while members are added, promoted and removed",
              "cluster", play_membership},
+    Scenario{"calls", "exactly-once clients through failovers, snapshots, restarts and evictions",
+             "cluster", play_calls},
     Scenario{"elections",
              "scripted partitions and crashes in which weaker consensus rules would lose commands",
              "cluster", play_elections},

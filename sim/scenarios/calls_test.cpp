@@ -1,0 +1,32 @@
+#include <gtest/gtest.h>
+
+#include <string>
+
+#include "sim/scenarios/test_runs.hpp"
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::sim {
+namespace {
+
+constexpr TestRuns kCallsRuns{"calls", 10'000'000'000};
+
+TEST(Calls, AreAppliedOnceThroughFailoversSnapshotsAndRestarts) {
+    for (std::uint64_t seed = 1; seed <= 6; ++seed) kCallsRuns.expect_good(seed);
+}
+
+#ifdef TERN_PLANTED_FAULTS
+class PlantedInCalls : public ::testing::TestWithParam<Fault> {};
+
+TEST_P(PlantedInCalls, IsFound) {
+    const PlantedFault planted(GetParam());
+    EXPECT_TRUE(kCallsRuns.find_a_fault(20));
+}
+
+INSTANTIATE_TEST_SUITE_P(Quickly, PlantedInCalls,
+                         ::testing::Values(Fault::repeated_call_applied,
+                                           Fault::replies_not_in_snapshot, Fault::calls_not_resent),
+                         [](const auto& each) { return std::string(to_string(each.param)); });
+#endif
+
+}  // namespace
+}  // namespace tern::sim
