@@ -16,6 +16,7 @@ void add_bench_command(Command& tern) {
     bench::add_archive_bench(command);
     bench::add_checksums_bench(command);
     bench::add_cluster_bench(command);
+    bench::add_exactly_once_bench(command);
     bench::add_join_bench(command);
     bench::add_metrics_bench(command);
     bench::add_network_bench(command);

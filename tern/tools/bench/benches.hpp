@@ -11,6 +11,7 @@ namespace tern::tools::bench {
 void add_archive_bench(Command& bench);
 void add_checksums_bench(Command& bench);
 void add_cluster_bench(Command& bench);
+void add_exactly_once_bench(Command& bench);
 void add_join_bench(Command& bench);
 void add_metrics_bench(Command& bench);
 void add_network_bench(Command& bench);
