@@ -14,6 +14,7 @@
 // delivered at most once.
 //
 // Callbacks run inside call(), poll() and close(). They may use call_async(), but not those three.
+// Their exceptions leave through those calls, and the unfinished calls go on.
 // Thread safety: none; one thread. Spec: chapter 54.
 
 #include <cstddef>
