@@ -82,5 +82,36 @@ TEST_F(ClusterRollback, DISABLED_MembersAreUpgradedAndRolledBackUnderLoad) {
     rig_.shut_down();
 }
 
+TEST_F(ClusterRollback, DISABLED_ExactlyOnceCallsAreUsedOnlyBetweenUpgradeAndRollback) {
+    std::int64_t total = 0;
+    const auto add = [&] {
+        const auto tool =
+            start_tern({"counter", "add", "1", "--endpoints", rig_.user().ingress_endpoints()});
+        EXPECT_EQ(expect_exit(*tool, 0), fmt::format("{}\n", ++total));
+    };
+    const auto roll = [&](Build build, const Settings& settings) {
+        for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+            rig_.terminate(id);
+            rig_.await_leader_after(id);
+            rig_.start(id, [&](RigMember member) {
+                for (const auto& [name, value] : settings) member.files.set(name, value);
+                return ClusterRig::launch_node(build == Build::earlier ? earlier_ : TERN_BINARY,
+                                               "counter", member);
+            });
+            rig_.await_all_in_office();
+            add();
+            rig_.expect_same_snapshots();
+            add();  // The next member replays this one.
+        }
+    };
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::earlier);
+    rig_.await_all_in_office();
+    add();
+    roll(Build::current, {});
+    roll(Build::current, {{"tern.cluster.builtin.exactly.once", "true"}});
+    roll(Build::current, {});
+    roll(Build::earlier, {});
+}
+
 }  // namespace
 }  // namespace tern::support

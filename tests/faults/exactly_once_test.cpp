@@ -38,7 +38,7 @@ TEST_F(ExactlyOnceCalls, SurviveLeaderKills) {
     cluster::ClusterClientContext context;
     context.ingress_endpoints = rig_.user().ingress_endpoints();
     context.ingress_channel = "aeron:udp?term-length=64k";
-    context.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=64k";
+    context.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=64k|rcv-wnd=4k";
     const auto on_result = [&](const cluster::CallResult& result) {
         if (result.status != cluster::CallStatus::ok) throw Error(std::string(result.error));
         if (result.reply.size() != sizeof(answered) ||
@@ -65,7 +65,10 @@ TEST_F(ExactlyOnceCalls, SurviveLeaderKills) {
         const std::int32_t leader = rig_.await_all_in_office();
         const std::uint64_t end = commands * (kill + 1) / kills;
         call_until(sent + (end - sent) / 2, end);
-        client->poll();  // It sends the calls that the leader takes with it.
+        client->poll();
+        // The leader dies with commands that it has not replicated. Or, if the client stops reading
+        // first, it dies with the replies to committed commands, which exceed the egress window.
+        if (kill % 2 == 0) rig_.pass(100 * kNanosPerMilli);
         rig_.kill(leader);
         call_until(end, end);
         rig_.start(leader);
