@@ -11,11 +11,14 @@
 //
 // The client chooses a positive ID for each operation. The ledger keeps every ID with its reply, so
 // a client that gets no reply can safely send the same command again.
+//
+// Version 1 of the ledger charges a fee for each transfer (docs/service-versions.md).
 
 #include <fmt/format.h>
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <sstream>
 #include <string>
 
@@ -27,6 +30,7 @@ namespace example {
 class Ledger final : public tern::cluster::StateMachine {
   public:
     static constexpr std::int64_t kMaxMoney = 1'000'000'000'000'000;  // in the whole ledger
+    static constexpr std::int64_t kTransferFee = 2;
     static constexpr std::int64_t kMaxHoldMs = 30LL * 24 * 60 * 60 * 1000;
 
     /// The money in all accounts and holds. Only deposits change it.
@@ -47,6 +51,11 @@ class Ledger final : public tern::cluster::StateMachine {
         std::string command;
         std::string reply;
     };
+
+    [[nodiscard]] std::optional<tern::cluster::ServiceVersions> implemented_versions()
+        const override {
+        return {{.oldest = 0, .newest = 1}};
+    }
 
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes message) override {
         answer(sender, handle(std::string(tern::as_text(message))));
@@ -83,8 +92,11 @@ class Ledger final : public tern::cluster::StateMachine {
             return "ok";
         }
         if (verb == "transfer" && read(words, payment)) {
-            if (!withdraw(payment)) return "error: insufficient funds";
+            const std::int64_t fee = cluster().service_version() == 0 ? 0 : kTransferFee;
+            if (payment.amount > available(payment.from) - fee) return "error: insufficient funds";
+            available_[payment.from] -= payment.amount + fee;
             available_[payment.to] += payment.amount;
+            if (fee > 0) available_["fees"] += fee;
             return "ok";
         }
         if (verb == "hold" && read(words, payment) && words >> number && number > 0 &&

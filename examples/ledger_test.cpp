@@ -49,6 +49,19 @@ void a_hold_expires_unless_it_is_captured() {
     expect_reply(harness, "balance bob", "available 30");
 }
 
+void the_fee_applies_only_after_the_upgrade() {
+    ServiceHarness harness(make_service<Ledger>, 0);
+    expect_reply(harness, "deposit 1 ada 1000", "ok");
+    harness.restart();
+    expect_reply(harness, "transfer 2 ada bob 20", "ok");
+    expect_reply(harness, "balance ada", "available 980");
+    harness.raise_version(1);
+    harness.restart();
+    expect_reply(harness, "transfer 3 ada bob 20", "ok");
+    expect_reply(harness, "balance ada", "available 958");
+    expect_reply(harness, "balance fees", "available 2");
+}
+
 /// A client's IDs grow slowly, so it often repeats a command, as it would after a timeout.
 std::string random_command(CommandRequest& request) {
     const std::int64_t step = request.number / 8 + request.random(0, 2);
@@ -92,6 +105,7 @@ void money_is_conserved_through_faults() {
 int main() try {
     a_repeated_transfer_is_applied_once();
     a_hold_expires_unless_it_is_captured();
+    the_fee_applies_only_after_the_upgrade();
     money_is_conserved_through_faults();
     return 0;
 } catch (const std::exception& error) {

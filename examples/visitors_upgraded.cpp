@@ -17,6 +17,10 @@ using namespace tern;
 namespace {
 
 class Visitors final : public cluster::StateMachine {
+  public:
+    Visitors() { enable_exactly_once(); }
+
+  private:
     [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override {
         return cluster::ServiceVersions{.oldest = 0, .newest = 1};
     }

@@ -23,7 +23,9 @@ class TracingService final : public cluster::StateMachine {
         : versions_(versions), trace_(std::move(trace)) {}
 
   private:
-    [[nodiscard]] std::optional<ServiceVersions> implemented_versions() const override { return versions_; }
+    [[nodiscard]] std::optional<ServiceVersions> implemented_versions() const override {
+        return versions_;
+    }
     void on_new_leadership_term_event(std::int64_t, std::int64_t, std::int64_t, std::int64_t,
                                       std::int32_t, std::int32_t, cluster::TimeUnit,
                                       std::int32_t) override {

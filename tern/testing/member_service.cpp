@@ -22,7 +22,13 @@ class MemberService final : public cluster::ClusteredService {
           process_(process),
           run_(run),
           log_(log),
-          replica_(options, member_id) {}
+          replica_(options, member_id) {
+        if (const auto service = options.service()) versions_ = service->implemented_versions();
+    }
+
+    [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override {
+        return versions_;
+    }
 
     void on_start(cluster::Cluster& cluster, client::Image* image) override {
         cluster_ = &cluster;
@@ -91,7 +97,8 @@ class MemberService final : public cluster::ClusteredService {
 
     [[nodiscard]] cluster::OfflineSnapshot container_state() const {
         cluster::OfflineSnapshot state{.point = {cluster_->log_position(), cluster_->time()},
-                                       .time_unit = cluster_->time_unit()};
+                                       .time_unit = cluster_->time_unit(),
+                                       .service_version = cluster_->service_version()};
         cluster_->for_each_session(
             [&](auto& session) { state.sessions.push_back(details_of(session)); });
         return state;
@@ -128,6 +135,7 @@ class MemberService final : public cluster::ClusteredService {
     sim::Run& run_;
     ObservedLog& log_;
     Replica replica_;
+    std::optional<cluster::ServiceVersions> versions_;
     cluster::Cluster* cluster_ = nullptr;
 };
 

@@ -14,12 +14,13 @@ namespace {
 constexpr std::int64_t kHarnessEntryLength = 96;
 }  // namespace
 
-ServiceHarness::ServiceHarness(ServiceFactory factory) : factory_(std::move(factory)) {
+ServiceHarness::ServiceHarness(ServiceFactory factory, std::optional<std::int32_t> version)
+    : factory_(std::move(factory)) {
     if (!factory_) throw Error("the service factory is empty");
-    start(nullptr);
+    start(nullptr, version);
 }
 
-void ServiceHarness::start(const Snapshot* snapshot) {
+void ServiceHarness::start(const Snapshot* snapshot, std::optional<std::int32_t> version) {
     auto instance = factory_();
     if (instance && instance == service_) {
         throw Error("the service factory must return a new instance each time");
@@ -38,8 +39,25 @@ void ServiceHarness::start(const Snapshot* snapshot) {
     host_ = std::move(host);
     requests_.clear();
     host_->change_role(cluster::Role::leader);
-    const cluster::OfflineTerm term{.leadership_term_id = next_term_id_++,
-                                    .term_base_log_position = point_.position};
+    begin_term(version.value_or(
+        service_->implemented_versions().value_or(cluster::ServiceVersions{}).newest));
+}
+
+void ServiceHarness::raise_version(std::int32_t version) {
+    if (const auto in_force = host_->cluster().service_version(); version < in_force) {
+        throw Error(fmt::format("version {} is in force, and cannot be lowered", in_force));
+    }
+    begin_term(version);
+}
+
+void ServiceHarness::begin_term(std::int32_t version) {
+    if (version < 0 || version > cluster::kMaxServiceVersion) {
+        throw Error(fmt::format("a version must be from 0 to {}", cluster::kMaxServiceVersion));
+    }
+    const cluster::OfflineTerm term{
+        .leadership_term_id = next_term_id_++,
+        .term_base_log_position = point_.position,
+        .app_version = cluster::with_service_version(cluster::kDefaultAppVersion, version)};
     host_->begin_term(next_point(), term);
     run_until(time());
 }
@@ -89,7 +107,7 @@ void ServiceHarness::restart(const Snapshot& snapshot) {
     for (const auto& session : snapshot.service.sessions) {
         next_session_id_ = std::max(next_session_id_, session.id + 1);
     }
-    start(&snapshot);
+    start(&snapshot, snapshot.service.service_version);
 }
 
 void ServiceHarness::on_output(const cluster::ServiceOutput& output) {

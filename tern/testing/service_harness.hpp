@@ -21,6 +21,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -50,8 +51,8 @@ class ServiceHarness {
         std::map<std::int64_t, std::int64_t> timers;  ///< deadlines by timer id
     };
 
-    /// Starts the service as the leader of a new cluster.
-    explicit ServiceHarness(ServiceFactory factory);
+    /// Starts the service as the leader of a new cluster, by default at its newest version.
+    explicit ServiceHarness(ServiceFactory factory, std::optional<std::int32_t> version = {});
     ServiceHarness(const ServiceHarness&) = delete;
     ServiceHarness& operator=(const ServiceHarness&) = delete;
 
@@ -71,6 +72,9 @@ class ServiceHarness {
     void advance(std::chrono::milliseconds duration);
     [[nodiscard]] std::int64_t time() const noexcept { return point_.time; }
 
+    /// Throws if the service does not implement this version, or a newer one is in force.
+    void raise_version(std::int32_t version);
+
     [[nodiscard]] Snapshot take_snapshot();
     /// Replaces the service with a new instance that loads the snapshot. Sessions, timers and
     /// cluster time also return to the snapshot.
@@ -84,7 +88,8 @@ class ServiceHarness {
     }
 
   private:
-    void start(const Snapshot* snapshot);
+    void start(const Snapshot* snapshot, std::optional<std::int32_t> version);
+    void begin_term(std::int32_t version);
     void on_output(const cluster::ServiceOutput& output);
     [[nodiscard]] cluster::LogPoint next_point();
     void run_until(std::int64_t time);

@@ -151,7 +151,9 @@ class ClusteredService {
     /// The versions of its behaviour that this service implements (docs/service-versions.md). It is
     /// called once, before on_start. A service that declares none implements version 0, or the
     /// major number of its container's app_version.
-    [[nodiscard]] virtual std::optional<ServiceVersions> implemented_versions() const { return std::nullopt; }
+    [[nodiscard]] virtual std::optional<ServiceVersions> implemented_versions() const {
+        return std::nullopt;
+    }
     /// Cluster::service_version() has been raised. This is called in log order, and may change the
     /// state. It is not called for the version with which a log begins.
     virtual void on_service_version_change(std::int32_t /*previous_version*/) {}

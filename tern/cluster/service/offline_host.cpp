@@ -67,6 +67,7 @@ OfflineSnapshot read_container_records(const OfflineHost::MessageSource& next) {
             has_begun = true;
             snapshot.point.position = marker.log_position;
             snapshot.time_unit = time_unit_of(marker.time_unit);
+            snapshot.service_version = version_major(marker.app_version);
         }
     }
     throw Error("the recording is not a service snapshot, or its list of sessions is incomplete");
@@ -86,6 +87,7 @@ class OfflineHost::Impl final : public Cluster {
     std::int64_t log_position() const override { return point_.position; }
     std::int64_t time() const override { return point_.time; }
     TimeUnit time_unit() const override { return time_unit_; }
+    std::int32_t service_version() const override { return service_version_; }
     client::Aeron& aeron() override {
         throw Error("Cluster::aeron() is not available: the service runs without a media driver");
     }
@@ -130,6 +132,8 @@ class OfflineHost::Impl final : public Cluster {
         if (is_started_) throw Error("the service has already been started");
         point_ = snapshot.point;
         time_unit_ = snapshot.time_unit;
+        if (snapshot.service_version != kNoServiceVersion)
+            set_version(snapshot.service_version, "snapshot");
         for (const OfflineSession& open : snapshot.sessions) add_session(OfflineSession(open));
         MemoryStream stream(options_.snapshot_term_length, options_.snapshot_mtu_length);
         std::optional<ConstBytes> pending = next();
@@ -152,7 +156,8 @@ class OfflineHost::Impl final : public Cluster {
 
     OfflineSnapshot save() {
         ClusteredService& service = enter(point_);
-        OfflineSnapshot snapshot{.point = point_, .time_unit = time_unit_};
+        OfflineSnapshot snapshot{
+            .point = point_, .time_unit = time_unit_, .service_version = service_version_};
         for (const auto& [id, open] : sessions_) snapshot.sessions.push_back(open.details());
         // The stream is reused only after a success, and only while the end of its term is far
         // away: a small snapshot never has to retry an offer in a container either.
@@ -208,6 +213,15 @@ class OfflineHost::Impl final : public Cluster {
     }
 
     void set_time_unit(TimeUnit unit) { time_unit_ = unit; }
+
+    /// Returns the previous version.
+    std::int32_t set_version(std::int32_t version, std::string_view source) {
+        const auto versions = service_->implemented_versions().value_or(ServiceVersions{});
+        if (!versions.contains(version)) {
+            throw AgentTermination(versions.describe_refusal(version, source), false);
+        }
+        return std::exchange(service_version_, version);
+    }
 
     void change_role(Role role) {
         if (std::exchange(role_, role) == role) return;
@@ -265,6 +279,7 @@ class OfflineHost::Impl final : public Cluster {
     std::map<std::int64_t, Session> sessions_;
     LogPoint point_;
     TimeUnit time_unit_ = TimeUnit::milliseconds;
+    std::int32_t service_version_ = kNoServiceVersion;
     Role role_ = Role::follower;
     bool is_started_ = false;
     std::string_view silent_callback_;
@@ -324,9 +339,14 @@ void OfflineHost::fire_timer(LogPoint point, std::int64_t timer_id) {
 
 void OfflineHost::begin_term(LogPoint point, const OfflineTerm& term) {
     impl_->set_time_unit(term.time_unit);
-    impl_->enter(point).on_new_leadership_term_event(
-        term.leadership_term_id, point.position, point.time, term.term_base_log_position,
-        term.leader_member_id, term.log_session_id, term.time_unit, term.app_version);
+    ClusteredService& service = impl_->enter(point);
+    const std::int32_t version = version_major(term.app_version);
+    const std::int32_t previous = impl_->set_version(version, "log");
+    if (previous != kNoServiceVersion && previous != version)
+        service.on_service_version_change(previous);
+    service.on_new_leadership_term_event(term.leadership_term_id, point.position, point.time,
+                                         term.term_base_log_position, term.leader_member_id,
+                                         term.log_session_id, term.time_unit, term.app_version);
 }
 
 void OfflineHost::change_role(Role role) { impl_->change_role(role); }

@@ -67,6 +67,7 @@ struct OfflineSnapshot {
     TimeUnit time_unit = TimeUnit::milliseconds;
     std::vector<OfflineSession> sessions{};
     std::vector<std::string> messages{};  ///< what on_take_snapshot offered
+    std::int32_t service_version = 0;
     bool operator==(const OfflineSnapshot&) const = default;
 };
 
@@ -108,6 +109,8 @@ class OfflineHost {
     void deliver_message(LogPoint point, std::int64_t session_id, ConstBytes message,
                          const client::Header* header = nullptr);
     void fire_timer(LogPoint point, std::int64_t timer_id);
+    /// The major number of `term.app_version` is the service version. Like a start from a snapshot,
+    /// this throws AgentTermination if the service does not implement it.
     void begin_term(LogPoint point, const OfflineTerm& term);
     /// Does nothing if the service already has this role.
     void change_role(Role role);

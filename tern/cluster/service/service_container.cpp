@@ -291,9 +291,10 @@ bool ServiceContainer::Impl::declare_versions() {
     const auto declared = context_.service->implemented_versions();
     versions_ = declared.value_or(ServiceVersions::of(context_.app_version));
     if (!versions_.is_valid()) {
-        fail_start(fmt::format(
-            "implemented_versions() returns {} to {}, but they must satisfy 0 <= oldest <= newest <= {}",
-            versions_.oldest, versions_.newest, kMaxServiceVersion));
+        fail_start(
+            fmt::format("implemented_versions() returns {} to {}, but they must satisfy 0 <= "
+                        "oldest <= newest <= {}",
+                        versions_.oldest, versions_.newest, kMaxServiceVersion));
         return false;
     }
     if (declared) module_->queue_versions(versions_);
