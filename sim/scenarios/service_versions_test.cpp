@@ -199,23 +199,24 @@ TEST(ServiceVersions, AreRaisedOnlyWhenEveryMemberImplementsThem) {
     });
 }
 
+void start_unfit_programs(sim::Run& run, std::size_t size) {
+    VersionedCluster cluster(run, size, std::nullopt);
+    cluster.install_everywhere(kBoth);
+    ASSERT_EQ(cluster.raise(1), 1);
+    cluster.await_equal_traces();
+    cluster.expect_refusal(0, std::nullopt, "log needs service version 1");
+    cluster.expect_refusal(0, kOnlyNew, "log needs service version 0");
+    cluster.install(0, kBoth);
+    cluster.take_snapshot();
+    cluster.expect_refusal(0, std::nullopt, "snapshot needs service version 1");
+    cluster.expect_refusal(0, ServiceVersions{2, 1}, "oldest <= newest");
+    cluster.install_everywhere(kOnlyNew);
+    EXPECT_EQ(outline(cluster.trace(0)), "0<0>1");
+}
+
 TEST(ServiceVersions, StopAProgramThatDoesNotImplementTheLogOrTheSnapshot) {
-    for (const std::size_t size : {1U, 3U}) {
-        expect_to_work([size](sim::Run& run) {
-            VersionedCluster cluster(run, size, std::nullopt);
-            cluster.install_everywhere(kBoth);
-            ASSERT_EQ(cluster.raise(1), 1);
-            cluster.await_equal_traces();
-            cluster.expect_refusal(0, std::nullopt, "log needs service version 1");
-            cluster.expect_refusal(0, kOnlyNew, "log needs service version 0");
-            cluster.install(0, kBoth);
-            cluster.take_snapshot();
-            cluster.expect_refusal(0, std::nullopt, "snapshot needs service version 1");
-            cluster.expect_refusal(0, ServiceVersions{2, 1}, "oldest <= newest");
-            cluster.install_everywhere(kOnlyNew);
-            EXPECT_EQ(outline(cluster.trace(0)), "0<0>1");
-        });
-    }
+    expect_to_work([](sim::Run& run) { start_unfit_programs(run, 1); });
+    expect_to_work([](sim::Run& run) { start_unfit_programs(run, 3); });
 }
 
 TEST(ServiceVersions, OfANewClusterStartAtTheNewest) {
