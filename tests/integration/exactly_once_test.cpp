@@ -27,6 +27,7 @@ class CountingMachine final : public cluster::StateMachine {
         ++count_;
         if (command == "silent") return;
         if (command == "twice") answer(sender, "notice");
+        if (command == "long notice") answer(sender, std::string(100'000, 'n'));
         if (command == "hang up") sender->close();
         answer(sender,
                command == "long reply" ? std::string(100'000, 'r') : std::to_string(count_));
@@ -110,6 +111,14 @@ TEST_F(ExactlyOnceInNode, EveryKindOfAnswerEndsTheCall) {
     EXPECT_EQ(client->call(""), "6");
     EXPECT_EQ(send_plain(as_bytes("plain")), "7");
     EXPECT_THAT(node_.errors(), ::testing::Contains(::testing::HasSubstr("no such account")));
+}
+
+/// Followers send nothing and always finish the callback, so the leader must finish it too.
+TEST_F(ExactlyOnceInNode, AnAnswerThatIsTooLongDoesNotInterruptTheCallback) {
+    start_machine(true);
+    EXPECT_EQ(send_plain(as_bytes("long notice")), "1");
+    EXPECT_EQ(node::exactly_once_client(context())->call("long notice"), "2");
+    EXPECT_THAT(node_.errors(), ::testing::Contains(::testing::HasSubstr("was not sent")));
 }
 
 TEST_F(ExactlyOnceInNode, ACommandThatIsTooLongDoesNotBlockLaterOnes) {

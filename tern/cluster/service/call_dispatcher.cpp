@@ -3,6 +3,8 @@
 #include <array>
 #include <utility>
 
+#include "tern/cluster/service/container_session.hpp"
+
 namespace tern::cluster {
 
 std::int64_t CallDispatcher::now_ns() const {
@@ -44,13 +46,9 @@ void CallDispatcher::end_call(const CallEnvelope& outcome) {
 }
 
 void CallDispatcher::send(ClientSession& receiver, ConstBytes response) {
-    try {
-        cluster::answer(cluster_, receiver, response);
-    } catch (const AgentTermination&) {
-        throw;
-    } catch (const Error&) {  // The reply is too long for the client's channel.
-        send(receiver, CallEnvelope::read(response)->response(CallEnvelope::Kind::reply_lost));
-        throw;
+    if (cluster::answer(cluster_, receiver, response) != kAnswerTooLong) return;
+    if (const auto outcome = CallEnvelope::read(response)) {
+        send(receiver, outcome->response(CallEnvelope::Kind::reply_lost));
     }
 }
 

@@ -35,6 +35,18 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
     if (parts.size() == 1 && fits_frame(*publication_, parts.front().size())) {
         return offer_in_place(*publication_, header, parts.front());
     }
+    std::size_t length = 0;
+    for (const ConstBytes part : parts) length += part.size();
+    const auto limit =
+        static_cast<std::size_t>(publication_->max_message_length()) - kSessionHeaderLength;
+    if (length > limit) {
+        const auto text = fmt::format(
+            "a response of {} bytes to session {} was not sent, because it exceeds the maximum of "
+            "{}. Raise the term-length of the client's egress channel",
+            length, id_, limit);
+        host_.report(Error(text));
+        throw AnswerTooLong(text);
+    }
     std::array<std::byte, kSessionHeaderLength> encoded;
     (void)wire::encode(Bytes(encoded), header);
     parts_.assign(1, ConstBytes(encoded));

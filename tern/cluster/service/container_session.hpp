@@ -9,10 +9,20 @@
 #include <string>
 #include <vector>
 
+#include "tern/base/error.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 
 namespace tern::cluster {
+
+/// Thrown by ContainerSession::offer, which has already logged it. Only the leader sends, so
+/// answer() returns kAnswerTooLong instead: otherwise the leader alone would leave the callback
+/// unfinished.
+class AnswerTooLong : public Error {
+  public:
+    using Error::Error;
+};
+inline constexpr std::int64_t kAnswerTooLong = -100;
 
 /// What sessions need of their container.
 class SessionHost {

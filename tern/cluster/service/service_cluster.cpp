@@ -131,10 +131,15 @@ std::int64_t answer(Cluster& cluster, ClientSession& session, ConstBytes message
 }
 
 std::int64_t answer(Cluster& cluster, ClientSession& session, std::span<const ConstBytes> parts) {
-    for (;;) {
-        const std::int64_t result = session.offer(parts);
-        const bool has_room = result != client::kBackPressured && result != client::kAdminAction;
-        if (has_room || !cluster.wait_for(session)) return result;
+    try {
+        for (;;) {
+            const std::int64_t result = session.offer(parts);
+            const bool has_room =
+                result != client::kBackPressured && result != client::kAdminAction;
+            if (has_room || !cluster.wait_for(session)) return result;
+        }
+    } catch (const AnswerTooLong&) {
+        return kAnswerTooLong;
     }
 }
 
