@@ -16,9 +16,9 @@ using namespace tern;
 
 namespace {
 
-class Visitors final : public cluster::StateMachine {
+class ReturningVisitors final : public cluster::StateMachine {
   public:
-    Visitors() { enable_exactly_once(); }
+    ReturningVisitors() { enable_exactly_once(); }
 
   private:
     [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override {
@@ -54,4 +54,4 @@ class Visitors final : public cluster::StateMachine {
 
 }  // namespace
 
-int main(int argc, char** argv) { return node::run_member<Visitors>(argc, argv); }
+int main(int argc, char** argv) { return node::run_member<ReturningVisitors>(argc, argv); }
