@@ -1,0 +1,411 @@
+// The C interface of libtern.so: a cluster client, services, a one-process member and the test kit.
+// docs/c-api.md is the guide.
+//
+// Results. A function returns TERN_OK, TERN_AGAIN where its comment says so, or a negative error.
+// After an error, tern_last_error() has the text. No exception leaves the library.
+//
+// Handles. A handle is a number that is never 0 and never reused. One that is closed, of another
+// type or inherited through fork() gives TERN_ERROR_HANDLE. A handle may move between threads. Only
+// a member may be used by two threads at once; for the others that gives TERN_ERROR_BUSY, as does
+// using one from its own callback.
+//
+// Memory. The library copies what it is given before it returns. An input may be null if its length
+// is 0. Bytes that the library hands out are never null, and are not terminated by a zero byte.
+//
+// Structures. Fill an input structure with zeros, which select the defaults, and set `size` to its
+// sizeof. Later releases may append fields to those. Output structures never change.
+//
+// Timeouts are in nanoseconds: 0 does not wait, and a negative one waits without limit. A call that
+// returns TERN_AGAIN can be repeated, so wait in slices to notice signals. The library handles
+// neither SIGINT nor SIGTERM.
+
+#ifndef TERN_CAPI_TERN_H
+#define TERN_CAPI_TERN_H
+
+// NOLINTBEGIN(modernize-*, performance-enum-size, readability-identifier-naming)
+#include <stddef.h>
+#include <stdint.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+// ---- Common -------------------------------------------------------------------------------------
+
+enum tern_constant {
+    TERN_ABI_VERSION = 1,  ///< the number in the soname, libtern.so.1
+    TERN_NO_SESSION = -1,  ///< the sender of a message that a service offered to the cluster
+    TERN_NEWEST_VERSION = -1
+};
+
+enum tern_status {
+    TERN_OK = 0,
+    TERN_AGAIN = 1,                 ///< not yet, or nothing there; this is not an error
+    TERN_ERROR_FAILED = -1,         ///< any failure that has no code of its own
+    TERN_ERROR_ARGUMENT = -2,       ///< a null pointer, a short structure, a value out of range
+    TERN_ERROR_HANDLE = -3,         ///< closed, of another type, or a context outside its callback
+    TERN_ERROR_BUSY = -4,           ///< in use by another thread, or by the call that called back
+    TERN_ERROR_STATE = -5,          ///< not allowed in this callback, or for this kind of client
+    TERN_ERROR_CONFIGURATION = -6,  ///< a setting, flag or option cannot be used
+    TERN_ERROR_TIMEOUT = -7,        ///< no member answered in time
+    TERN_ERROR_DISCONNECTED = -8,   ///< the session has ended; open a new client
+    TERN_ERROR_CALLBACK = -9        ///< one of your callbacks failed
+};
+
+typedef uint64_t tern_handle;
+typedef tern_handle tern_context;
+typedef tern_handle tern_member;
+typedef tern_handle tern_client;
+typedef tern_handle tern_harness;
+typedef tern_handle tern_snapshot;
+typedef tern_handle tern_simulation;
+
+typedef struct tern_bytes {
+    const char* data;
+    size_t length;
+} tern_bytes;
+
+/// The TERN_ABI_VERSION of the library that is loaded.
+int32_t tern_abi_version(void);
+/// The release, such as "0.1.0".
+const char* tern_version(void);
+/// The text of this thread's last error. It is valid until the thread's next call into the library,
+/// and may contain bytes that are not UTF-8.
+const char* tern_last_error(void);
+/// Sets this thread's last error and returns TERN_ERROR_CALLBACK, for `return tern_fail("why");`.
+int32_t tern_fail(const char* text);
+/// Releases any handle except a context. It stops a member and waits for it. A client closes its
+/// session and abandons its unfinished calls. After TERN_ERROR_BUSY the handle is still open.
+int32_t tern_close(tern_handle handle);
+
+// ---- Services -----------------------------------------------------------------------------------
+
+enum tern_role { TERN_FOLLOWER = 0, TERN_CANDIDATE = 1, TERN_LEADER = 2 };
+
+enum tern_close_reason {
+    TERN_CLOSED_BY_CLIENT = 0,
+    TERN_CLOSED_BY_SERVICE = 1,
+    TERN_CLOSED_BY_TIMEOUT = 2
+};
+
+enum tern_save_step { TERN_SAVE_FIRST = 0, TERN_SAVE_NEXT = 1, TERN_SAVE_CANCEL = 2 };
+
+/// A replicated state machine. Its state must follow from the log alone.
+///
+/// The callbacks of one instance never overlap, but they may come from different threads. They
+/// always run on the thread's own stack, also in a simulation. They must not unwind or longjmp.
+/// Their context and bytes are valid only until they return.
+///
+/// A callback returns TERN_OK. Any other result is a failure, whose text is the thread's last
+/// error: what the callback queued is dropped, the instance gets no further callback except
+/// `destroy`, and the member ends. A restart applies the same entry again, so it is never skipped.
+typedef struct tern_service {
+    size_t size;
+    void* user;  ///< passed to `create`; it must stay valid until the handle is closed
+
+    /// Required. Makes an instance in its initial state. A member makes another whenever it has to
+    /// load a snapshot from its peers, and the test kit makes many.
+    int32_t (*create)(void* user, void** instance);
+    /// Optional. Called once for each instance, at the latest by tern_close().
+    void (*destroy)(void* instance);
+
+    /// Required. `session` is TERN_NO_SESSION for a message from tern_offer().
+    int32_t (*on_message)(void* instance, tern_context context, int64_t session,
+                          const char* message, size_t length);
+    /// Required. Writes the next part of the state with tern_write_record(), and returns TERN_AGAIN
+    /// if more follows or TERN_OK at the end. A part is held in memory, so write a large state in
+    /// several. `step` is TERN_SAVE_FIRST, then TERN_SAVE_NEXT. No other callback comes between. If
+    /// the snapshot is abandoned after TERN_AGAIN, a last call has TERN_SAVE_CANCEL.
+    int32_t (*save)(void* instance, tern_context context, int32_t step);
+    /// Required. Takes back one record, in the order of `save`, before the first message.
+    int32_t (*load)(void* instance, tern_context context, const char* record, size_t length);
+
+    // The remaining callbacks are optional.
+    int32_t (*on_timer)(void* instance, tern_context context, int64_t timer);
+    int32_t (*on_session_open)(void* instance, tern_context context, int64_t session);
+    /// `reason` is a tern_close_reason.
+    int32_t (*on_session_close)(void* instance, tern_context context, int64_t session,
+                                int32_t reason);
+    /// A leadership term begins. This is an entry of the log, and the first of a new cluster.
+    int32_t (*on_new_term)(void* instance, tern_context context, int64_t term, int32_t leader);
+    /// The service version has been raised. It is not called for the version that a log begins at.
+    int32_t (*on_version_change)(void* instance, tern_context context, int32_t previous_version);
+    /// `role` is a tern_role. This is not an entry of the log, so it must not change the state.
+    int32_t (*on_role_change)(void* instance, tern_context context, int32_t role);
+
+    /// The versions of its behaviour that the service implements, from 0 to 255.
+    int32_t oldest_version;
+    int32_t newest_version;
+
+    /// Not 0: serve exactly-once clients too. `on_message` sees each of their commands once, and
+    /// its last answer to the sender is the reply.
+    int32_t exactly_once;
+    // The limits of the table of such clients. They must be the same on every member.
+    int64_t client_timeout_ns;      ///< default: 10 minutes
+    uint64_t max_clients;           ///< default: 65,536
+    uint64_t max_bytes_per_client;  ///< default: 8 MiB
+    uint64_t max_bytes;             ///< default: 256 MiB
+} tern_service;
+
+typedef struct tern_cluster_info {
+    int64_t time_ns;  ///< cluster time since 1970: the only clock that a service may read
+    int64_t log_position;
+    int32_t service_version;  ///< of the current entry, or of the snapshot that is being loaded
+    int32_t member_id;        ///< differs between members; -1 until the log is joined
+    int32_t role;             ///< a tern_role; differs between members
+} tern_cluster_info;
+
+// These three work in every callback of a service. What they return is valid until it returns.
+int32_t tern_get_cluster_info(tern_context context, tern_cluster_info* info);
+/// The ids of the open sessions, in ascending order.
+int32_t tern_get_sessions(tern_context context, const int64_t** sessions, size_t* count);
+/// Who the session authenticated as. Returns TERN_AGAIN if the session is not open.
+int32_t tern_get_principal(tern_context context, int64_t session, tern_bytes* principal);
+
+// These five never wait: they queue a request, which is carried out when the callback has returned.
+// In `save`, `load` and `on_role_change` they give TERN_ERROR_STATE. One callback may queue 1 GiB.
+
+/// Sends a message to a client. It does nothing if the session is not open.
+int32_t tern_answer(tern_context context, int64_t session, const void* message, size_t length);
+/// Appends a message to the log. One that is too long for the log makes the callback fail.
+int32_t tern_offer(tern_context context, const void* message, size_t length);
+/// Calls `on_timer` once, at or after this cluster time. An existing timer is moved. INT64_MAX is
+/// neither a timer nor a deadline.
+int32_t tern_schedule_timer(tern_context context, int64_t timer, int64_t deadline_ns);
+int32_t tern_cancel_timer(tern_context context, int64_t timer);
+int32_t tern_close_session(tern_context context, int64_t session);
+
+/// Adds a record to the snapshot. It is allowed only in `save`.
+int32_t tern_write_record(tern_context context, const void* record, size_t length);
+
+// ---- A member in this process -------------------------------------------------------------------
+
+/// Starts a media driver, an archive, a consensus module and the service on threads of their own.
+/// `argv` is a command line whose first word is the program's name: --data, --id, --members,
+/// -Dname=value, property files, --replay and --help. The member logs to stdout and stderr.
+/// Mistakes in the command line are reported by tern_member_wait().
+int32_t tern_member_start(const tern_service* service, int32_t argc, const char* const* argv,
+                          tern_member* member);
+/// Returns TERN_AGAIN while the member runs. Once it has ended, this sets the program's exit code
+/// and returns TERN_OK for 0, or else the error, which the member has already logged.
+int32_t tern_member_wait(tern_member member, int64_t timeout_ns, int32_t* exit_code);
+/// Asks the member to stop, and does not wait. Any thread may call it, but not a signal handler.
+int32_t tern_member_stop(tern_member member);
+
+// ---- Clients ------------------------------------------------------------------------------------
+
+typedef struct tern_client_options {
+    size_t size;
+    /// The members, as "alpha:9000,beta:9000,gamma:9000".
+    const char* endpoints;
+    /// Optional lines of "name=value". With aeron.dir, the client uses the media driver that runs
+    /// in that directory. Otherwise it starts one of its own.
+    const char* settings;
+    /// 0: a plain client, which has tern_client_send(). Otherwise an exactly-once client, which has
+    /// the three call functions and reconnects by itself.
+    int32_t exactly_once;
+    uint32_t max_calls;       ///< the most unfinished calls; default: 4,096
+    int64_t call_timeout_ns;  ///< for one call, including failovers; default: 30 s
+    tern_bytes credentials;   ///< optional; sent with the request to connect
+} tern_client_options;
+
+enum tern_event_kind {
+    TERN_EVENT_MESSAGE = 0,     ///< a plain message from the service
+    TERN_EVENT_RESULT = 1,      ///< a call has finished; results come in the order of the calls
+    TERN_EVENT_NEW_LEADER = 2,  ///< plain clients only: messages in flight may have been lost
+    TERN_EVENT_REJECTED = 3     ///< plain clients only: the cluster refused a message
+};
+
+enum tern_call_status {
+    TERN_CALL_OK = 0,              ///< applied once, and this is the reply
+    TERN_CALL_FAILED = 1,          ///< applied once, and a C++ service threw an exception
+    TERN_CALL_REPLY_LOST = 2,      ///< applied once, but the reply is not available
+    TERN_CALL_NOT_APPLIED = 3,     ///< not applied, and safe to repeat
+    TERN_CALL_OUTCOME_UNKNOWN = 4  ///< applied once or not at all
+};
+
+typedef struct tern_event {
+    int32_t kind;    ///< a tern_event_kind
+    int32_t status;  ///< for a result: a tern_call_status
+    uint64_t id;     ///< the call, for a result; the member, for a new leader
+    /// The message or the reply, or else the text of the error. It is valid until the next call
+    /// with this client.
+    tern_bytes bytes;
+} tern_event;
+
+// A client works only inside these functions. A plain client that is not used for longer than the
+// cluster's session timeout (10 s) loses its session. Events wait in a queue until they are taken.
+// When 64 MiB are waiting, a function that would have to receive more gives TERN_ERROR_STATE.
+
+/// Does not wait for the cluster. The other functions connect as needed.
+int32_t tern_client_open(const tern_client_options* options, tern_client* client);
+/// Waits for a session with the leader, or returns TERN_AGAIN. A plain client gives up with
+/// TERN_ERROR_TIMEOUT after aeron.cluster.message.timeout (5 s). An exactly-once client goes on.
+int32_t tern_client_connect(tern_client client, int64_t timeout_ns);
+/// Takes the next event, or returns TERN_AGAIN. The end of a plain client's session is reported
+/// after its last event.
+int32_t tern_client_poll(tern_client client, int64_t timeout_ns, tern_event* event);
+/// Sends a message, which a change of leader may lose. TERN_AGAIN means that it was not sent.
+int32_t tern_client_send(tern_client client, const void* message, size_t length,
+                         int64_t timeout_ns);
+/// Begins a call, which is sent by the next poll or wait. Calls are numbered from 1. TERN_AGAIN
+/// means that too many are unfinished, and that this one has not begun.
+int32_t tern_client_begin_call(tern_client client, const void* command, size_t length,
+                               int64_t timeout_ns, uint64_t* call);
+/// Takes the result of one call, or returns TERN_AGAIN. Other events stay in the queue. TERN_OK
+/// only means that the call has finished: see `result->status`.
+int32_t tern_client_wait_call(tern_client client, uint64_t call, int64_t timeout_ns,
+                              tern_event* result);
+/// Begins a call and waits for it. Unless its status is TERN_CALL_OK, this fills in `result` and
+/// returns TERN_ERROR_FAILED.
+int32_t tern_client_call(tern_client client, const void* command, size_t length,
+                         tern_event* result);
+
+// ---- Test kit: one service, with no cluster -----------------------------------------------------
+
+// Callbacks run on the calling thread. Before a function returns, the harness delivers offered
+// messages and fires the timers that are due. After a callback has failed, everything that needs
+// the instance gives TERN_ERROR_CALLBACK until the harness restarts from an earlier snapshot.
+
+/// Starts the service as the leader of a new cluster, at `version` or TERN_NEWEST_VERSION. Cluster
+/// time starts at 2024-01-01 00:00 UTC.
+int32_t tern_harness_open(const tern_service* service, int32_t version, tern_harness* harness);
+int32_t tern_harness_connect(tern_harness harness, const void* principal, size_t length,
+                             int64_t* session);
+/// `reason` is a tern_close_reason.
+int32_t tern_harness_disconnect(tern_harness harness, int64_t session, int32_t reason);
+int32_t tern_harness_is_connected(tern_harness harness, int64_t session, int32_t* is_connected);
+int32_t tern_harness_send(tern_harness harness, int64_t session, const void* message,
+                          size_t length);
+/// Takes the session's oldest reply, or returns TERN_AGAIN. It is valid until the next call with
+/// this harness.
+int32_t tern_harness_take_reply(tern_harness harness, int64_t session, tern_bytes* reply);
+/// Moves cluster time forward by a whole number of milliseconds.
+int32_t tern_harness_advance(tern_harness harness, int64_t duration_ns);
+int32_t tern_harness_time(tern_harness harness, int64_t* time_ns);
+int32_t tern_harness_raise_version(tern_harness harness, int32_t version);
+/// The current instance, as `create` made it. It is valid until the next restart.
+int32_t tern_harness_instance(tern_harness harness, void** instance);
+/// The snapshot is independent of the harness. Close it with tern_close().
+int32_t tern_harness_take_snapshot(tern_harness harness, tern_snapshot* snapshot);
+/// Replaces the instance with a new one that loads the snapshot, or one taken now if that is 0.
+/// Sessions, timers and cluster time also return to the snapshot.
+int32_t tern_harness_restart(tern_harness harness, tern_snapshot snapshot);
+/// A record of the snapshot, or TERN_AGAIN after the last. An exactly-once table, if it is not
+/// empty, comes before the service's own records. It is valid until the snapshot is closed.
+int32_t tern_snapshot_record(tern_snapshot snapshot, size_t index, tern_bytes* record);
+
+// ---- Test kit: a simulated cluster --------------------------------------------------------------
+
+typedef struct tern_simulation_options {
+    size_t size;
+    void* user;  ///< passed to the two callbacks
+    /// Required. Makes a client's next command with tern_set_command(). Both numbers count from 0.
+    int32_t (*command)(void* user, tern_context context, int32_t client, int64_t number);
+    /// Optional. Receives a line for each fault, start, election and log entry.
+    void (*trace)(void* user, const char* line, size_t length);
+    int32_t members;      ///< 3 or 5; default: 3
+    int32_t clients;      ///< 1 to 20; default: 3
+    uint64_t first_seed;  ///< default: 1
+    int32_t seeds;        ///< default: 20
+    int32_t seconds;      ///< virtual time with random faults in each run; default: 8
+    /// Not 0: equal states may be saved as different bytes, so compare only what is sent.
+    int32_t ignore_snapshot_bytes;
+} tern_simulation_options;
+
+/// In `command` only: a number from `min` to `max`, both included, that depends only on the seed.
+int32_t tern_random(tern_context context, int64_t min, int64_t max, int64_t* number);
+/// In `command` only. A command has at most 8,160 bytes.
+int32_t tern_set_command(tern_context context, const void* command, size_t length);
+
+/// Runs the seeds in order on the calling thread, until one fails. TERN_OK only means that there is
+/// a result: see tern_simulation_get_result(). A failed callback fails its seed. To be
+/// interruptible, run one seed at a time.
+int32_t tern_simulate(const tern_service* service, const tern_simulation_options* options,
+                      tern_simulation* simulation);
+
+enum tern_culprit {
+    TERN_CULPRIT_NONE = 0,  ///< every seed passed
+    TERN_CULPRIT_SERVICE = 1,
+    TERN_CULPRIT_TEST = 2,  ///< `command` failed, or the run exceeded a limit of the kit
+    TERN_CULPRIT_TERN = 3
+};
+
+typedef struct tern_simulation_result {
+    int32_t culprit;    ///< a tern_culprit
+    size_t runs;        ///< one for each seed, up to and including one that failed
+    tern_bytes report;  ///< the whole failure as text, or how much was checked
+    // The parts of a failure.
+    uint64_t seed;
+    int64_t log_position;  ///< -1 if it concerns no entry
+    tern_bytes entry;
+    tern_bytes problem;
+    tern_bytes likely_cause;
+} tern_simulation_result;
+
+typedef struct tern_run {
+    uint64_t seed;
+    size_t client_events;
+    size_t entries;
+    int32_t restarts_from_snapshot;
+    void* final_instance;  ///< has applied the whole log; null if the run failed
+} tern_run;
+
+/// A client sent a command or received a reply. Either can be lost when the leader changes.
+typedef struct tern_client_event {
+    int32_t is_reply;
+    int32_t client;
+    int64_t session;
+    int64_t time_ns;  ///< virtual time since the start of the run
+    tern_bytes message;
+} tern_client_event;
+
+enum tern_entry_kind {
+    TERN_ENTRY_SESSION_OPEN = 0,
+    TERN_ENTRY_SESSION_CLOSE = 1,
+    TERN_ENTRY_COMMAND = 2,
+    TERN_ENTRY_OFFERED_MESSAGE = 3,
+    TERN_ENTRY_TIMER = 4,
+    TERN_ENTRY_NEW_TERM = 5
+};
+
+typedef struct tern_entry {
+    int32_t kind;  ///< a tern_entry_kind
+    int64_t log_position;
+    int64_t time_ns;  ///< cluster time
+    int64_t id;       ///< the session or the timer, or -1
+    tern_bytes message;
+    size_t outputs;  ///< how many things the service sent or requested
+} tern_entry;
+
+enum tern_output_kind {
+    TERN_OUTPUT_REPLY = 0,
+    TERN_OUTPUT_OFFER = 1,
+    TERN_OUTPUT_SCHEDULE_TIMER = 2,
+    TERN_OUTPUT_CANCEL_TIMER = 3,
+    TERN_OUTPUT_CLOSE_SESSION = 4
+};
+
+typedef struct tern_output {
+    int32_t kind;  ///< a tern_output_kind
+    int64_t id;    ///< the session or the timer
+    int64_t deadline_ns;
+    tern_bytes message;
+} tern_output;
+
+// Indexes count from 0. Bytes and instances are valid until the simulation is closed.
+int32_t tern_simulation_get_result(tern_simulation simulation, tern_simulation_result* result);
+int32_t tern_simulation_get_run(tern_simulation simulation, size_t run, tern_run* result);
+int32_t tern_simulation_get_client_event(tern_simulation simulation, size_t run, size_t index,
+                                         tern_client_event* result);
+int32_t tern_simulation_get_entry(tern_simulation simulation, size_t run, size_t index,
+                                  tern_entry* result);
+int32_t tern_simulation_get_output(tern_simulation simulation, size_t run, size_t entry,
+                                   size_t index, tern_output* result);
+
+#ifdef __cplusplus
+}
+#endif
+// NOLINTEND(modernize-*, performance-enum-size, readability-identifier-naming)
+
+#endif
