@@ -1,0 +1,21 @@
+// A member that sends every message back, for benchmarks. It allocates nothing per message.
+//
+//     echo --data DIR [--members alpha:9000,beta:9000,gamma:9000]
+
+struct Echo;
+
+impl tern::StateMachine for Echo {
+    fn on_message(&mut self, cx: &mut tern::Context, message: &[u8]) {
+        cx.answer(message);
+    }
+    fn save(&self, _version: u8) -> impl IntoIterator<Item = Vec<u8>> {
+        []
+    }
+    fn load(&mut self, _record: &[u8], _version: u8) -> tern::LoadResult {
+        Ok(())
+    }
+}
+
+fn main() -> std::process::ExitCode {
+    tern::run_service(|| Echo)
+}

@@ -1,0 +1,202 @@
+//! The exactly-once client and the plain client.
+
+use std::time::Duration;
+
+use crate::ffi::{self, Handle, Zeroed};
+use crate::{sys, Error, ErrorKind, Result};
+
+/// The options of both kinds of client.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub struct ClientOptions {
+    /// Lines of `name=value`. With `aeron.dir`, the client uses the media driver that runs in that
+    /// directory. Otherwise it starts one of its own.
+    pub settings: String,
+    /// Sent to the cluster's authenticator with the request to connect.
+    pub credentials: Vec<u8>,
+    /// How long a call may take, including connecting and failovers. The default is 30 s.
+    pub call_timeout: Duration,
+    /// The most unfinished calls. The default is 4,096.
+    pub max_calls: u32,
+}
+
+impl Default for ClientOptions {
+    fn default() -> Self {
+        Self {
+            settings: String::new(),
+            credentials: Vec::new(),
+            call_timeout: Duration::from_secs(30),
+            max_calls: 4096,
+        }
+    }
+}
+
+/// Identifies a call. A client numbers its calls from 1.
+#[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
+pub struct CallId(pub u64);
+
+/// What [`Client::poll`] received. It borrows the client's buffer.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum Event<'a> {
+    /// A call has finished, with its reply or an error as from [`Client::call`]. Calls finish in the
+    /// order in which they began.
+    Finished(CallId, Result<&'a [u8]>),
+    /// A message from the service that is not a reply. It arrives at most once.
+    Message(&'a [u8]),
+}
+
+/// A client whose commands are applied exactly once. It connects when it is first used, resends
+/// through failovers, and reconnects when it loses its session. Dropping it abandons unfinished calls.
+#[derive(Debug)]
+pub struct Client(Connection);
+
+impl Client {
+    /// Creates a client of the members in a list such as `alpha:9000,beta:9000,gamma:9000`.
+    pub fn new(members: &str) -> Result<Self> {
+        Self::with_options(members, &ClientOptions::default())
+    }
+
+    /// Like [`new`](Self::new), with options.
+    pub fn with_options(members: &str, options: &ClientOptions) -> Result<Self> {
+        Connection::open(members, options, true).map(Self)
+    }
+
+    /// Sends a command and waits for its reply. The [kind](Error::kind) of an error says whether the
+    /// command was applied, and the client stays usable.
+    pub fn call(&mut self, command: impl AsRef<[u8]>) -> Result<Vec<u8>> {
+        let (command, mut event) = (command.as_ref(), sys::tern_event::zeroed());
+        // SAFETY: The library copies the command, and the output is writable.
+        let status = unsafe {
+            sys::tern_client_call(self.0.raw(), command.as_ptr().cast(), command.len(), &mut event)
+        };
+        if event.status == sys::TERN_CALL_OK as i32 {
+            ffi::check(status)?;
+        }
+        // SAFETY: The bytes are valid until the client is used again.
+        outcome(event.status, unsafe { event.bytes.as_slice() }).map(<[u8]>::to_vec)
+    }
+
+    /// Queues a command without waiting. [`poll`](Self::poll) sends it and returns its result.
+    /// `None` means that too many calls are unfinished and this one has not begun: poll and repeat it.
+    #[must_use = "the call has not begun unless this is Ok(Some(_))"]
+    pub fn try_call(&mut self, command: impl AsRef<[u8]>) -> Result<Option<CallId>> {
+        let (command, mut id) = (command.as_ref(), 0);
+        // SAFETY: The library copies the command, and the output is writable.
+        let status = unsafe {
+            sys::tern_client_begin_call(
+                self.0.raw(),
+                command.as_ptr().cast(),
+                command.len(),
+                0,
+                &mut id,
+            )
+        };
+        Ok(ffi::ready(status)?.then_some(CallId(id)))
+    }
+
+    /// Sends queued commands and returns the next event, or `None` if there is none within `timeout`.
+    /// With `Duration::ZERO` it does not wait.
+    pub fn poll(&mut self, timeout: Duration) -> Result<Option<Event<'_>>> {
+        Ok(self.0.poll(timeout)?.map(|(event, bytes)| match event.kind as sys::tern_event_kind {
+            sys::TERN_EVENT_RESULT => {
+                Event::Finished(CallId(event.id), outcome(event.status, bytes))
+            }
+            _ => Event::Message(bytes),
+        }))
+    }
+}
+
+fn outcome(status: i32, bytes: &[u8]) -> Result<&[u8]> {
+    let kind = match status as sys::tern_call_status {
+        sys::TERN_CALL_OK => return Ok(bytes),
+        sys::TERN_CALL_FAILED => ErrorKind::CommandFailed,
+        sys::TERN_CALL_REPLY_LOST => ErrorKind::ReplyLost,
+        sys::TERN_CALL_NOT_APPLIED => ErrorKind::NotApplied,
+        _ => ErrorKind::OutcomeUnknown,
+    };
+    Err(Error::new(kind, String::from_utf8_lossy(bytes)))
+}
+
+/// What [`PlainClient::poll`] received. It borrows the client's buffer.
+#[derive(Clone, Debug, Eq, PartialEq)]
+pub enum PlainEvent<'a> {
+    /// A message from the service.
+    Message(&'a [u8]),
+    /// This member is the new leader. Messages in flight may have been lost.
+    NewLeader(i32),
+    /// The cluster refused a message for this reason.
+    Rejected(String),
+}
+
+/// A client of any service, including a Java one. A failover can lose its messages. It loses its
+/// session unless it sends or polls every few seconds.
+#[derive(Debug)]
+pub struct PlainClient(Connection);
+
+impl PlainClient {
+    /// Waits for a session with the leader, for at most `aeron.cluster.message.timeout` (5 s).
+    pub fn connect(members: &str, options: &ClientOptions) -> Result<Self> {
+        let connection = Connection::open(members, options, false)?;
+        // SAFETY: The library validates the handle.
+        ffi::check(unsafe { sys::tern_client_connect(connection.raw(), -1) })?;
+        Ok(Self(connection))
+    }
+
+    /// Queues a message for the leader. It fails with [`ErrorKind::Timeout`], and sends nothing, if
+    /// that is not possible within `timeout`. Only a response proves that the message was applied.
+    pub fn send(&mut self, message: impl AsRef<[u8]>, timeout: Duration) -> Result<()> {
+        let (bytes, timeout) = (message.as_ref(), ffi::nanos(timeout));
+        // SAFETY: The library copies the bytes.
+        let status = unsafe {
+            sys::tern_client_send(self.0.raw(), bytes.as_ptr().cast(), bytes.len(), timeout)
+        };
+        if ffi::ready(status)? {
+            return Ok(());
+        }
+        Err(Error::new(ErrorKind::Timeout, "the leader did not take the message in time"))
+    }
+
+    /// Returns the next event, or `None` if there is none within `timeout`.
+    pub fn poll(&mut self, timeout: Duration) -> Result<Option<PlainEvent<'_>>> {
+        Ok(self.0.poll(timeout)?.map(|(event, bytes)| match event.kind as sys::tern_event_kind {
+            sys::TERN_EVENT_NEW_LEADER => PlainEvent::NewLeader(event.id as i32),
+            sys::TERN_EVENT_REJECTED => PlainEvent::Rejected(String::from_utf8_lossy(bytes).into()),
+            _ => PlainEvent::Message(bytes),
+        }))
+    }
+}
+
+#[derive(Debug)]
+struct Connection(Handle);
+
+impl Connection {
+    fn open(members: &str, options: &ClientOptions, exactly_once: bool) -> Result<Self> {
+        let members = ffi::c_string("the list of members", members)?;
+        let settings = ffi::c_string("the settings", options.settings.as_str())?;
+        let options = sys::tern_client_options {
+            size: size_of::<sys::tern_client_options>(),
+            endpoints: members.as_ptr(),
+            settings: settings.as_ptr(),
+            exactly_once: exactly_once.into(),
+            max_calls: ffi::positive("max_calls", options.max_calls)?,
+            call_timeout_ns: ffi::positive("call_timeout", ffi::nanos(options.call_timeout))?,
+            credentials: sys::tern_bytes {
+                data: options.credentials.as_ptr().cast(),
+                length: options.credentials.len(),
+            },
+        };
+        // SAFETY: The library copies the options, whose pointers are valid until this returns.
+        Handle::open(|out| unsafe { sys::tern_client_open(&options, out) }).map(Self)
+    }
+
+    fn raw(&self) -> sys::tern_client {
+        self.0.raw()
+    }
+
+    fn poll(&mut self, timeout: Duration) -> Result<Option<(sys::tern_event, &[u8])>> {
+        let timeout = ffi::nanos(timeout);
+        // SAFETY: The library validates the handle, and the output is writable.
+        let event = ffi::try_get(|out| unsafe { sys::tern_client_poll(self.raw(), timeout, out) })?;
+        // SAFETY: The bytes are valid until the client is used again, which the borrow prevents.
+        Ok(event.map(|event| (event, unsafe { event.bytes.as_slice() })))
+    }
+}

@@ -1,0 +1,30 @@
+//! Replicated services on a Tern cluster. `docs/rust.md` in the repository is the guide.
+//!
+//! - Implement [`StateMachine`], and call [`run_service`] from `main` to run a cluster member.
+//! - Send it commands with a [`Client`], which applies each one exactly once.
+//! - Test its rules with a [`Harness`], and its determinism with [`simulate`].
+
+#![warn(missing_docs, missing_debug_implementations)]
+
+mod callbacks;
+mod client;
+mod context;
+mod error;
+mod ffi;
+mod harness;
+mod history;
+mod member;
+mod signals;
+mod simulation;
+mod state_machine;
+#[allow(dead_code, non_camel_case_types)]
+mod sys;
+
+pub use client::{CallId, Client, ClientOptions, Event, PlainClient, PlainEvent};
+pub use context::{Context, Session};
+pub use error::{Error, ErrorKind, Result};
+pub use harness::{Harness, Snapshot};
+pub use history::{ClientEvent, Entry, EntryKind, Output, Run};
+pub use member::{run_service, Member};
+pub use simulation::{simulate, CommandRequest, SimulationOptions};
+pub use state_machine::{CloseReason, ExactlyOnceLimits, LoadResult, Role, StateMachine};

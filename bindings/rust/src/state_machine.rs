@@ -1,0 +1,101 @@
+//! The trait that a replicated service implements.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use crate::{Context, Session};
+
+/// The result of [`StateMachine::load`], in which `?` works on any error.
+pub type LoadResult = Result<(), Box<dyn std::error::Error>>;
+
+/// A deterministic state machine. Every member applies the same entries in the same order, so the
+/// state must follow from them alone: no clocks, random numbers, I/O or `HashMap` iteration.
+///
+/// A panic in any method, or an error from `load`, ends the member and discards what that call has
+/// queued on its [`Context`]. A restart applies the same entry again, and the other members fail on
+/// it too. Therefore answer an invalid command with an error message, and never panic on it.
+#[allow(unused_variables)]
+pub trait StateMachine: 'static {
+    /// The versions of its behaviour that the service implements (`docs/service-versions.md`).
+    const VERSIONS: RangeInclusive<u8> = 0..=0;
+
+    /// The limits for exactly-once clients. `None` serves only plain clients. Every member must
+    /// have the same value.
+    const EXACTLY_ONCE: Option<ExactlyOnceLimits> = Some(ExactlyOnceLimits::DEFAULT);
+
+    /// Applies a command, or a message from [`Context::offer`].
+    fn on_message(&mut self, cx: &mut Context, message: &[u8]);
+
+    /// Returns the whole state as records in a format of your choice. `version` is the service
+    /// version in force. Records are taken as they are written, so a lazy iterator saves a large
+    /// state without copying all of it.
+    fn save(&self, version: u8) -> impl IntoIterator<Item = Vec<u8>>;
+
+    /// Takes back one record, in the order of `save`, before the first message. `version` is the
+    /// one that `save` was given.
+    fn load(&mut self, record: &[u8], version: u8) -> LoadResult;
+
+    /// Is called when a timer from [`Context::schedule_timer`] fires.
+    fn on_timer(&mut self, cx: &mut Context, timer: i64) {}
+
+    /// Is called when a client's session opens.
+    fn on_session_open(&mut self, cx: &mut Context, session: Session) {}
+
+    /// Is called when a client's session has closed.
+    fn on_session_close(&mut self, cx: &mut Context, session: Session, reason: CloseReason) {}
+
+    /// Is called when a leadership term begins, which is the first entry of a new cluster.
+    fn on_new_term(&mut self, cx: &mut Context, term: i64, leader: i32) {}
+
+    /// Is called when the service version is raised. Convert the state here.
+    fn on_version_change(&mut self, cx: &mut Context, previous: u8) {}
+
+    /// Is called when this member's role changes. That is not an entry of the log, so it must not
+    /// change the replicated state.
+    fn on_role_change(&self, role: Role) {}
+}
+
+/// Bounds the table in which a service keeps replies for exactly-once clients.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct ExactlyOnceLimits {
+    /// A client that is silent for this much cluster time is evicted.
+    pub client_timeout: Duration,
+    /// Further clients are refused.
+    pub max_clients: u64,
+    /// Beyond this, a client's oldest unacknowledged replies are dropped.
+    pub max_bytes_per_client: u64,
+    /// The same limit for all clients together.
+    pub max_bytes: u64,
+}
+
+impl ExactlyOnceLimits {
+    /// The limits that services in the other languages also have by default.
+    pub const DEFAULT: Self = Self {
+        client_timeout: Duration::from_secs(600),
+        max_clients: 65_536,
+        max_bytes_per_client: 8 << 20,
+        max_bytes: 256 << 20,
+    };
+}
+
+/// A member's role in the cluster.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub enum Role {
+    /// It applies the leader's log.
+    Follower,
+    /// It asks for votes.
+    Candidate,
+    /// It appends commands to the log and sends the replies.
+    Leader,
+}
+
+/// Why a session closed.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+pub enum CloseReason {
+    /// The client closed it.
+    Client,
+    /// A service closed it.
+    Service,
+    /// The client was silent for too long.
+    Timeout,
+}

@@ -1,0 +1,505 @@
+//! Generated from tern/capi/tern.h by `bindings/rust/check generate`. Do not edit.
+
+pub const TERN_ABI_VERSION: tern_constant = 1;
+pub const TERN_NO_SESSION: tern_constant = -1;
+pub const TERN_NEWEST_VERSION: tern_constant = -1;
+pub type tern_constant = ::std::os::raw::c_int;
+pub const TERN_OK: tern_status = 0;
+pub const TERN_AGAIN: tern_status = 1;
+pub const TERN_ERROR_FAILED: tern_status = -1;
+pub const TERN_ERROR_ARGUMENT: tern_status = -2;
+pub const TERN_ERROR_HANDLE: tern_status = -3;
+pub const TERN_ERROR_BUSY: tern_status = -4;
+pub const TERN_ERROR_STATE: tern_status = -5;
+pub const TERN_ERROR_CONFIGURATION: tern_status = -6;
+pub const TERN_ERROR_TIMEOUT: tern_status = -7;
+pub const TERN_ERROR_DISCONNECTED: tern_status = -8;
+pub const TERN_ERROR_CALLBACK: tern_status = -9;
+pub type tern_status = ::std::os::raw::c_int;
+pub type tern_handle = u64;
+pub type tern_context = tern_handle;
+pub type tern_member = tern_handle;
+pub type tern_client = tern_handle;
+pub type tern_harness = tern_handle;
+pub type tern_snapshot = tern_handle;
+pub type tern_simulation = tern_handle;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_bytes {
+    pub data: *const ::std::os::raw::c_char,
+    pub length: usize,
+}
+extern "C" {
+    pub fn tern_abi_version() -> i32;
+}
+extern "C" {
+    pub fn tern_version() -> *const ::std::os::raw::c_char;
+}
+extern "C" {
+    pub fn tern_last_error() -> *const ::std::os::raw::c_char;
+}
+extern "C" {
+    pub fn tern_fail(text: *const ::std::os::raw::c_char) -> i32;
+}
+extern "C" {
+    pub fn tern_close(handle: tern_handle) -> i32;
+}
+pub const TERN_FOLLOWER: tern_role = 0;
+pub const TERN_CANDIDATE: tern_role = 1;
+pub const TERN_LEADER: tern_role = 2;
+pub type tern_role = ::std::os::raw::c_uint;
+pub const TERN_CLOSED_BY_CLIENT: tern_close_reason = 0;
+pub const TERN_CLOSED_BY_SERVICE: tern_close_reason = 1;
+pub const TERN_CLOSED_BY_TIMEOUT: tern_close_reason = 2;
+pub type tern_close_reason = ::std::os::raw::c_uint;
+pub const TERN_SAVE_FIRST: tern_save_step = 0;
+pub const TERN_SAVE_NEXT: tern_save_step = 1;
+pub const TERN_SAVE_CANCEL: tern_save_step = 2;
+pub type tern_save_step = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_service {
+    pub size: usize,
+    pub user: *mut ::std::os::raw::c_void,
+    pub create: ::std::option::Option<
+        unsafe extern "C" fn(
+            user: *mut ::std::os::raw::c_void,
+            instance: *mut *mut ::std::os::raw::c_void,
+        ) -> i32,
+    >,
+    pub destroy: ::std::option::Option<unsafe extern "C" fn(instance: *mut ::std::os::raw::c_void)>,
+    pub on_message: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            session: i64,
+            message: *const ::std::os::raw::c_char,
+            length: usize,
+        ) -> i32,
+    >,
+    pub save: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            step: i32,
+        ) -> i32,
+    >,
+    pub load: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            record: *const ::std::os::raw::c_char,
+            length: usize,
+        ) -> i32,
+    >,
+    pub on_timer: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            timer: i64,
+        ) -> i32,
+    >,
+    pub on_session_open: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            session: i64,
+        ) -> i32,
+    >,
+    pub on_session_close: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            session: i64,
+            reason: i32,
+        ) -> i32,
+    >,
+    pub on_new_term: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            term: i64,
+            leader: i32,
+        ) -> i32,
+    >,
+    pub on_version_change: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            previous_version: i32,
+        ) -> i32,
+    >,
+    pub on_role_change: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            role: i32,
+        ) -> i32,
+    >,
+    pub oldest_version: i32,
+    pub newest_version: i32,
+    pub exactly_once: i32,
+    pub client_timeout_ns: i64,
+    pub max_clients: u64,
+    pub max_bytes_per_client: u64,
+    pub max_bytes: u64,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_cluster_info {
+    pub time_ns: i64,
+    pub log_position: i64,
+    pub service_version: i32,
+    pub member_id: i32,
+    pub role: i32,
+}
+extern "C" {
+    pub fn tern_get_cluster_info(context: tern_context, info: *mut tern_cluster_info) -> i32;
+}
+extern "C" {
+    pub fn tern_get_sessions(
+        context: tern_context,
+        sessions: *mut *const i64,
+        count: *mut usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_get_principal(
+        context: tern_context,
+        session: i64,
+        principal: *mut tern_bytes,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_answer(
+        context: tern_context,
+        session: i64,
+        message: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_offer(
+        context: tern_context,
+        message: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_schedule_timer(context: tern_context, timer: i64, deadline_ns: i64) -> i32;
+}
+extern "C" {
+    pub fn tern_cancel_timer(context: tern_context, timer: i64) -> i32;
+}
+extern "C" {
+    pub fn tern_close_session(context: tern_context, session: i64) -> i32;
+}
+extern "C" {
+    pub fn tern_write_record(
+        context: tern_context,
+        record: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_member_start(
+        service: *const tern_service,
+        argc: i32,
+        argv: *const *const ::std::os::raw::c_char,
+        member: *mut tern_member,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_member_wait(member: tern_member, timeout_ns: i64, exit_code: *mut i32) -> i32;
+}
+extern "C" {
+    pub fn tern_member_stop(member: tern_member) -> i32;
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_client_options {
+    pub size: usize,
+    pub endpoints: *const ::std::os::raw::c_char,
+    pub settings: *const ::std::os::raw::c_char,
+    pub exactly_once: i32,
+    pub max_calls: u32,
+    pub call_timeout_ns: i64,
+    pub credentials: tern_bytes,
+}
+pub const TERN_EVENT_MESSAGE: tern_event_kind = 0;
+pub const TERN_EVENT_RESULT: tern_event_kind = 1;
+pub const TERN_EVENT_NEW_LEADER: tern_event_kind = 2;
+pub const TERN_EVENT_REJECTED: tern_event_kind = 3;
+pub type tern_event_kind = ::std::os::raw::c_uint;
+pub const TERN_CALL_OK: tern_call_status = 0;
+pub const TERN_CALL_FAILED: tern_call_status = 1;
+pub const TERN_CALL_REPLY_LOST: tern_call_status = 2;
+pub const TERN_CALL_NOT_APPLIED: tern_call_status = 3;
+pub const TERN_CALL_OUTCOME_UNKNOWN: tern_call_status = 4;
+pub type tern_call_status = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_event {
+    pub kind: i32,
+    pub status: i32,
+    pub id: u64,
+    pub bytes: tern_bytes,
+}
+extern "C" {
+    pub fn tern_client_open(options: *const tern_client_options, client: *mut tern_client) -> i32;
+}
+extern "C" {
+    pub fn tern_client_connect(client: tern_client, timeout_ns: i64) -> i32;
+}
+extern "C" {
+    pub fn tern_client_poll(client: tern_client, timeout_ns: i64, event: *mut tern_event) -> i32;
+}
+extern "C" {
+    pub fn tern_client_send(
+        client: tern_client,
+        message: *const ::std::os::raw::c_void,
+        length: usize,
+        timeout_ns: i64,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_client_begin_call(
+        client: tern_client,
+        command: *const ::std::os::raw::c_void,
+        length: usize,
+        timeout_ns: i64,
+        call: *mut u64,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_client_wait_call(
+        client: tern_client,
+        call: u64,
+        timeout_ns: i64,
+        result: *mut tern_event,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_client_call(
+        client: tern_client,
+        command: *const ::std::os::raw::c_void,
+        length: usize,
+        result: *mut tern_event,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_open(
+        service: *const tern_service,
+        version: i32,
+        harness: *mut tern_harness,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_connect(
+        harness: tern_harness,
+        principal: *const ::std::os::raw::c_void,
+        length: usize,
+        session: *mut i64,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_disconnect(harness: tern_harness, session: i64, reason: i32) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_is_connected(
+        harness: tern_harness,
+        session: i64,
+        is_connected: *mut i32,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_send(
+        harness: tern_harness,
+        session: i64,
+        message: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_take_reply(
+        harness: tern_harness,
+        session: i64,
+        reply: *mut tern_bytes,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_advance(harness: tern_harness, duration_ns: i64) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_time(harness: tern_harness, time_ns: *mut i64) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_raise_version(harness: tern_harness, version: i32) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_instance(
+        harness: tern_harness,
+        instance: *mut *mut ::std::os::raw::c_void,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_take_snapshot(harness: tern_harness, snapshot: *mut tern_snapshot) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_restart(harness: tern_harness, snapshot: tern_snapshot) -> i32;
+}
+extern "C" {
+    pub fn tern_snapshot_record(
+        snapshot: tern_snapshot,
+        index: usize,
+        record: *mut tern_bytes,
+    ) -> i32;
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_simulation_options {
+    pub size: usize,
+    pub user: *mut ::std::os::raw::c_void,
+    pub command: ::std::option::Option<
+        unsafe extern "C" fn(
+            user: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            client: i32,
+            number: i64,
+        ) -> i32,
+    >,
+    pub trace: ::std::option::Option<
+        unsafe extern "C" fn(
+            user: *mut ::std::os::raw::c_void,
+            line: *const ::std::os::raw::c_char,
+            length: usize,
+        ),
+    >,
+    pub members: i32,
+    pub clients: i32,
+    pub first_seed: u64,
+    pub seeds: i32,
+    pub seconds: i32,
+    pub ignore_snapshot_bytes: i32,
+}
+extern "C" {
+    pub fn tern_random(context: tern_context, min: i64, max: i64, number: *mut i64) -> i32;
+}
+extern "C" {
+    pub fn tern_set_command(
+        context: tern_context,
+        command: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulate(
+        service: *const tern_service,
+        options: *const tern_simulation_options,
+        simulation: *mut tern_simulation,
+    ) -> i32;
+}
+pub const TERN_CULPRIT_NONE: tern_culprit = 0;
+pub const TERN_CULPRIT_SERVICE: tern_culprit = 1;
+pub const TERN_CULPRIT_TEST: tern_culprit = 2;
+pub const TERN_CULPRIT_TERN: tern_culprit = 3;
+pub type tern_culprit = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_simulation_result {
+    pub culprit: i32,
+    pub runs: usize,
+    pub report: tern_bytes,
+    pub seed: u64,
+    pub log_position: i64,
+    pub entry: tern_bytes,
+    pub problem: tern_bytes,
+    pub likely_cause: tern_bytes,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_run {
+    pub seed: u64,
+    pub client_events: usize,
+    pub entries: usize,
+    pub restarts_from_snapshot: i32,
+    pub final_instance: *mut ::std::os::raw::c_void,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_client_event {
+    pub is_reply: i32,
+    pub client: i32,
+    pub session: i64,
+    pub time_ns: i64,
+    pub message: tern_bytes,
+}
+pub const TERN_ENTRY_SESSION_OPEN: tern_entry_kind = 0;
+pub const TERN_ENTRY_SESSION_CLOSE: tern_entry_kind = 1;
+pub const TERN_ENTRY_COMMAND: tern_entry_kind = 2;
+pub const TERN_ENTRY_OFFERED_MESSAGE: tern_entry_kind = 3;
+pub const TERN_ENTRY_TIMER: tern_entry_kind = 4;
+pub const TERN_ENTRY_NEW_TERM: tern_entry_kind = 5;
+pub type tern_entry_kind = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_entry {
+    pub kind: i32,
+    pub log_position: i64,
+    pub time_ns: i64,
+    pub id: i64,
+    pub message: tern_bytes,
+    pub outputs: usize,
+}
+pub const TERN_OUTPUT_REPLY: tern_output_kind = 0;
+pub const TERN_OUTPUT_OFFER: tern_output_kind = 1;
+pub const TERN_OUTPUT_SCHEDULE_TIMER: tern_output_kind = 2;
+pub const TERN_OUTPUT_CANCEL_TIMER: tern_output_kind = 3;
+pub const TERN_OUTPUT_CLOSE_SESSION: tern_output_kind = 4;
+pub type tern_output_kind = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_output {
+    pub kind: i32,
+    pub id: i64,
+    pub deadline_ns: i64,
+    pub message: tern_bytes,
+}
+extern "C" {
+    pub fn tern_simulation_get_result(
+        simulation: tern_simulation,
+        result: *mut tern_simulation_result,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulation_get_run(
+        simulation: tern_simulation,
+        run: usize,
+        result: *mut tern_run,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulation_get_client_event(
+        simulation: tern_simulation,
+        run: usize,
+        index: usize,
+        result: *mut tern_client_event,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulation_get_entry(
+        simulation: tern_simulation,
+        run: usize,
+        index: usize,
+        result: *mut tern_entry,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulation_get_output(
+        simulation: tern_simulation,
+        run: usize,
+        entry: usize,
+        index: usize,
+        result: *mut tern_output,
+    ) -> i32;
+}

@@ -1,0 +1,87 @@
+//! Both clients, against a member in this process or against none.
+
+use std::time::Duration;
+
+use tern::{CallId, Client, ClientOptions, Context, ErrorKind, Event, LoadResult, Member};
+use tern::{PlainClient, PlainEvent, Result, StateMachine};
+
+use crate::support::{assert_error, wait_for, Site, PATIENCE};
+
+struct Chatty;
+
+impl StateMachine for Chatty {
+    fn on_message(&mut self, cx: &mut Context, message: &[u8]) {
+        if message == b"leave" {
+            return cx.close_session(cx.sender().unwrap());
+        }
+        cx.answer("working");
+        cx.answer(message);
+    }
+    fn save(&self, _version: u8) -> impl IntoIterator<Item = Vec<u8>> {
+        []
+    }
+    fn load(&mut self, _record: &[u8], _version: u8) -> LoadResult {
+        Ok(())
+    }
+}
+
+#[test]
+fn both_clients_work_with_one_member() -> Result<()> {
+    let site = Site::new(1);
+    let member = Member::start(|| Chatty, site.flags(0))?;
+
+    let options = ClientOptions { max_calls: 1, ..Default::default() };
+    let mut client = Client::with_options(&site.members, &options)?;
+    assert_eq!(client.try_call("first")?, Some(CallId(1)));
+    assert_eq!(client.try_call("too many")?, None);
+    assert_eq!(client.poll(PATIENCE)?, Some(Event::Message(b"working")));
+    assert_eq!(client.poll(PATIENCE)?, Some(Event::Finished(CallId(1), Ok(b"first"))));
+    assert_eq!(client.poll(Duration::ZERO)?, None);
+    assert_error(client.call(vec![0; 32 << 20]), ErrorKind::NotApplied, &[]);
+    let reply = std::thread::spawn(move || client.call("")).join().unwrap();
+    assert_eq!(reply?, b"");
+
+    let mut plain = wait_for("a session", || PlainClient::connect(&site.members, &options).ok());
+    plain.send("second", PATIENCE)?;
+    assert_eq!(plain.poll(PATIENCE)?, Some(PlainEvent::Message(b"working")));
+    assert_eq!(plain.poll(PATIENCE)?, Some(PlainEvent::Message(b"second")));
+    plain.send("leave", PATIENCE)?;
+    assert_error(plain.poll(PATIENCE), ErrorKind::Disconnected, &[]);
+
+    assert!(!member.wait(Duration::ZERO)?);
+    member.stop();
+    assert!(member.wait(PATIENCE)?);
+    Ok(())
+}
+
+#[test]
+fn without_a_cluster_nothing_is_applied() -> Result<()> {
+    let site = Site::new(1);
+    let options = ClientOptions {
+        call_timeout: Duration::from_millis(100),
+        settings: "aeron.cluster.message.timeout=100ms".into(),
+        ..Default::default()
+    };
+    let mut client = Client::with_options(&site.members, &options)?;
+    assert_error(client.call("hello"), ErrorKind::NotApplied, &[]);
+    client.try_call("hello")?;
+    let Some(Event::Finished(_, reply)) = client.poll(PATIENCE)? else { panic!("no result") };
+    assert_error(reply, ErrorKind::NotApplied, &[]);
+    assert_error(PlainClient::connect(&site.members, &options), ErrorKind::Timeout, &[]);
+    Ok(())
+}
+
+#[test]
+fn invalid_input_is_an_error() -> Result<()> {
+    assert_error(Client::new("localhost:1\0"), ErrorKind::InvalidInput, &["zero byte"]);
+    assert_error(Client::new(""), ErrorKind::InvalidInput, &[]);
+    let options = ClientOptions { call_timeout: Duration::ZERO, ..Default::default() };
+    assert_error(
+        Client::with_options("localhost:1", &options),
+        ErrorKind::InvalidInput,
+        &["call_timeout"],
+    );
+    let member = Member::start(|| Chatty, ["--no-such-flag"])?;
+    assert_error(member.wait(PATIENCE), ErrorKind::InvalidInput, &["--no-such-flag"]);
+    Ok(())
+}
