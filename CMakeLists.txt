@@ -7,11 +7,24 @@ set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-option(TERN_LTO "Link-time optimisation" OFF)
+option(TERN_C_LIBRARY "Build libtern.so, which needs position-independent code" ON)
+option(TERN_C_LIBRARY_ONLY "For packages: build and install only libtern.so and tern.h, optimised" OFF)
+option(TERN_WITH_PROGRAM "With TERN_C_LIBRARY_ONLY: also the tern program" OFF)
+option(TERN_LTO "Link-time optimisation" ${TERN_C_LIBRARY_ONLY})
 option(TERN_LTO_AND_PLAIN "With TERN_LTO: libraries for any linker, too, which takes longer" OFF)
 option(TERN_PLANTED_FAULTS "Faults that tests can plant (tern/base/planted_fault.hpp)" OFF)
 set(TERN_SANITIZE "" CACHE STRING "Sanitizers to build with, as -fsanitize= takes them")
 set(TERN_NO_SANITIZE "" CACHE STRING "Checks of these sanitizers to leave out, as -fno-sanitize= takes them")
+
+if(TERN_C_LIBRARY_ONLY)
+    set(TERN_C_LIBRARY ON)
+    if(NOT CMAKE_BUILD_TYPE)
+        set(CMAKE_BUILD_TYPE Release)
+    endif()
+elseif(PROJECT_IS_TOP_LEVEL)
+    set(TERN_WITH_TESTS ON)
+endif()
+string(COMPARE EQUAL "${CMAKE_SYSTEM_PROCESSOR}" x86_64 TERN_IS_X86_64)
 
 include(cmake/compiler.cmake)
 include(cmake/precompiled.cmake)
@@ -70,6 +83,8 @@ if(TARGET Boost::context AND TARGET tern_node)
     list(TRANSFORM sim_core PREPEND ${TERN_ROOT}/ OUTPUT_VARIABLE sim_core_sources)
     tern_library(sim_core SOURCES ${sim_core_sources} USES tern_node tern_platform_sim)
     tern_room(testing USES tern_sim_core)
+    tern_room(capi USES tern_testing)
+    target_compile_definitions(tern_capi PRIVATE TERN_VERSION="${PROJECT_VERSION}")
     tern_without_lto(tern_platform_sim)
     tern_without_lto(tern_sim_core)
     tern_without_lto(tern_testing)
@@ -78,15 +93,24 @@ if(NOT PROJECT_IS_TOP_LEVEL)
     return()  # another project builds the libraries along, and needs none of what follows
 endif()
 
+set_source_files_properties(apps/static_libraries.cpp apps/older_glibc.cpp PROPERTIES
+    COMPILE_OPTIONS -fno-lto SKIP_PRECOMPILE_HEADERS ON)
+if(TERN_C_LIBRARY)
+    include(cmake/c_library.cmake)
+endif()
+if(TERN_C_LIBRARY_ONLY)
+    tern_install_c_library()
+    if(NOT TERN_WITH_PROGRAM)
+        return()
+    endif()
+endif()
+
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
-find_package(GTest REQUIRED)
-find_package(rapidcheck REQUIRED)
 pkg_check_modules(XDP REQUIRED IMPORTED_TARGET libxdp libbpf)
 
 # Streams past the kernel, for the programs that run drivers.
 tern_part(platform_xdp OF platform FILES xdp/.* USES tern_platform PkgConfig::XDP)
-target_link_libraries(platform_tests PRIVATE tern_platform_xdp)
 
 # What any program with a command line needs, and what the demo does: it runs nodes, and shuts them down as
 # an operator would.
@@ -118,17 +142,33 @@ target_link_libraries(tern_main PUBLIC tern_sim tern_tools)
 tern_knows_its_commit(tern_main)
 add_executable(tern)
 target_link_libraries(tern PRIVATE tern_main)
-include(cmake/install.cmake)
 
 # The same to copy to another machine (x86-64). Static libraries come first and whole, so that the
 # shared ones are not needed; libstdc++, too, or GCC 12 crashes in link-time optimisation.
 # The C library stays shared: it looks up hosts and users as the machine says.
 add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp apps/older_glibc.cpp)
-set_source_files_properties(apps/static_libraries.cpp apps/older_glibc.cpp PROPERTIES
-    COMPILE_OPTIONS -fno-lto SKIP_PRECOMPILE_HEADERS ON)
 target_link_libraries(tern_static PRIVATE tern_main)
 target_link_options(tern_static PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed
     LINKER:--push-state,-Bstatic,--whole-archive,-lxdp,-lbpf,-lelf,-lz,-lboost_context,-lstdc++,--pop-state)
+
+if(TERN_C_LIBRARY_ONLY)
+    set(program tern)
+    if(TERN_IS_X86_64)
+        set(program tern_static)
+    endif()
+    set_target_properties(tern PROPERTIES EXCLUDE_FROM_ALL ON)
+    set_target_properties(${program} PROPERTIES EXCLUDE_FROM_ALL OFF)
+    install(PROGRAMS $<TARGET_FILE:${program}> TYPE BIN RENAME tern COMPONENT program)
+    if(NOT CMAKE_BUILD_TYPE MATCHES "Deb")
+        target_link_options(${program} PRIVATE -s)  # cmake --install --strip passes over PROGRAMS
+    endif()
+    return()
+endif()
+
+include(cmake/install.cmake)
+find_package(GTest REQUIRED)
+find_package(rapidcheck REQUIRED)
+target_link_libraries(platform_tests PRIVATE tern_platform_xdp)
 
 # The same with the simulator alone, and with the demo alone: much less to build.
 add_executable(simulator EXCLUDE_FROM_ALL apps/simulator.cpp sim/command/sim_command.cpp)

@@ -13,7 +13,10 @@ endif()
 add_compile_options(
     -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wold-style-cast
     -Wcast-qual -Wcast-align -Wnon-virtual-dtor -Woverloaded-virtual -Wnull-dereference
-    -Wimplicit-fallthrough -Wundef -Wformat=2 -Werror)
+    -Wimplicit-fallthrough -Wundef -Wformat=2)
+if(NOT TERN_C_LIBRARY_ONLY)  # A newer compiler's warning must not stop a package from installing.
+    add_compile_options(-Werror)
+endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
     # GCC 12 reports these inside its own standard library once it inlines.
     add_compile_options(-Wno-null-dereference -Wno-array-bounds -Wno-stringop-overflow
@@ -24,6 +27,12 @@ else()
     add_compile_options(-Wno-deprecated-declarations)  # of GCC 12's own std::stable_sort
 endif()
 add_compile_options(-fno-omit-frame-pointer)
+
+# libtern.so links the same static libraries as the programs do. Every target gets these options, because
+# a precompiled header must match its users. Nothing is interposed, so functions are still inlined.
+if(TERN_C_LIBRARY)
+    add_compile_options(-fPIC -fno-semantic-interposition)
+endif()
 
 if(TERN_PLANTED_FAULTS)
     add_compile_definitions(TERN_PLANTED_FAULTS=1)

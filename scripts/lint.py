@@ -29,6 +29,7 @@ LEFT_OF["archive"] = set(_line) | {"client"}
 LEFT_OF["cluster"] = LEFT_OF["archive"] | {"archive"}
 LEFT_OF["node"] = LEFT_OF["cluster"] | {"cluster", "driver"}
 LEFT_OF["testing"] = LEFT_OF["node"] | {"node"}
+LEFT_OF["capi"] = LEFT_OF["testing"] | {"testing"}
 LEFT_OF["tools"] = LEFT_OF["node"] | {"node"}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"')

@@ -66,4 +66,12 @@ std::string egress_endpoint_for(std::string_view ingress_endpoints, platform::Ne
     throw Error(fmt::format("cannot reach {}: {}", ingress_endpoints, failure));
 }
 
+void choose_default_channels(cluster::ClusterClientContext& context, platform::Network& network) {
+    if (context.ingress_channel.empty()) context.ingress_channel = "aeron:udp";
+    if (context.egress_channel.empty()) {
+        context.egress_channel =
+            "aeron:udp?endpoint=" + egress_endpoint_for(context.ingress_endpoints, network);
+    }
+}
+
 }  // namespace tern::node

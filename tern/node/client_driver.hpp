@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "tern/base/properties.hpp"
+#include "tern/cluster/client/cluster_client_context.hpp"
 #include "tern/driver/media_driver.hpp"
 
 namespace tern::node {
@@ -31,5 +32,8 @@ class ClientDriver {
 /// if it has a route to none of them.
 [[nodiscard]] std::string egress_endpoint_for(std::string_view ingress_endpoints,
                                               platform::Network& network);
+
+/// Fills in the channels that are empty: UDP for ingress, and egress_endpoint_for() for egress.
+void choose_default_channels(cluster::ClusterClientContext& context, platform::Network& network);
 
 }  // namespace tern::node

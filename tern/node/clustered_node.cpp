@@ -334,6 +334,7 @@ void ClusteredNode::start_cluster() {
         container_ = start_despite_damage(context_.module, platform_.storage, [this] {
             return std::make_unique<cluster::ServiceContainer>(*context_.container, platform_);
         });
+        container_->set_callback_error_handler(context_.callback_error_handler);
         container_part_ = std::make_unique<Part>(*this, *container_);
         container_part_->set_leaving_first();  // the module then has the end of the term to note
     }

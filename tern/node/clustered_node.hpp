@@ -72,6 +72,9 @@ struct NodeContext {
     ErrorHandler error_handler{};
     /// The node has ended by itself; called on a thread of its own, not from close().
     std::function<void()> on_end{};
+    /// Takes the exceptions of the service's callbacks instead of error_handler, with the callback
+    /// and the log position in their text. It is called on the container's thread.
+    ErrorHandler callback_error_handler{};
 
     /// Everything that upstream's ClusteredMediaDriver reads, and tern.node.threading. The
     /// container is left out. Throws ConfigurationError.

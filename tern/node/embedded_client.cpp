@@ -16,14 +16,6 @@ struct ClientWithDriver {
     std::unique_ptr<Client> client;  // closes before the driver
 };
 
-void choose_default_channels(cluster::ClusterClientContext& context, platform::Network& network) {
-    if (context.ingress_channel.empty()) context.ingress_channel = "aeron:udp";
-    if (context.egress_channel.empty()) {
-        context.egress_channel =
-            "aeron:udp?endpoint=" + egress_endpoint_for(context.ingress_endpoints, network);
-    }
-}
-
 /// `connect` makes the client from the Aeron context of the new driver.
 template <typename Client, typename Connect>
 std::shared_ptr<Client> with_embedded_driver(const platform::Platform& platform,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <atomic>
 #include <string>
+#include <utility>
 
 #include "tern/memory/launch_once_free.hpp"
 
@@ -25,10 +26,26 @@ void close_for_good(ClusteredNode& node, const NodeLoop& loop) {
     throw Error(fmt::format("the node failed: {}", failure));
 }
 
-}  // namespace
+/// memory::launch_once_free(), for either kind of `stop`.
+template <typename Stop>
+std::unique_ptr<ClusteredNode> launch_node(const NodeContext& context,
+                                           const platform::Platform& platform, Stop& stop) {
+    const std::int64_t deadline_ns =
+        platform.clock.nano_time() + memory::kMaxOwnerWaitMs * kNanosPerMilli;
+    while (true) {
+        try {
+            return ClusteredNode::launch(context, platform);
+        } catch (const memory::OwnerActiveError& error) {
+            const bool is_owned = memory::is_owner_seen(platform.system, error.pid()) ||
+                                  platform.clock.nano_time() > deadline_ns;
+            if (is_owned || stop.wait(memory::kOwnerRetryNs)) throw;
+        }
+    }
+}
 
-void run_node(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
-              platform::posix::ShutdownSignal& stop) {
+template <typename Stop>
+void run_node_until(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
+                    Stop& stop) {
     std::atomic<bool> is_restart_needed = false;
     std::atomic<int> restarts = 0;
     context.on_end = [&stop] { stop.raise(); };
@@ -40,8 +57,7 @@ void run_node(NodeContext context, const NodeLoop& loop, const platform::Platfor
     };
     do {
         if (context.container) context.container->service = loop.make_service();
-        const auto node = memory::launch_once_free(
-            platform, stop, [&] { return ClusteredNode::launch(context, platform); });
+        const auto node = launch_node(context, platform, stop);
         loop.wait(*node);
         if (!node->ended() || !is_restart_needed.exchange(false) || ++restarts > kMaxRestarts) {
             close_for_good(*node, loop);
@@ -52,6 +68,18 @@ void run_node(NodeContext context, const NodeLoop& loop, const platform::Platfor
         node->close();
     } while (!stop.is_raised());
     loop.log.info("node closed");
+}
+
+}  // namespace
+
+void run_node(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
+              platform::posix::ShutdownSignal& stop) {
+    run_node_until(std::move(context), loop, platform, stop);
+}
+
+void run_node(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
+              StopFlag& stop) {
+    run_node_until(std::move(context), loop, platform, stop);
 }
 
 }  // namespace tern::node

@@ -6,6 +6,7 @@
 
 #include "tern/node/clustered_node.hpp"
 #include "tern/node/process_log.hpp"
+#include "tern/node/stop_flag.hpp"
 #include "tern/platform/posix/signals.hpp"
 
 namespace tern::node {
@@ -24,5 +25,7 @@ struct NodeLoop {
 /// peers is restarted, because services load one only when they start. Throws Error if it fails.
 void run_node(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
               platform::posix::ShutdownSignal& stop);
+void run_node(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
+              StopFlag& stop);
 
 }  // namespace tern::node

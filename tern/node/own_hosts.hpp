@@ -66,8 +66,9 @@ class OwnHosts {
 
     /// Returns false if the process was asked to stop meanwhile. After the timeout it returns true,
     /// and the component that needs the name reports the failure.
-    [[nodiscard]] bool await(const platform::Platform& platform,
-                             platform::posix::ShutdownSignal& stop, const ProcessLog& log) const {
+    template <typename Stop>
+    [[nodiscard]] bool await(const platform::Platform& platform, Stop& stop,
+                             const ProcessLog& log) const {
         const std::int64_t begin_ns = platform.clock.nano_time();
         for (const std::string& host : hosts_) {
             if (timeout_ns_ > 0 && !await_host(host, begin_ns, platform, stop, log)) {
@@ -93,9 +94,9 @@ class OwnHosts {
     }
 
     /// Look-ups run on another thread, so a name server that hangs cannot delay a stop.
+    template <typename Stop>
     [[nodiscard]] bool await_host(const std::string& host, std::int64_t begin_ns,
-                                  const platform::Platform& platform,
-                                  platform::posix::ShutdownSignal& stop,
+                                  const platform::Platform& platform, Stop& stop,
                                   const ProcessLog& log) const {
         const auto has_time = [&] { return platform.clock.nano_time() - begin_ns < timeout_ns_; };
         for (bool is_first = true; has_time(); is_first = false) {

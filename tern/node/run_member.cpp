@@ -15,6 +15,7 @@
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/service/run_service.hpp"
 #include "tern/driver/configuration.hpp"
+#include "tern/node/hosted_member.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/node_loop.hpp"
 #include "tern/node/own_hosts.hpp"
@@ -65,19 +66,24 @@ class MemberOutput {
     void fail(std::string_view text) const { write(stderr, "ERROR", text); }
 
     /// Prints a recurring error once per interval. The components' error logs count them all.
-    void report(const std::exception& error) {
-        const std::scoped_lock lock(mutex_);
-        const std::int64_t now_ns = clock_.nano_time();
-        std::erase_if(printed_, [&](const auto& line) { return now_ns - line.second > kQuietNs; });
-        if (printed_.size() >= kMaxLines || !printed_.emplace(error.what(), now_ns).second) return;
-        const auto* known = dynamic_cast<const Error*>(&error);
-        const bool is_warning = known != nullptr && known->severity() == Severity::warn;
-        write(stderr, is_warning ? "WARN" : "ERROR", error.what());
-    }
+    void report(const std::exception& error) { report(error, printed_); }
+    /// Each log position makes a new text, so these must not use up the other errors' lines.
+    void report_callback_error(const std::exception& error) { report(error, printed_callbacks_); }
 
   private:
     static constexpr std::int64_t kQuietNs = 30 * kNanosPerSecond;
     static constexpr std::size_t kMaxLines = 100;
+    using PrintTimes = std::map<std::string, std::int64_t>;
+
+    void report(const std::exception& error, PrintTimes& printed) {
+        const std::scoped_lock lock(mutex_);
+        const std::int64_t now_ns = clock_.nano_time();
+        std::erase_if(printed, [&](const auto& line) { return now_ns - line.second > kQuietNs; });
+        if (printed.size() >= kMaxLines || !printed.emplace(error.what(), now_ns).second) return;
+        const auto* known = dynamic_cast<const Error*>(&error);
+        const bool is_warning = known != nullptr && known->severity() == Severity::warn;
+        write(stderr, is_warning ? "WARN" : "ERROR", error.what());
+    }
 
     void write(std::FILE* stream, std::string_view level, std::string_view text) const {
         std::string time = format_timestamp(clock_.epoch_ms());
@@ -94,7 +100,8 @@ class MemberOutput {
 
     const platform::Clock& clock_;
     std::mutex mutex_;
-    std::map<std::string, std::int64_t> printed_;
+    PrintTimes printed_;
+    PrintTimes printed_callbacks_;
 };
 
 void report_unused_settings(const Properties& properties, const MemberOutput& output) {
@@ -113,6 +120,9 @@ void report_unused_settings(const Properties& properties, const MemberOutput& ou
 
 void log_member_events(NodeContext& context, MemberOutput& output) {
     context.error_handler = [&output](const std::exception& error) { output.report(error); };
+    context.callback_error_handler = [&output](const std::exception& error) {
+        output.report_callback_error(error);
+    };
     context.module.on_notice = [&output](std::string_view notice) {
         output.info(fmt::format("note: {}", notice));
     };
@@ -125,9 +135,9 @@ void log_member_events(NodeContext& context, MemberOutput& output) {
     };
 }
 
+template <typename Stop>
 void run_member_with(const ServiceFactory& make_service, Properties properties,
-                     const platform::Platform& platform, MemberOutput& output) {
-    auto& stop = platform::posix::ShutdownSignal::of_process();
+                     const platform::Platform& platform, MemberOutput& output, Stop& stop) {
     const auto directory =
         MemberDirectory::open(properties, std::string(kProgramService), platform);
     if (!properties.find("aeron.cluster.members")) {
@@ -195,33 +205,36 @@ ReplayOptions read_replay_options(int argc, const char* const* argv,
 }
 
 /// Handles what both kinds of program have in common, and leaves the rest to `run`.
-int run_or_replay(const ServiceFactory& make_service, int argc, const char* const* argv,
-                  std::string_view usage,
-                  const std::function<int(const platform::Platform&, MemberOutput&)>& run) {
+MemberEnd run_or_replay(const ServiceFactory& make_service, int argc, const char* const* argv,
+                        std::string_view usage,
+                        const std::function<int(const platform::Platform&, MemberOutput&)>& run,
+                        const std::function<bool()>& should_stop_replay = {}) {
     const auto has = [&](std::string_view flag) {
         return cluster::has_program_flag(argc, argv, flag);
     };
     if (has("--help") || has("-h")) {
         fmt::print("{}\n{}", usage, kReplayUsage);
-        return 0;
+        std::fflush(stdout);
+        return {};
     }
     const platform::Platform platform = platform::posix::make_platform();
     MemberOutput output(platform.clock);
     try {
         if (has("--replay")) {
-            const ReplayOptions options = read_replay_options(argc, argv, platform);
-            return replay_service(make_service(), options, platform);
+            ReplayOptions options = read_replay_options(argc, argv, platform);
+            options.should_stop = should_stop_replay;
+            return {replay_service(make_service(), options, platform)};
         }
         if (has("--until") || has("--from-start")) {
             throw ConfigurationError("--until and --from-start need --replay DIR");
         }
-        return run(platform, output);
+        return {run(platform, output)};
     } catch (const ConfigurationError& error) {
         output.fail(error.what());
-        return 2;
+        return {2, error.what()};
     } catch (const std::exception& error) {
         output.fail(error.what());
-        return 1;
+        return {1, error.what()};
     }
 }
 
@@ -231,10 +244,22 @@ int run_member(const ServiceFactory& make_service, int argc, const char* const* 
     const auto run = [&](const platform::Platform& platform, MemberOutput& output) {
         run_member_with(make_service,
                         cluster::read_program_arguments(argc, argv, kMemberFlags, platform),
-                        platform, output);
+                        platform, output, platform::posix::ShutdownSignal::of_process());
         return 0;
     };
-    return run_or_replay(make_service, argc, argv, kMemberUsage, run);
+    return run_or_replay(make_service, argc, argv, kMemberUsage, run).exit_code;
+}
+
+MemberEnd run_hosted_member(const ServiceFactory& make_service, int argc, const char* const* argv,
+                            StopFlag& stop) {
+    const auto run = [&](const platform::Platform& platform, MemberOutput& output) {
+        run_member_with(make_service,
+                        cluster::read_program_arguments(argc, argv, kMemberFlags, platform),
+                        platform, output, stop);
+        return 0;
+    };
+    return run_or_replay(make_service, argc, argv, kMemberUsage, run,
+                         [&] { return stop.is_raised(); });
 }
 
 int run_service_or_replay(std::shared_ptr<cluster::ClusteredService> service, int argc,
@@ -242,7 +267,7 @@ int run_service_or_replay(std::shared_ptr<cluster::ClusteredService> service, in
     const auto run = [&](const platform::Platform& /*platform*/, MemberOutput& /*output*/) {
         return cluster::run_service(std::move(service), argc, argv);
     };
-    return run_or_replay([&] { return service; }, argc, argv, kServiceUsage, run);
+    return run_or_replay([&] { return service; }, argc, argv, kServiceUsage, run).exit_code;
 }
 
 }  // namespace tern::node

@@ -134,11 +134,14 @@ class ServiceReplay {
 
     /// Returns the number of exceptions.
     std::int64_t apply_entries(std::int64_t from, const cluster::StoredRecording& recording,
-                               const platform::Clock& clock) {
+                               const platform::Clock& clock, const ReplayOptions& options) {
         cluster::StoredLogReader reader(log_, from + 1);
         std::int64_t count = 0;
         std::int64_t next_progress_ns = clock.nano_time() + kNanosPerSecond;
         while (const auto entry = reader.next(until_)) {
+            if (options.should_stop && options.should_stop()) {
+                throw Error(fmt::format("the replay was stopped before position {}", entry->end));
+            }
             apply(*entry, recording);
             ++count;
             if (is_at_last_ || clock.nano_time() < next_progress_ns) continue;
@@ -258,7 +261,8 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
     }
     ServiceReplay replay(std::move(service), log, until);
     const std::int64_t from = replay.start(options);
-    return replay.apply_entries(from, *recording, platform.clock) == 0 ? 0 : kExitServiceThrew;
+    return replay.apply_entries(from, *recording, platform.clock, options) == 0 ? 0
+                                                                                : kExitServiceThrew;
 }
 
 }  // namespace tern::node

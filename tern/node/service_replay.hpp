@@ -3,6 +3,7 @@
 // entry. It only reads the member's directories, and nothing that the service sends is delivered.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -28,6 +29,7 @@ struct ReplayOptions {
     std::optional<std::int64_t> until = {};  ///< the last entry's position; empty: the log's last
     bool from_start = false;                 ///< ignore the snapshots
     std::int32_t service_id = 0;
+    std::function<bool()> should_stop = {};  ///< optional; asked before each entry
 };
 
 /// Prints its steps on stdout, and warnings and the service's exceptions on stderr. Returns 0 or

@@ -35,6 +35,9 @@ class ExactlyOnceClient::Impl {
     std::optional<CallId> call_async(ConstBytes command);
     int poll();
     [[nodiscard]] std::size_t pending() const noexcept { return window_.size(); }
+    [[nodiscard]] bool is_connected() const noexcept {
+        return session_ && session_->is_connected();
+    }
     void close();
     void abandon_calls() noexcept { on_result_ = nullptr; }
 
@@ -162,8 +165,7 @@ int ExactlyOnceClient::Impl::poll() {
     const std::int64_t now_ns = platform_.clock.nano_time();
     int work = aeron_.do_work();
     work += keep_session(now_ns);
-    const bool is_connected = session_ && session_->is_connected();
-    window_.advance(now_ns, is_connected ? std::string_view() : obstacle_);
+    window_.advance(now_ns, is_connected() ? std::string_view() : obstacle_);
     return session_ ? work + send() : work;
 }
 
@@ -247,6 +249,7 @@ std::optional<CallId> ExactlyOnceClient::call_async(ConstBytes command) {
 }
 int ExactlyOnceClient::poll() { return impl_->poll(); }
 std::size_t ExactlyOnceClient::pending() const noexcept { return impl_->pending(); }
+bool ExactlyOnceClient::is_connected() const noexcept { return impl_->is_connected(); }
 void ExactlyOnceClient::close() { impl_->close(); }
 
 }  // namespace tern::cluster

@@ -59,6 +59,8 @@ class ExactlyOnceClient {
     int poll();
     /// The number of unfinished calls.
     [[nodiscard]] std::size_t pending() const noexcept;
+    /// Whether it has a session with the leader now.
+    [[nodiscard]] bool is_connected() const noexcept;
 
     /// Ends the unfinished calls as `outcome_unknown` or `not_applied`, and closes the session.
     void close();

@@ -68,6 +68,9 @@ class Stacks {
 };
 
 thread_local Stacks stacks;
+constinit thread_local Fiber* running_fiber = nullptr;
+/// Set by a fiber that suspends only to have this run outside.
+constinit thread_local const FunctionRef<void()>* job_for_resumer = nullptr;
 
 /// Each side of a switch has exceptions of its own that are being handled.
 class Exceptions {
@@ -175,9 +178,15 @@ Fiber::~Fiber() {
 
 void Fiber::resume() {
     Context& self = *context_;
-    self.leave_outside();
-    self.inside = std::move(self.inside).resume();
-    self.enter_outside();
+    while (true) {
+        Fiber* const resumer = std::exchange(running_fiber, this);
+        self.leave_outside();
+        self.inside = std::move(self.inside).resume();
+        self.enter_outside();
+        running_fiber = resumer;
+        if (job_for_resumer == nullptr) return;
+        run_on_thread_stack(*std::exchange(job_for_resumer, nullptr));
+    }
 }
 
 bool Fiber::finished() const noexcept { return context_->finished; }
@@ -187,6 +196,12 @@ void Fiber::suspend() {
     self.leave_inside();
     self.outside = std::move(self.outside).resume();
     self.enter_inside();
+}
+
+void run_on_thread_stack(FunctionRef<void()> job) noexcept {
+    if (running_fiber == nullptr) return job();
+    job_for_resumer = &job;
+    running_fiber->suspend();
 }
 
 }  // namespace tern::platform::sim

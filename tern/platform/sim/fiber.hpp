@@ -10,6 +10,8 @@
 #include <functional>
 #include <memory>
 
+#include "tern/base/function_ref.hpp"
+
 namespace tern::platform::sim {
 
 /// Bytes of stack of each fiber; behind it is a page that must not be touched.
@@ -32,5 +34,9 @@ class Fiber {
     struct Context;
     std::unique_ptr<Context> context_;
 };
+
+/// Runs the job on the thread's own stack, for code that cannot run on a fiber's, such as an
+/// interpreter. No other fiber runs meanwhile. The job must neither throw nor suspend.
+void run_on_thread_stack(FunctionRef<void()> job) noexcept;
 
 }  // namespace tern::platform::sim

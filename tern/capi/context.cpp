@@ -1,0 +1,92 @@
+// The functions that a service calls with its context.
+
+#include <fmt/format.h>
+
+#include "tern/capi/boundary.hpp"
+#include "tern/capi/foreign_service.hpp"
+
+using namespace tern::capi;
+
+namespace {
+
+using Request = ForeignService::Request;
+
+ForeignService& service_of(tern_context context) {
+    const Callback& callback = callback_of(context);
+    if (callback.service != nullptr) return *callback.service;
+    throw StatusError(TERN_ERROR_STATE,
+                      fmt::format("`{}` is not a callback of a service", callback.name));
+}
+
+ForeignService& sender_of(tern_context context) {
+    return *callback_of(context, Callback::Kind::log_entry,
+                        "sending messages, changing timers or closing sessions")
+                .service;
+}
+
+std::int64_t checked_timer_value(std::int64_t value, std::string_view name) {
+    if (value == INT64_MAX) refuse_argument(name, "must not be INT64_MAX");
+    return value;
+}
+
+}  // namespace
+
+std::int32_t tern_get_cluster_info(tern_context context, tern_cluster_info* info) {
+    return guarded([&] { required(info, "info") = service_of(context).cluster_info(); });
+}
+
+std::int32_t tern_get_sessions(tern_context context, const std::int64_t** sessions,
+                               std::size_t* count) {
+    return guarded([&] {
+        const auto ids = service_of(context).session_ids();
+        required(sessions, "sessions") = ids.data();
+        required(count, "count") = ids.size();
+    });
+}
+
+std::int32_t tern_get_principal(tern_context context, std::int64_t session, tern_bytes* principal) {
+    return guarded([&] {
+        tern_bytes& result = required(principal, "principal");
+        const auto* found = service_of(context).find_session(session);
+        result = output_bytes(found != nullptr ? tern::as_text(found->encoded_principal()) : "");
+        return found != nullptr ? TERN_OK : TERN_AGAIN;
+    });
+}
+
+std::int32_t tern_answer(tern_context context, std::int64_t session, const void* message,
+                         std::size_t length) {
+    return guarded([&] {
+        sender_of(context).queue(Request::answer, session, input_bytes(message, length, "message"));
+    });
+}
+
+std::int32_t tern_offer(tern_context context, const void* message, std::size_t length) {
+    return guarded([&] {
+        sender_of(context).queue(Request::offer, 0, input_bytes(message, length, "message"));
+    });
+}
+
+std::int32_t tern_schedule_timer(tern_context context, std::int64_t timer,
+                                 std::int64_t deadline_ns) {
+    return guarded([&] {
+        sender_of(context).queue(Request::schedule_timer, checked_timer_value(timer, "timer"), {},
+                                 checked_timer_value(deadline_ns, "deadline_ns"));
+    });
+}
+
+std::int32_t tern_cancel_timer(tern_context context, std::int64_t timer) {
+    return guarded([&] {
+        sender_of(context).queue(Request::cancel_timer, checked_timer_value(timer, "timer"));
+    });
+}
+
+std::int32_t tern_close_session(tern_context context, std::int64_t session) {
+    return guarded([&] { sender_of(context).queue(Request::close_session, session); });
+}
+
+std::int32_t tern_write_record(tern_context context, const void* record, std::size_t length) {
+    return guarded([&] {
+        callback_of(context, Callback::Kind::save, "writing a record")
+            .service->queue(Request::record, 0, input_bytes(record, length, "record"));
+    });
+}

@@ -1,0 +1,239 @@
+#include "tern/capi/foreign_service.hpp"
+
+#include <fmt/format.h>
+
+#include "tern/capi/boundary.hpp"
+#include "tern/cluster/service/reply_table.hpp"
+
+namespace tern::capi {
+namespace {
+
+constexpr std::size_t kMaxQueuedBytes = std::size_t{1} << 30;
+/// A long snapshot idles this often, which keeps the container's connection to its driver alive.
+constexpr std::uint64_t kSavedPartsPerIdle = 16;
+
+cluster::ExactlyOnceLimits limits_of(const tern_service& table) {
+    cluster::ExactlyOnceLimits limits;
+    set_unless_zero(limits.client_timeout_ns, table.client_timeout_ns);
+    set_unless_zero(limits.max_clients, table.max_clients);
+    set_unless_zero(limits.max_bytes_per_client, table.max_bytes_per_client);
+    set_unless_zero(limits.max_bytes, table.max_bytes);
+    return limits;
+}
+
+/// Rounds up, so that a timer never fires early.
+std::int64_t to_cluster_time(std::int64_t time_ns, cluster::TimeUnit unit) {
+    const std::int64_t unit_ns = cluster::nanos_per(unit);
+    return time_ns / unit_ns + (time_ns % unit_ns > 0 ? 1 : 0);
+}
+
+}  // namespace
+
+tern_service checked_service(const tern_service* service) {
+    const tern_service table = input_structure(service, "service");
+    required(table.create, "service->create");
+    required(table.on_message, "service->on_message");
+    required(table.save, "service->save");
+    required(table.load, "service->load");
+    if (!cluster::ServiceVersions{table.oldest_version, table.newest_version}.is_valid()) {
+        refuse_argument(
+            "service",
+            fmt::format("has versions {} to {}, but they must satisfy 0 <= oldest <= newest <= {}",
+                        table.oldest_version, table.newest_version, cluster::kMaxServiceVersion));
+    }
+    const cluster::ReplyTable checks_the_limits(limits_of(table));
+    return table;
+}
+
+ForeignService::ForeignService(const tern_service& table, const void* owner)
+    : table_(table), owner_(owner) {
+    if (table.exactly_once != 0) enable_exactly_once(limits_of(table));
+}
+
+ForeignService::~ForeignService() {
+    if (!is_created_ || table_.destroy == nullptr) return;
+    // An instance is often destroyed on the way out of a call that has just failed.
+    const std::string last_error = tern_last_error();
+    Callback{.name = "destroy", .owner = owner_}.run([&](tern_context) {
+        table_.destroy(instance_);
+        return TERN_OK;
+    });
+    set_last_error(last_error);
+}
+
+void ForeignService::check_not_failed() const {
+    if (!failure_.empty()) throw CallbackError(failure_);
+}
+
+void ForeignService::fail(std::string_view callback, std::string_view why) {
+    const std::string where =
+        is_created_ ? fmt::format(" at log position {}", cluster().log_position()) : "";
+    failure_ = fmt::format("the service failed in {}{}: {}", callback, where, why);
+    throw CallbackError(failure_);
+}
+
+std::int32_t ForeignService::invoke(const Site& site,
+                                    FunctionRef<std::int32_t(tern_context)> call) {
+    check_not_failed();
+    subject_ = site.session;
+    requests_.clear();
+    queued_bytes_.clear();
+    session_ids_.clear();
+    const std::int32_t status = Callback{site.name, site.kind, owner_, this}.run(call);
+    if (status == TERN_OK || (status == TERN_AGAIN && site.kind == Callback::Kind::save)) {
+        return status;
+    }
+    fail(site.name, describe_callback_failure(status));
+}
+
+template <typename Function, typename... Arguments>
+void ForeignService::notify(const Site& site, Function* function, Arguments... arguments) {
+    if (function == nullptr) return check_not_failed();
+    invoke(site, [&](tern_context context) { return function(instance_, context, arguments...); });
+    try {
+        carry_out_requests(nullptr);
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (const std::exception& error) {
+        fail(site.name, error.what());
+    }
+}
+
+void ForeignService::queue(Request kind, std::int64_t id, ConstBytes bytes,
+                           std::int64_t deadline_ns) {
+    const std::size_t queued = queued_bytes_.size() + requests_.size() * sizeof(QueuedRequest);
+    if (queued + bytes.size() > kMaxQueuedBytes) {
+        throw StatusError(TERN_ERROR_STATE, "one callback cannot queue more than 1 GiB");
+    }
+    // A failed allocation must not leave bytes without their request.
+    if (requests_.size() == requests_.capacity()) requests_.reserve(2 * requests_.size() + 1);
+    queued_bytes_.insert(queued_bytes_.end(), bytes.begin(), bytes.end());
+    requests_.push_back({kind, id, deadline_ns, bytes.size()});
+}
+
+void ForeignService::carry_out_requests(cluster::SnapshotWriter* snapshot) {
+    ConstBytes rest = queued_bytes_;
+    for (const QueuedRequest& request : requests_) {
+        const ConstBytes bytes = rest.first(request.length);
+        rest = rest.subspan(request.length);
+        switch (request.kind) {
+            case Request::answer:
+                answer(find_session(request.id), bytes);
+                break;
+            case Request::offer:
+                cluster().offer(bytes);
+                break;
+            case Request::schedule_timer:
+                cluster().schedule_timer(
+                    request.id, to_cluster_time(request.deadline_ns, cluster().time_unit()));
+                break;
+            case Request::cancel_timer:
+                cluster().cancel_timer(request.id);
+                break;
+            case Request::close_session:
+                if (auto* session = find_session(request.id)) session->close();
+                break;
+            case Request::record:
+                if (snapshot != nullptr) snapshot->write(bytes);
+                break;
+        }
+    }
+}
+
+tern_cluster_info ForeignService::cluster_info() {
+    const cluster::Cluster& host = cluster();
+    return {.time_ns = host.time() * cluster::nanos_per(host.time_unit()),
+            .log_position = host.log_position(),
+            .service_version = host.service_version(),
+            .member_id = host.member_id(),
+            .role = static_cast<std::int32_t>(host.role())};
+}
+
+std::span<const std::int64_t> ForeignService::session_ids() {
+    if (session_ids_.empty()) {
+        session_ids_.reserve(1);  // The ABI hands out no null pointer.
+        cluster().for_each_session([&](auto& session) { session_ids_.push_back(session.id()); });
+    }
+    return session_ids_;
+}
+
+cluster::ClientSession* ForeignService::find_session(std::int64_t id) {
+    return subject_ != nullptr && subject_->id() == id ? subject_ : cluster().session(id);
+}
+
+void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot) {
+    invoke({"create", Callback::Kind::read_only},
+           [&](tern_context) { return table_.create(table_.user, &instance_); });
+    is_created_ = true;
+    StateMachine::on_start(cluster, snapshot);
+}
+
+void ForeignService::on_message(cluster::ClientSession* sender, ConstBytes message) {
+    const tern_bytes bytes = output_bytes(as_text(message));
+    notify({.name = "on_message", .session = sender}, table_.on_message,
+           sender != nullptr ? sender->id() : std::int64_t{TERN_NO_SESSION}, bytes.data,
+           bytes.length);
+}
+
+void ForeignService::save(cluster::SnapshotWriter& snapshot) {
+    const auto save_part = [&](tern_save_step step) {
+        return invoke({"save", Callback::Kind::save},
+                      [&](tern_context context) { return table_.save(instance_, context, step); });
+    };
+    std::int32_t status = TERN_AGAIN;
+    for (std::uint64_t part = 1; status == TERN_AGAIN; ++part) {
+        status = save_part(part == 1 ? TERN_SAVE_FIRST : TERN_SAVE_NEXT);
+        try {
+            carry_out_requests(&snapshot);
+            if (part % kSavedPartsPerIdle != 0) continue;
+            cluster().idle(1);  // This resets the idle strategy, so that the next does not sleep.
+            cluster().idle(0);
+        } catch (...) {
+            if (status == TERN_AGAIN) save_part(TERN_SAVE_CANCEL);
+            throw;
+        }
+    }
+}
+
+void ForeignService::load(ConstBytes record) {
+    const tern_bytes bytes = output_bytes(as_text(record));
+    notify({"load", Callback::Kind::read_only}, table_.load, bytes.data, bytes.length);
+}
+
+void ForeignService::on_timer_event(std::int64_t id, std::int64_t /*timestamp*/) {
+    notify({"on_timer"}, table_.on_timer, id);
+}
+
+void ForeignService::on_session_open(cluster::ClientSession& session, std::int64_t /*timestamp*/) {
+    notify({.name = "on_session_open", .session = &session}, table_.on_session_open, session.id());
+}
+
+void ForeignService::on_session_close(cluster::ClientSession& session, std::int64_t /*timestamp*/,
+                                      cluster::CloseReason reason) {
+    notify({.name = "on_session_close", .session = &session}, table_.on_session_close, session.id(),
+           static_cast<std::int32_t>(reason));
+}
+
+void ForeignService::on_new_leadership_term_event(
+    std::int64_t term_id, std::int64_t /*log_position*/, std::int64_t /*timestamp*/,
+    std::int64_t /*term_base_log_position*/, std::int32_t leader_id,
+    std::int32_t /*log_session_id*/, cluster::TimeUnit /*time_unit*/,
+    std::int32_t /*app_version*/) {
+    notify({"on_new_term"}, table_.on_new_term, term_id, leader_id);
+}
+
+void ForeignService::on_service_version_change(std::int32_t previous_version) {
+    notify({"on_version_change"}, table_.on_version_change, previous_version);
+}
+
+void ForeignService::on_role_change(cluster::Role role) {
+    notify({"on_role_change", Callback::Kind::read_only}, table_.on_role_change,
+           static_cast<std::int32_t>(role));
+}
+
+std::optional<cluster::ServiceVersions> ForeignService::implemented_versions() const {
+    if (table_.newest_version == 0) return std::nullopt;
+    return cluster::ServiceVersions{table_.oldest_version, table_.newest_version};
+}
+
+}  // namespace tern::capi

@@ -1,0 +1,102 @@
+#pragma once
+// A StateMachine whose behaviour is a table of C callbacks.
+//
+// What a callback sends is queued, and carried out after it has returned. So nothing waits or
+// throws while the user's frames are on the stack, and a callback that fails has sent nothing.
+//
+// Thread safety: as for any service.
+
+#include <cstdint>
+#include <memory>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "tern/capi/callback.hpp"
+#include "tern/cluster/service/state_machine.hpp"
+
+namespace tern::capi {
+
+/// Returns a copy of the table. Throws if it cannot be used.
+[[nodiscard]] tern_service checked_service(const tern_service* service);
+
+class ForeignService final : public cluster::StateMachine {
+  public:
+    enum class Request : std::uint8_t {
+        answer,
+        offer,
+        schedule_timer,
+        cancel_timer,
+        close_session,
+        record,
+    };
+
+    /// The user's instance is created by on_start(). `owner` is for is_inside_callback_of().
+    explicit ForeignService(const tern_service& table, const void* owner = nullptr);
+    ~ForeignService() override;
+    ForeignService(const ForeignService&) = delete;
+    ForeignService& operator=(const ForeignService&) = delete;
+
+    [[nodiscard]] void* instance() const noexcept { return instance_; }
+    /// Why a callback has failed, or empty.
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+    /// Throws CallbackError if one has.
+    void check_not_failed() const;
+
+    // For the functions that take a context.
+    void queue(Request kind, std::int64_t id, ConstBytes bytes = {}, std::int64_t deadline_ns = 0);
+    [[nodiscard]] tern_cluster_info cluster_info();
+    [[nodiscard]] std::span<const std::int64_t> session_ids();
+    [[nodiscard]] cluster::ClientSession* find_session(std::int64_t id);
+
+    void on_start(cluster::Cluster& cluster, client::Image* snapshot) override;
+    void on_message(cluster::ClientSession* sender, ConstBytes message) override;
+    void save(cluster::SnapshotWriter& snapshot) override;
+    void load(ConstBytes record) override;
+    void on_timer_event(std::int64_t id, std::int64_t timestamp) override;
+    void on_session_open(cluster::ClientSession& session, std::int64_t timestamp) override;
+    void on_session_close(cluster::ClientSession& session, std::int64_t timestamp,
+                          cluster::CloseReason reason) override;
+    void on_new_leadership_term_event(std::int64_t term_id, std::int64_t log_position,
+                                      std::int64_t timestamp, std::int64_t term_base_log_position,
+                                      std::int32_t leader_id, std::int32_t log_session_id,
+                                      cluster::TimeUnit time_unit,
+                                      std::int32_t app_version) override;
+    void on_service_version_change(std::int32_t previous_version) override;
+    void on_role_change(cluster::Role role) override;
+    [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override;
+
+  private:
+    struct QueuedRequest {
+        Request kind;
+        std::int64_t id;
+        std::int64_t deadline_ns;
+        std::size_t length;  ///< of its part of queued_bytes_
+    };
+    struct Site {
+        std::string_view name;
+        Callback::Kind kind = Callback::Kind::log_entry;
+        cluster::ClientSession* session = nullptr;
+    };
+
+    /// Calls `function` unless it is null, and then carries out what it queued.
+    template <typename Function, typename... Arguments>
+    void notify(const Site& site, Function* function, Arguments... arguments);
+    /// Returns TERN_OK, or TERN_AGAIN from `save`. Any other result fails the service.
+    std::int32_t invoke(const Site& site, FunctionRef<std::int32_t(tern_context)> call);
+    void carry_out_requests(cluster::SnapshotWriter* snapshot);
+    [[noreturn]] void fail(std::string_view callback, std::string_view why);
+
+    tern_service table_;
+    const void* owner_;
+    void* instance_ = nullptr;
+    bool is_created_ = false;
+    std::string failure_;
+
+    cluster::ClientSession* subject_ = nullptr;  // the session that the last callback was about
+    std::vector<QueuedRequest> requests_;
+    std::vector<std::byte> queued_bytes_;
+    std::vector<std::int64_t> session_ids_;
+};
+
+}  // namespace tern::capi
