@@ -6,7 +6,7 @@ Steps:
   package  programs are built with find_package and pkg-config against the Debian packages, and run;
            so are the programs of the README and of docs/publish-subscribe.md, and the README's
            service also meets a client that reads nothing; the test of docs/testing.md is built
-           with Tern::testing and with pkg-config, and passes
+           with Tern::testing and with pkg-config, and passes; so does the C example on libtern.so
   source   the same programs, where FetchContent brings the sources and builds what they need
 
 How they are built is read from the section "Link against it" of docs/api.md. The programs are
@@ -235,6 +235,34 @@ def publish_as_the_guide(tern: pathlib.Path, scratch: pathlib.Path) -> None:
             subscriber.await_line("Hello World!")
 
 
+def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
+    """Checks the symbols and dependencies of libtern.so, and runs the example of docs/c-api.md."""
+    library = next(prefix.rglob("libtern.so.1"))
+    header = (prefix / "include/tern/capi/tern.h").read_text()
+    declared = re.findall(r"^\w[\w *]+ (tern_\w+)\(", header, re.MULTILINE)
+    for_debuggers = ["tern_replay_break", "tern_replay_position"]
+    exported = set(run("nm", "-D", "--defined-only", "-j", library).split()) - {"TERN_1"}
+    assert exported == {f"{name}@@TERN_1" for name in declared + for_debuggers}
+    needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))
+    assert needed <= {"libc", "libm", "libgcc_s", "libz"}, needed
+
+    scratch.mkdir()
+    shutil.copy(ROOT / "examples/visitors.c", scratch)
+    build_as_documented("c-api.md", scratch)
+    visitors = ["env", f"LD_LIBRARY_PATH={library.parent}", f"{scratch}/visitors"]
+    members = f"localhost:{30_000 + os.getpid() % 50 * 50}"
+    flags = ["--data", f"{scratch}/data", "--members", members, f"-Daeron.dir={scratch}/aeron"]
+    for count in [1, 2]:
+        with Running(*visitors, *flags) as member:
+            member.await_line("ready")
+            assert (
+                run(*visitors, "greet", members, "Ada") == f"Hello Ada, you are visitor {count}\n"
+            )
+            run(prefix / "bin/tern", "cluster-tool", scratch / "data", "snapshot")
+            member.process.terminate()
+            member.end()
+
+
 def check_headers(build: pathlib.Path, scratch: pathlib.Path) -> None:
     install(build, scratch)
     include = scratch / "include"
@@ -272,6 +300,7 @@ def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:
     run(project / "visitors_test", "--gtest_filter=*Restart*")
     serve_as_the_readme(prefix / "bin" / "tern", scratch / "readme")
     publish_as_the_guide(prefix / "bin" / "tern", scratch / "guide")
+    use_c_library(prefix, scratch / "c")
 
 
 def fetch_source(build: pathlib.Path, scratch: pathlib.Path) -> None:

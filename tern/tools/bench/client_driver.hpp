@@ -22,8 +22,11 @@ class ClientDriver {
                                               platform);
     }
     [[nodiscard]] EchoClient::Place place(const ClusterProcesses& cluster) const {
+        return place(cluster.ingress_endpoints());
+    }
+    [[nodiscard]] EchoClient::Place place(const std::string& ingress_endpoints) const {
         return {.aeron_directory = driver_->aeron_directory(),
-                .ingress_endpoints = cluster.ingress_endpoints(),
+                .ingress_endpoints = ingress_endpoints,
                 .term_length = "1m",
                 .beside = [driver = driver_.get()] { return driver->invoke(); },
                 // Leaves the CPUs to the members, as on a machine of its own.

@@ -1,0 +1,211 @@
+"""Presents a StateMachine to the library as a tern_service."""
+
+import dataclasses
+import inspect
+import weakref
+from collections.abc import Callable, Iterable, Iterator
+
+from ._abi import CData, Data, check, to_bytes, to_integer, to_positive_nanos
+from ._failures import callback, void_callback
+from ._native import ffi, lib
+from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine, running
+
+# The library holds one part of a snapshot in memory. A part ends at either of these limits.
+_PART_BYTES = 64 * 1024
+_PART_RECORDS = 1024
+
+_MAX_VERSION = 255
+_OK: int = lib.TERN_OK
+_NO_SESSION: int = lib.TERN_NO_SESSION
+_from_handle = ffi.from_handle
+_unpack = ffi.unpack
+
+_EVENTS = (
+    "on_message",
+    "load",
+    "on_timer",
+    "on_session_open",
+    "on_session_close",
+    "on_new_term",
+    "on_version_change",
+    "on_role_change",
+)
+
+
+@dataclasses.dataclass(slots=True)
+class _Instance:
+    machine: StateMachine
+    unsaved: Iterator[Data] | None = None  # the rest of the snapshot that is being written
+
+
+# The pointers to the instances that the library has created and not yet destroyed.
+_instances: set[CData] = set()
+
+
+class Service:
+    """Owns a tern_service. It must outlive the handle that it is used for."""
+
+    def __init__(self, factory: Callable[[], StateMachine]) -> None:
+        if not callable(factory):
+            raise TypeError(
+                "the service must be a StateMachine class or a function that returns a new "
+                f"instance, not an instance of {type(factory).__name__}"
+            )
+        self._factory = factory
+        self._made = weakref.WeakValueDictionary[int, StateMachine]()
+        self._unused: StateMachine | None = None
+        # The table needs the options of an instance. The library gets that instance first.
+        self._unused = self.make()
+        self.table = _make_table(self._unused)
+        self.table.user = self._pointer = ffi.new_handle(self)
+
+    def make(self) -> StateMachine:
+        if self._unused is not None:
+            machine, self._unused = self._unused, None
+            return machine
+        machine = self._factory()
+        if not isinstance(machine, StateMachine):
+            raise TypeError(f"the service must be a StateMachine, not {type(machine).__name__}")
+        if id(machine) in self._made:
+            raise ValueError("the service's factory must return a new instance each time")
+        self._made[id(machine)] = machine
+        return machine
+
+
+def machine_at(instance: CData) -> StateMachine:
+    """Returns the service behind a pointer from the library, which must still be valid."""
+    machine: StateMachine = _from_handle(instance).machine
+    return machine
+
+
+def _make_table(machine: StateMachine) -> CData:
+    table = ffi.new("tern_service*", {"size": ffi.sizeof("tern_service")})
+    for name in ("create", "destroy", "save", *_EVENTS):
+        setattr(table, name, getattr(lib, f"py_{name}"))
+    for name in _EVENTS:
+        _require_plain_function(getattr(machine, name), name)
+
+    versions = machine.versions
+    if not isinstance(versions, range):
+        raise TypeError(f"versions must be a range, not {type(versions).__name__}")
+    if versions.step != 1 or not 0 <= versions.start < versions.stop <= _MAX_VERSION + 1:
+        raise ValueError(f"versions must be consecutive, from 0 to {_MAX_VERSION}, not {versions}")
+    table.oldest_version, table.newest_version = versions[0], versions[-1]
+
+    limits = machine.exactly_once
+    table.exactly_once = bool(limits)
+    if isinstance(limits, ExactlyOnceLimits):
+        table.client_timeout_ns = to_positive_nanos(limits.client_timeout, "client_timeout")
+        for name in ("max_clients", "max_bytes_per_client", "max_bytes"):
+            setattr(table, name, to_integer(getattr(limits, name), name, low=1))
+    return table
+
+
+def _require_plain_function(method: object, name: str) -> None:
+    """Calling a coroutine or a generator would run none of it, and so skip the event."""
+    kinds = (inspect.iscoroutinefunction, inspect.isgeneratorfunction, inspect.isasyncgenfunction)
+    if any(is_kind(method) for is_kind in kinds):
+        raise TypeError(f"{name}() must be a plain method, without async or yield")
+
+
+def _run(context: int, method: Callable[..., None], *arguments: object) -> int:
+    outer = running.context
+    try:
+        running.context = context
+        method(*arguments)
+    finally:
+        running.context = outer
+    return _OK
+
+
+@callback
+def py_create(user: CData, instance: CData) -> int:
+    instance[0] = pointer = ffi.new_handle(_Instance(_from_handle(user).make()))
+    _instances.add(pointer)
+    return _OK
+
+
+@void_callback
+def py_destroy(instance: CData) -> None:
+    _instances.remove(instance)
+
+
+@callback
+def py_on_message(instance: CData, context: int, session: int, data: CData, length: int) -> int:
+    # This runs for every command, so it repeats _run() to save a call.
+    outer = running.context
+    try:
+        running.context = context
+        _from_handle(instance).machine.on_message(
+            None if session == _NO_SESSION else session, _unpack(data, length)
+        )
+    finally:
+        running.context = outer
+    return _OK
+
+
+@callback
+def py_save(pointer: CData, context: int, step: int) -> int:
+    instance: _Instance = _from_handle(pointer)
+    if step == lib.TERN_SAVE_FIRST:
+        _run(context, _begin_save, instance)
+    if step == lib.TERN_SAVE_CANCEL:
+        instance.unsaved = None
+    else:
+        _run(context, _save_part, instance)
+    return _OK if instance.unsaved is None else int(lib.TERN_AGAIN)
+
+
+def _begin_save(instance: _Instance) -> None:
+    records = instance.machine.save()
+    if isinstance(records, Data) or not isinstance(records, Iterable):
+        raise TypeError(
+            f"save() must yield its records or return a list of them, not {type(records).__name__}"
+        )
+    instance.unsaved = iter(records)
+
+
+def _save_part(instance: _Instance) -> None:
+    size = 0
+    for count, record in enumerate(() if instance.unsaved is None else instance.unsaved, start=1):
+        data = to_bytes(record, "a record from save()")
+        check(lib.tern_write_record(running.context, data, len(data)))
+        size += len(data)
+        if size >= _PART_BYTES or count >= _PART_RECORDS:
+            return
+    instance.unsaved = None
+
+
+@callback
+def py_load(instance: CData, context: int, record: CData, length: int) -> int:
+    return _run(context, machine_at(instance).load, _unpack(record, length))
+
+
+@callback
+def py_on_timer(instance: CData, context: int, timer: int) -> int:
+    return _run(context, machine_at(instance).on_timer, timer)
+
+
+@callback
+def py_on_session_open(instance: CData, context: int, session: int) -> int:
+    return _run(context, machine_at(instance).on_session_open, session)
+
+
+@callback
+def py_on_session_close(instance: CData, context: int, session: int, reason: int) -> int:
+    return _run(context, machine_at(instance).on_session_close, session, CloseReason(reason))
+
+
+@callback
+def py_on_new_term(instance: CData, context: int, term: int, leader: int) -> int:
+    return _run(context, machine_at(instance).on_new_term, term, leader)
+
+
+@callback
+def py_on_version_change(instance: CData, context: int, previous: int) -> int:
+    return _run(context, machine_at(instance).on_version_change, previous)
+
+
+@callback
+def py_on_role_change(instance: CData, context: int, role: int) -> int:
+    return _run(context, machine_at(instance).on_role_change, Role(role))

@@ -1,0 +1,64 @@
+"""Carries exceptions from callbacks across the C ABI, which they cannot unwind through."""
+
+import contextlib
+import re
+import sys
+import threading
+import traceback
+from collections.abc import Callable, Iterator
+from types import TracebackType
+from typing import TypeVar
+
+from ._native import ffi, lib
+
+_Function = TypeVar("_Function", bound=Callable[..., object])
+
+_CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+
+
+class _Collector(threading.local):
+    # None on a member's threads, where no Python caller is waiting for the exception.
+    exceptions: list[BaseException] | None = None
+
+
+_collector = _Collector()
+
+
+def callback(function: _Function) -> _Function:
+    """Defines a callback of generate_native.py. An exception makes it return a failure."""
+    ffi.def_extern(error=lib.TERN_ERROR_CALLBACK, onerror=_on_exception)(function)
+    return function
+
+
+def void_callback(function: _Function) -> _Function:
+    ffi.def_extern(onerror=_on_exception)(function)
+    return function
+
+
+@contextlib.contextmanager
+def collecting() -> Iterator[list[BaseException]]:
+    """Collects what callbacks raise on this thread, so that the caller can raise it again."""
+    outer = _collector.exceptions
+    _collector.exceptions = []
+    try:
+        yield _collector.exceptions
+    finally:
+        _collector.exceptions = outer
+
+
+def _on_exception(_: object, error: BaseException, frames: TracebackType | None) -> None:
+    error = error.with_traceback(frames)
+    try:
+        if _collector.exceptions is not None:
+            _collector.exceptions.append(error)
+        else:
+            sys.stderr.write(_escape("".join(traceback.format_exception(error))))
+            sys.stderr.flush()
+    finally:
+        summary = _escape("".join(traceback.format_exception_only(error)).strip())
+        lib.tern_fail(summary.encode(errors="backslashreplace"))
+
+
+def _escape(text: str) -> str:
+    """An exception may quote a client's message, which must not control the terminal."""
+    return _CONTROL_CHARACTER.sub(lambda match: f"\\x{ord(match[0]):02x}", text)

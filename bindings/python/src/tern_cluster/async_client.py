@@ -1,0 +1,163 @@
+"""The exactly-once client for asyncio."""
+
+import asyncio
+import collections
+from collections.abc import Mapping
+from typing import Self
+
+from ._abi import Data, to_bytes, to_positive_nanos
+from ._connection import Connection, Event, Inbox
+from ._native import lib
+from .errors import ClosedError, NotAppliedError, OutcomeUnknownError, StateError
+
+# The library has no file descriptor to wait on, so the event loop polls it: continuously for a
+# moment after any progress, then on a timer.
+_SPIN_SECONDS = 0.0005
+_WAITING_POLL_SECONDS = 0.001
+_IDLE_POLL_SECONDS = 0.1  # often enough to keep the session alive
+_MAX_EVENTS_PER_POLL = 1024  # so that other tasks get to run
+
+
+class AsyncClient:
+    """Client for asyncio, with the same arguments. Many tasks of one event loop may call at once.
+
+    Commands are applied in the order of the calls. At most 4,096 are in flight; later calls wait,
+    and their timeout starts when they are admitted.
+    """
+
+    def __init__(
+        self,
+        endpoints: str,
+        *,
+        timeout: float = 30,
+        settings: Mapping[str, str] | None = None,
+        credentials: Data = b"",
+    ) -> None:
+        timeout_ns = to_positive_nanos(timeout, "timeout")
+        self._connection = Connection(endpoints, settings, credentials, timeout_ns)
+        self._queued = collections.deque[tuple[bytes, asyncio.Future[bytes]]]()
+        self._in_flight: dict[int, asyncio.Future[bytes]] = {}
+        self._inbox = Inbox()
+        self._inbox_changed = asyncio.Event()
+        self._receivers = 0
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._next_poll: asyncio.Handle | None = None
+        self._spin_until = 0.0
+        self._closed_because: str | None = None
+
+    async def call(self, command: Data) -> bytes:
+        """Returns the reply, which is empty if the service gave none, or raises a CallError.
+
+        The command of a cancelled call may still be applied, once.
+        """
+        command = to_bytes(command, "command")
+        reply: asyncio.Future[bytes] = self._wake().create_future()
+        self._queued.append((command, reply))
+        return await reply
+
+    async def receive(self) -> bytes:
+        """Returns the next message that is not a reply. Such messages arrive at most once."""
+        self._receivers += 1
+        try:
+            self._wake()
+            while not self._inbox:
+                self._inbox_changed.clear()
+                await self._inbox_changed.wait()
+                self._wake()
+            return self._inbox.take()
+        finally:
+            self._receivers -= 1
+
+    async def close(self) -> None:
+        """Closes the session. Unfinished calls raise OutcomeUnknownError or NotAppliedError."""
+        if self._closed_because is None:
+            self._shut_down("the client is closed")
+            await asyncio.to_thread(self._connection.close)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    def _wake(self) -> asyncio.AbstractEventLoop:
+        """Makes the next iteration of the event loop poll."""
+        if self._closed_because is not None:
+            raise ClosedError(self._closed_because)
+        loop = asyncio.get_running_loop()
+        if self._loop not in (None, loop):
+            raise StateError("this AsyncClient belongs to another event loop; open one per loop")
+        self._loop = loop
+        if isinstance(self._next_poll, asyncio.TimerHandle):
+            self._next_poll.cancel()
+            self._next_poll = None
+        if self._next_poll is None:
+            self._next_poll = loop.call_soon(self._poll, loop)
+        return loop
+
+    def _poll(self, loop: asyncio.AbstractEventLoop) -> None:
+        try:
+            work = self._begin_calls() + self._take_events()
+        except BaseException as error:
+            # A result may have been lost, so no caller may be left waiting for one.
+            self._shut_down(f"the client was closed by {error!r}")
+            self._connection.close()
+            if isinstance(error, Exception):
+                return
+            raise
+        if work:
+            self._spin_until = loop.time() + _SPIN_SECONDS
+        if loop.time() < self._spin_until:
+            self._next_poll = loop.call_soon(self._poll, loop)
+        elif self._queued or self._in_flight or self._receivers:
+            self._next_poll = loop.call_later(_WAITING_POLL_SECONDS, self._poll, loop)
+        else:
+            self._next_poll = loop.call_later(_IDLE_POLL_SECONDS, self._poll, loop)
+
+    def _begin_calls(self) -> int:
+        count = 0
+        while self._queued:
+            command, reply = self._queued[0]
+            if not reply.cancelled():
+                call = self._connection.begin_call(command, 0)
+                if call is None:
+                    break
+                self._in_flight[call] = reply
+            self._queued.popleft()
+            count += 1
+        return count
+
+    def _take_events(self) -> int:
+        for count in range(_MAX_EVENTS_PER_POLL):
+            event = self._connection.poll(0)
+            if event is None:
+                return count
+            self._deliver(event)
+        return _MAX_EVENTS_PER_POLL
+
+    def _deliver(self, event: Event) -> None:
+        if event.kind == lib.TERN_EVENT_MESSAGE:
+            self._inbox.put(event.data)
+            self._inbox_changed.set()
+            return
+        reply = self._in_flight[event.id]
+        if not reply.cancelled():
+            if failure := event.call_error():
+                reply.set_exception(failure)
+            else:
+                reply.set_result(event.data)
+        del self._in_flight[event.id]
+
+    def _shut_down(self, reason: str) -> None:
+        self._closed_because = reason
+        if self._next_poll is not None:
+            self._next_poll.cancel()
+        for reply in self._in_flight.values():
+            if not reply.done():
+                reply.set_exception(OutcomeUnknownError(f"the call was abandoned: {reason}"))
+        for _, reply in self._queued:
+            if not reply.done():
+                reply.set_exception(NotAppliedError(f"the command was not sent: {reason}"))
+        self._in_flight.clear()
+        self._queued.clear()
+        self._inbox_changed.set()

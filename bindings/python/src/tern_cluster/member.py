@@ -1,0 +1,125 @@
+"""Runs a cluster member in this process: media driver, archive, consensus module and service."""
+
+import atexit
+import contextlib
+import os
+import signal
+import sys
+import threading
+from collections.abc import Callable, Iterator, Sequence
+from typing import NoReturn, Self
+
+from ._abi import Handle, check, to_c_string, wait_slices
+from ._callbacks import Service
+from ._native import ffi, lib
+from .errors import Error, StateError
+from .service import StateMachine
+
+_SIGNAL_CHECK_SECONDS = 0.05
+
+
+class Member:
+    """A member that runs on background threads. Unlike run_service, it leaves signals alone.
+
+    `arguments` are those of run_service, such as ["--data", directory].
+    """
+
+    def __init__(
+        self, service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]]
+    ) -> None:
+        if isinstance(arguments, (str, bytes)):
+            raise TypeError('arguments must be a list, such as ["--data", "data"]')
+        words = [to_c_string(os.fsencode(word), "an argument") for word in ["python", *arguments]]
+        adapter = Service(service)
+        handle = ffi.new("tern_member*")
+        check(lib.tern_member_start(adapter.table, len(words), words, handle))
+        self._handle = Handle(handle[0], "member", adapter)
+        self._exit_code: int | None = None
+        # The member runs without any other reference, and must stop before the interpreter does.
+        atexit.register(self.close)
+
+    @property
+    def exit_code(self) -> int | None:
+        """The exit code as run_service defines it, once wait() or close() has seen the end."""
+        return self._exit_code
+
+    def wait(self, timeout: float | None = None) -> bool:
+        """Returns whether the member ended within the timeout. Raises Error if it failed."""
+        code = ffi.new("int32_t*", -1)
+        try:
+            return any(
+                check(lib.tern_member_wait(self._handle.value, slice_ns, code))
+                for slice_ns in wait_slices(timeout)
+            )
+        finally:
+            if code[0] != -1:
+                self._exit_code = code[0]
+
+    def stop(self) -> None:
+        """Asks the member to stop, and does not wait. Any thread may call it."""
+        check(lib.tern_member_stop(self._handle.value))
+
+    def close(self) -> None:
+        """Stops the member and waits for it. Raises Error for a failure that wait() has not."""
+        if self._handle.closed:
+            return
+        try:
+            if self._exit_code is None:
+                self.stop()
+                self.wait()
+        finally:
+            if self._exit_code is not None:
+                self._handle.close()
+                atexit.unregister(self.close)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def run_service(
+    service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]] | None = None
+) -> NoReturn:
+    """Runs a member until the cluster shuts down, or until SIGINT, SIGTERM or SIGHUP.
+
+    `service` is a StateMachine class, or a function that returns a new instance. `arguments`
+    default to the command line: --data, --members, --id, -Dname=value, property files, --replay
+    and --help.
+
+    It raises SystemExit with 0 after a clean stop, 1 after a failure, 2 for a usage or
+    configuration error, and 3 if the service raised an exception during a replay.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        raise StateError("run_service() handles signals, so it needs the main thread; use Member")
+    arguments = sys.argv[1:] if arguments is None else arguments
+    with _stop_signals() as received, Member(service, arguments) as member:
+        try:
+            while not member.wait(_SIGNAL_CHECK_SECONDS):
+                if received:
+                    member.stop()
+        except Error:
+            if member.exit_code is None:  # otherwise the member has logged the error
+                raise
+    sys.exit(member.exit_code)
+
+
+@contextlib.contextmanager
+def _stop_signals() -> Iterator[set[int]]:
+    received: set[int] = set()
+
+    def receive(number: int, _: object) -> None:
+        received.add(number)
+        # If a callback never returns, Ctrl-C can still kill the process.
+        signal.signal(signal.SIGINT, signal.SIG_DFL)
+
+    numbers = [signal.SIGINT, signal.SIGTERM]
+    if signal.getsignal(signal.SIGHUP) != signal.SIG_IGN:  # nohup ignores it
+        numbers.append(signal.SIGHUP)
+    previous = {number: signal.signal(number, receive) for number in numbers}
+    try:
+        yield received
+    finally:
+        for number, handler in previous.items():
+            signal.signal(number, signal.SIG_DFL if handler is None else handler)

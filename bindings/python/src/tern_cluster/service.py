@@ -1,0 +1,195 @@
+"""The base class of a replicated service, and its view of the cluster."""
+
+import abc
+import dataclasses
+import enum
+import threading
+from collections.abc import Iterable
+from typing import ClassVar
+
+from ._abi import CData, Data, check, copy_bytes, to_bytes, to_integer
+from ._native import ffi, lib
+from .errors import StateError
+
+_NO_SESSION: int = lib.TERN_NO_SESSION
+_answer = lib.tern_answer
+
+
+class _Running(threading.local):
+    context = 0  # the context of the callback that this thread is running, or 0
+
+
+# The context is kept outside the service, so that vars() and pickle see only the user's state.
+running = _Running()
+
+
+class Role(enum.Enum):
+    FOLLOWER = lib.TERN_FOLLOWER
+    CANDIDATE = lib.TERN_CANDIDATE
+    LEADER = lib.TERN_LEADER
+
+
+class CloseReason(enum.Enum):
+    CLIENT = lib.TERN_CLOSED_BY_CLIENT
+    SERVICE = lib.TERN_CLOSED_BY_SERVICE
+    TIMEOUT = lib.TERN_CLOSED_BY_TIMEOUT
+
+
+@dataclasses.dataclass(frozen=True, kw_only=True)
+class ExactlyOnceLimits:
+    """Bounds the table of exactly-once clients. The limits must be the same on every member."""
+
+    client_timeout: float = 600  # seconds of cluster time until a silent client is evicted
+    max_clients: int = 65_536
+    max_bytes_per_client: int = 8 << 20  # of replies that the client has not acknowledged
+    max_bytes: int = 256 << 20
+
+
+class Cluster:
+    """The cluster during one callback. Get it from `self.cluster` each time, and do not keep it.
+
+    Requests take effect when the callback returns. In `save`, `load` and `on_role_change` they
+    raise StateError.
+    """
+
+    def __init__(self, context: int) -> None:
+        self._context = context
+
+    @property
+    def time_ns(self) -> int:
+        """The cluster time since 1970. It is the only clock that a service may read."""
+        return int(self._info().time_ns)
+
+    @property
+    def log_position(self) -> int:
+        return int(self._info().log_position)
+
+    @property
+    def service_version(self) -> int:
+        """The version in force, or in `load` the version under which the snapshot was written."""
+        return int(self._info().service_version)
+
+    @property
+    def member_id(self) -> int:
+        """This member's id, or -1 before it has joined the log. The state must not depend on it."""
+        return int(self._info().member_id)
+
+    @property
+    def role(self) -> Role:
+        """This member's role. The state must not depend on it."""
+        return Role(self._info().role)
+
+    def sessions(self) -> list[int]:
+        """Returns the ids of the open sessions in ascending order."""
+        ids, count = ffi.new("const int64_t**"), ffi.new("size_t*")
+        check(lib.tern_get_sessions(self._current(), ids, count))
+        return [ids[0][index] for index in range(count[0])]
+
+    def principal(self, session: int) -> bytes | None:
+        """Returns who the session authenticated as, or None if it is not open."""
+        view = ffi.new("tern_bytes*")
+        found = check(lib.tern_get_principal(self._current(), to_integer(session, "session"), view))
+        return copy_bytes(view) if found else None
+
+    def schedule_timer(self, timer: int, deadline_ns: int) -> None:
+        """Calls `on_timer` once, at or after this cluster time. An existing timer is moved."""
+        timer, deadline_ns = to_integer(timer, "timer"), to_integer(deadline_ns, "deadline_ns")
+        check(lib.tern_schedule_timer(self._current(), timer, deadline_ns))
+
+    def cancel_timer(self, timer: int) -> None:
+        check(lib.tern_cancel_timer(self._current(), to_integer(timer, "timer")))
+
+    def offer(self, message: Data) -> None:
+        """Appends a message to the log. `on_message` receives it with None as its sender."""
+        message = to_bytes(message, "message")
+        check(lib.tern_offer(self._current(), message, len(message)))
+
+    def close_session(self, session: int) -> None:
+        check(lib.tern_close_session(self._current(), to_integer(session, "session")))
+
+    def _info(self) -> CData:
+        info = ffi.new("tern_cluster_info*")
+        check(lib.tern_get_cluster_info(self._current(), info))
+        return info
+
+    def _current(self) -> int:
+        if self._context != running.context:
+            raise StateError(
+                "this Cluster was used outside the callback that it came from; "
+                "read self.cluster again in each callback"
+            )
+        return self._context
+
+
+class StateMachine(abc.ABC):
+    """A replicated service. Its state must follow from the log alone.
+
+    The callbacks of one instance never overlap. An exception from any of them ends the member, and
+    a restart applies the same entry again. Answer invalid input with an error instead of raising.
+    """
+
+    exactly_once: ClassVar[bool | ExactlyOnceLimits] = True
+    """Whether to serve Client and AsyncClient, whose reply is the last answer to the sender.
+
+    It must be the same on every member. A C++ service has it off unless it opts in.
+    """
+
+    versions: ClassVar[range] = range(1)
+    """The versions of its behaviour that the service implements, within 0 to 255."""
+
+    @abc.abstractmethod
+    def on_message(self, sender: int | None, message: bytes, /) -> None:
+        """Applies a message. `sender` is a session id, or None if a service offered the message."""
+
+    @abc.abstractmethod
+    def save(self) -> Iterable[Data]:
+        """Yields the whole state as records. Equal states must give equal bytes."""
+
+    @abc.abstractmethod
+    def load(self, record: bytes, /) -> None:
+        """Takes back one record, in the order of `save`, before the first message."""
+
+    def on_timer(self, timer: int, /) -> None:
+        """Is called when a timer fires."""
+
+    def on_session_open(self, session: int, /) -> None:
+        """Is called when a client's session opens."""
+
+    def on_session_close(self, session: int, reason: CloseReason, /) -> None:
+        """Is called when a client's session closes."""
+
+    def on_new_term(self, term: int, leader: int, /) -> None:
+        """Is called when a leadership term begins. This is the first entry of a new cluster."""
+
+    def on_version_change(self, previous: int, /) -> None:
+        """Is called when the service version has been raised. Convert the state here."""
+
+    def on_role_change(self, role: Role, /) -> None:
+        """Is called when this member's role changes. It must not change the state."""
+
+    @property
+    def cluster(self) -> Cluster:
+        """Time, timers, sessions and versions, for the current callback."""
+        if not running.context:
+            raise _outside_callback("self.cluster")
+        return Cluster(running.context)
+
+    def answer(self, session: int | None, message: Data) -> None:
+        """Sends a message to a client, unless `session` is None or closed.
+
+        Call it on every member; only the leader sends.
+        """
+        # This runs for every command, so the usual case makes no other Python call.
+        context = running.context
+        if not context:
+            raise _outside_callback("answer()")
+        if type(message) is not bytes:
+            message = to_bytes(message, "message")
+        if type(session) is not int:
+            session = _NO_SESSION if session is None else to_integer(session, "session")
+        if status := _answer(context, session, message, len(message)):
+            check(status)
+
+
+def _outside_callback(name: str) -> StateError:
+    return StateError(f"{name} works only inside a callback of the service, on its thread")

@@ -1,0 +1,82 @@
+"""How a member starts and ends."""
+
+import signal
+import subprocess
+import sys
+
+import pytest
+import switchboard
+import tern_cluster as tern
+from members import PATIENCE_SECONDS, reserved_endpoints, running_cluster
+from visitors import Visitors
+
+SWITCHBOARD = [sys.executable, switchboard.__file__]
+
+
+def run(*command):
+    return subprocess.run(command, check=False, capture_output=True, text=True)
+
+
+def test_signals_stop_the_member_cleanly():
+    with running_cluster(SWITCHBOARD) as cluster:
+        [member] = cluster.members
+        for number in (signal.SIGINT, signal.SIGTERM):
+            if member.process.poll() is not None:
+                member.start()
+            member.await_output("the role is now LEADER")
+            member.process.send_signal(number)
+            assert member.await_exit() == 0
+            assert "node closed" in member.output()
+            assert "Traceback" not in member.output()
+
+
+def test_an_exception_ends_the_member_and_its_message_is_not_skipped():
+    with running_cluster(SWITCHBOARD) as cluster, tern.PlainClient(cluster.endpoints) as client:
+        [member] = cluster.members
+        client.send("fail \x1b[2J")
+        for is_restart in (False, True):
+            if is_restart:
+                member.start()
+            assert member.await_exit() == 1
+            assert "Traceback" in member.output()
+            assert "raise LookupError(text.decode())" in member.output()
+            assert "LookupError: \\x1b[2J" in member.output()
+            assert "\x1b" not in member.output()
+        with pytest.raises((TimeoutError, tern.DisconnectedError)):
+            client.receive(0)
+
+        replay = run(*SWITCHBOARD, "--replay", member.data)
+        assert replay.returncode == 3
+        assert "raise LookupError(text.decode())" in replay.stderr
+
+
+def test_help_and_usage_errors():
+    assert "--members" in subprocess.check_output([*SWITCHBOARD, "--help"], text=True)
+    result = run(*SWITCHBOARD, "--bogus")
+    assert result.returncode == 2
+    assert "--bogus" in result.stderr
+    assert "Traceback" not in result.stderr
+
+
+def test_a_member_beside_other_code(tmp_path):
+    class OneClient(Visitors):
+        exactly_once = tern.ExactlyOnceLimits(max_clients=1)
+
+    with reserved_endpoints(1) as endpoint:
+        with (
+            tern.Member(OneClient, ["--data", tmp_path / "data", "--members", endpoint]) as member,
+            tern.Client(endpoint, timeout=PATIENCE_SECONDS) as first,
+            tern.Client(endpoint) as second,
+        ):
+            assert first.call("Ada") == b"Hello Ada, you are visitor 1"
+            with pytest.raises(tern.NotAppliedError, match="clients"):
+                second.call("Bob")
+            assert not member.wait(0)
+        assert member.exit_code == 0
+        with pytest.raises(tern.ClosedError, match="the member is closed"):
+            member.stop()
+
+
+def test_a_failure_is_raised_even_if_nobody_waits():
+    with pytest.raises(tern.ConfigurationError, match="--data"), tern.Member(Visitors, []):
+        pass

@@ -1,0 +1,131 @@
+"""Runs the members of a test cluster as processes on the loopback interface."""
+
+import contextlib
+import pathlib
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import TypeVar
+
+T = TypeVar("T")
+
+TERN = pathlib.Path(sys.executable).with_name("tern")  # the wheel installs it there
+PATIENCE_SECONDS = 90
+PORTS_PER_MEMBER = 30
+
+
+def wait_for(what: str, condition: Callable[[], T | None]) -> T:
+    """Returns the first true result of the condition."""
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise AssertionError(f"timed out waiting for {what}")
+        time.sleep(0.02)
+    return result
+
+
+@contextlib.contextmanager
+def reserved_endpoints(count: int) -> Iterator[str]:
+    """Reserves a block of ports as tests/support/free_endpoint.hpp does, by holding its first."""
+    with socket.socket() as holder:
+        for first in range(10_000, 30_000, 1_000):
+            with contextlib.suppress(OSError):
+                holder.bind(("127.0.0.1", first))
+                break
+        else:
+            raise AssertionError("other tests hold every block of ports")
+        yield ",".join(f"127.0.0.1:{first + 1 + n * PORTS_PER_MEMBER}" for n in range(count))
+
+
+class Member:
+    def __init__(
+        self, member_id: int, command: Sequence[str], files: pathlib.Path, memory: pathlib.Path
+    ) -> None:
+        self.id = member_id
+        self.data = files / f"member-{member_id}"
+        self._driver = memory / f"driver-{member_id}"
+        self._output = files / f"member-{member_id}.log"
+        self._command = [*command, "--id", str(member_id), "--data", str(self.data)]
+        self._command.append(f"-Daeron.dir={self._driver}")
+        self.start()
+
+    def start(self) -> None:
+        with self._output.open("wb") as output:
+            self.process = subprocess.Popen(self._command, stdout=output, stderr=subprocess.STDOUT)
+
+    def kill(self) -> None:
+        self.process.kill()
+        self.process.wait()
+
+    def wipe(self) -> None:
+        shutil.rmtree(self.data)
+        shutil.rmtree(self._driver)
+
+    def output(self) -> str:
+        """What the member has printed since its last start."""
+        return self._output.read_text(errors="replace")
+
+    def await_output(self, text: str) -> None:
+        def has_printed() -> bool:
+            is_running = self.process.poll() is None
+            found = text in self.output()
+            assert found or is_running, f"member {self.id} exited before it printed {text!r}"
+            return found
+
+        wait_for(f"member {self.id} to print {text!r}", has_printed)
+
+    def await_exit(self) -> int:
+        return self.process.wait(PATIENCE_SECONDS)
+
+    def tool(self, *arguments: str) -> bool:
+        """Runs `tern cluster-tool` and returns whether it succeeded."""
+        command = [str(TERN), "cluster-tool", str(self.data), *arguments]
+        return subprocess.run(command, check=False, capture_output=True).returncode == 0
+
+    def is_leader(self) -> bool:
+        return self.process.poll() is None and self.tool("is-leader")
+
+    def metrics(self) -> dict[str, float]:
+        """The member's metrics by name, without their labels."""
+        text = subprocess.check_output([TERN, "metrics", "--once", self.data], text=True)
+        samples = (line for line in text.splitlines() if line and not line.startswith("#"))
+        return {line.split()[0].split("{")[0]: float(line.split()[-1]) for line in samples}
+
+
+class Cluster:
+    def __init__(self, endpoints: str) -> None:
+        self.endpoints = endpoints
+        self.members: list[Member] = []
+
+    def leader(self) -> Member:
+        return wait_for("a leader", lambda: next(filter(Member.is_leader, self.members), None))
+
+
+@contextlib.contextmanager
+def running_cluster(*commands: Sequence[str]) -> Iterator[Cluster]:
+    """Runs one member for each command. After a failure it prints what the members printed."""
+    with (
+        reserved_endpoints(len(commands)) as endpoints,
+        tempfile.TemporaryDirectory(prefix="tern-members-") as files,
+        tempfile.TemporaryDirectory(prefix="tern-members-", dir="/dev/shm") as memory,
+    ):
+        cluster = Cluster(endpoints)
+        directories = pathlib.Path(files), pathlib.Path(memory)
+        try:
+            for member_id, command in enumerate(commands):
+                member = Member(member_id, [*command, "--members", endpoints], *directories)
+                cluster.members.append(member)
+            for member in cluster.members:
+                member.await_output(": ready")
+            yield cluster
+        except BaseException:
+            for member in cluster.members:
+                print(f"-- output of member {member.id}\n{member.output()}", file=sys.stderr)
+            raise
+        finally:
+            for member in cluster.members:
+                member.kill()
