@@ -15,13 +15,9 @@ namespace tern::sim {
 
 inline constexpr std::int64_t kStoryPatienceNs = 60 * kNanosPerSecond;
 
-/// A few seeds: each has other delays and turns.
-inline void expect_to_work(void (*story)(Run& run)) {
-    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-        const Report report = play({"", "", "", story}, {.seed = seed});
-        ASSERT_TRUE(report.is_good()) << describe({"story", "", "", story}, report);
-    }
-}
+/// Expects a run without violations for seeds 1 to 3, or those that the environment names
+/// (docs/simulator.md).
+void expect_to_work(void (*story)(Run& run));
 
 inline Run& in_fair_weather(Run& run) {
     run.make_world({FaultKind::delay, FaultKind::preemption, FaultKind::disk_latency});

@@ -88,16 +88,21 @@ Report play(const Scenario& scenario, const RunOptions& options) {
     return report;
 }
 
-std::string describe(const Scenario& scenario, const Report& report) {
-    std::string text = fmt::format("{} seed {}: {} violation(s)\n", scenario.name, report.seed,
-                                   report.violations.size());
+std::string describe(std::string_view name, const Report& report) {
+    std::string text =
+        fmt::format("{} seed {}: {} violation(s)\n", name, report.seed, report.violations.size());
     for (const auto& violation : report.violations) text += "  " + violation + "\n";
     text += "options chosen by the seed: " + report.drawn_options + "\nlast events (virtual ms):\n";
     for (const auto& event : report.last_events) text += "  " + event + "\n";
-    return text + fmt::format(
-                      "to reproduce with a full trace: tern sim --scenario {} --seed {} --minutes "
-                      "{} --trace -\n",
-                      scenario.name, report.seed, static_cast<double>(report.duration_ns) / 60e9);
+    return text;
+}
+
+std::string describe(const Scenario& scenario, const Report& report) {
+    return describe(scenario.name, report) +
+           fmt::format(
+               "to reproduce with a full trace: tern sim --scenario {} --seed {} --minutes "
+               "{} --trace -\n",
+               scenario.name, report.seed, static_cast<double>(report.duration_ns) / 60e9);
 }
 
 }  // namespace tern::sim

@@ -45,5 +45,7 @@ struct Report {
 
 /// For people: what was wrong, with which options, after which events, and how to see it again.
 [[nodiscard]] std::string describe(const Scenario& scenario, const Report& report);
+/// The same without the command that reproduces the run.
+[[nodiscard]] std::string describe(std::string_view name, const Report& report);
 
 }  // namespace tern::sim
