@@ -28,14 +28,20 @@ TEST(Pains, pain_1472_a_leader_that_closes_hands_over_at_once) {
 
 TEST(Pains, pain_1433_a_member_that_cannot_open_its_log_lets_others_lead) {
     expect_to_work([](sim::Run& run) {
-        ServingCluster cluster(run);
+        // Only a leader binds this port. By default it would bind an ephemeral one.
+        constexpr std::uint16_t kControlPort = 9100;
+        ServingCluster cluster(
+            run, {.settings = {{"aeron.cluster.log.control.enable", "false"},
+                               {"aeron.cluster.log.channel",
+                                fmt::format("aeron:udp?term-length=64k|control=0.0.0.0:{}",
+                                            kControlPort)}}});
         auto& leader = cluster.await_leader();
         auto& victim = *cluster.follower();  // of the others it is the first to stand
         auto& squatter = victim.host->start("squatter");
         leader.node->kill();
         victim.node->kill();
         platform::UdpSocketOptions options;
-        options.bind_address = victim.host->address().with_port(MembersStage::kLogPort);
+        options.bind_address = victim.host->address().with_port(kControlPort);
         const auto port = squatter.platform().network.open(options);
         if (!port) return run.violation(port.error().text);
         cluster.serve_again("while a port is taken");
