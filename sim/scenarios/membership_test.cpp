@@ -171,9 +171,16 @@ TEST(Membership, GoesOnFromALearnerAfterAllVotersAreLost) {
         cluster.await_all_active();
         for (auto& client : cluster.clients()) client->set_quiet(true);
         cluster.pass(kNanosPerSecond);
-        cluster.end_all(run);
-        cluster.members()[0].is_outside = true;
+        auto& voter = cluster.members()[0];
         auto& learner = cluster.members()[1];
+        // What the learner lacks is lost with the voter, and the stage's checks allow no loss.
+        run.await("the learner to hold the whole log", kStoryPatienceNs, [&] {
+            return learner.node->node()->module()->status().commit_position ==
+                   voter.node->node()->module()->status().append_position;
+        });
+        cluster.lose(voter, true);
+        voter.is_outside = true;
+        cluster.end_all(run);
         cluster::accept_loss(learner.host->start("tool").platform(),
                              learner.node->layout().cluster_directory());
         for (auto& client : cluster.clients()) client->set_quiet(false);
