@@ -39,6 +39,8 @@ WITHOUT_SANITIZER = (
     "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
     ":*/EveryWrite.*:*/ElectionStories.*:Pains.*:MembersDamage.*:SevenMembers.*:ASplitElection.*"
     ":AnAbandonedChange.*:ARecordingThatTheArchiveHasNotConfirmed.*:BackupScenario.*"
+    ":AnInstallation.SurvivesAPowerFailure*:Retention.LetsABackupReturn*:AVoter.*:MembersStop.*"
+    ":ADamagedEntry.*:ASnapshotOnAFollower.IsNotReportedAsCompared:TheLogReader.*PurgeTheirLogs"
 )
 
 
