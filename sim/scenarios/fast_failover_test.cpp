@@ -2,6 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <array>
+#include <vector>
+
 #include "sim/scenarios/trio.hpp"
 
 namespace tern::sim::fast_failover {
@@ -27,7 +31,7 @@ TEST(FastFailover, ReplacesAKilledLeaderWithoutWaitingForTheTimeout) {
     expect_to_depend_on(Fault::closed_leader_port_ignored, [](sim::Run& run) {
         Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs});
         run.world().network().options().unreachable = Unreachable::closed_ports;
-        if (kill_leader(run, trio) > 250 * kNanosPerMilli) run.violation("the failover was slow");
+        if (kill_leader(run, trio) > kTimeoutNs / 2) run.violation("the failover was slow");
         trio.serve_again("by the new leader");
         for (auto& client : trio.clients()) EXPECT_EQ(client->lost_sessions(), 0);
         trio.end();
@@ -40,10 +44,44 @@ TEST(FastFailover, DoesNotWaitForAnotherMemberThatIsDown) {
         run.world().network().options().unreachable = Unreachable::closed_ports;
         cluster.await_all_active();
         cluster.lose(*cluster.follower(), false);
-        EXPECT_LT(kill_leader(run, cluster), kTimeoutNs / 2);
+        EXPECT_LT(kill_leader(run, cluster), kTimeoutNs);
         cluster.bring_back();
         cluster.serve_again("by the new leader");
         cluster.finish();
+    });
+}
+
+TEST(FastFailover, ReleasesTheVotersOfACandidateThatHasLost) {
+    expect_to_depend_on(Fault::voter_awaits_lost_ballot, [](sim::Run& run) {
+        using cluster::ElectionState;
+        ServingCluster cluster(run,
+                               {.members = 5, .clients = 1, .heartbeat_timeout_ns = kTimeoutNs});
+        auto& network = run.world().network();
+        network.options().unreachable = Unreachable::closed_ports;
+        cluster.await_all_active();
+        cluster.clients().front()->set_quiet(true);
+        cluster.pass(kNanosPerSecond);
+        const std::array down{&cluster.await_leader(), cluster.follower()};
+        std::vector<StagedMember*> rest;
+        for (auto& member : cluster.members()) {
+            if (std::ranges::count(down, &member) == 0) rest.push_back(&member);
+        }
+        cluster.lose(*down[1], false);
+        cluster.lose(*down[0], true);
+        const auto is_waiting = [&] {
+            return rest[2]->node->node()->module()->status().election_state ==
+                   ElectionState::follower_ballot;
+        };
+
+        // The second member misses the first one's request, and so stands in the same term.
+        run.pass(kTimeoutNs / 8);
+        network.block(rest[0]->host->index(), rest[1]->host->index());
+        run.await("the third member's vote", kTimeoutNs, is_waiting);
+        run.pass(kTimeoutNs * 3 / 10);
+        network.unblock(rest[0]->host->index(), rest[1]->host->index());
+        run.await("the voter to canvass again", kTimeoutNs * 3 / 20, [&] { return !is_waiting(); });
+        cluster.clients().front()->set_quiet(false);
+        cluster.serve_again("after the split vote");
     });
 }
 

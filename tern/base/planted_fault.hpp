@@ -250,6 +250,7 @@
     X(purged_past_backup_stuck, "cluster",                                                         \
       "a backup never recovers once the log is purged past it")                                    \
     /* Membership changes. */                                                                      \
+    X(voter_awaits_lost_ballot, "cluster", "a voter waits for a candidate that has given up")      \
     X(closed_leader_port_ignored, "cluster", "a killed leader is missed only after the timeout")   \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \
     X(change_before_settled, "cluster", "a change follows one that no quorum has stored")          \

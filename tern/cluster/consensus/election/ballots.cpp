@@ -217,6 +217,12 @@ void Election::on_vote(const msg::Vote& vote) {
 void Election::on_canvass_position(ClusterMember& member, const msg::CanvassPosition& message) {
     if (member.id == closed_leader_id_) closed_leader_id_ = -1;
     if (state_ == ElectionState::init) return;
+    // A member's messages arrive in order, so the candidate has given up the ballot.
+    if (state_ == ElectionState::follower_ballot &&
+        core_.elections.has_voted_for(core_.terms.candidate_term(), member.id) &&
+        !planted(Fault::voter_awaits_lost_ballot)) {
+        begin_canvass();
+    }
     const bool is_first = member.log_position == kNullPosition;
     member.update_position(message.log_leadership_term_id, message.log_position, core_.now_ns());
     // It may not have heard what was said before it began to canvass.
