@@ -12,7 +12,7 @@ namespace tern::sim {
 namespace {
 
 std::uint64_t story_setting(const char* name, std::uint64_t fallback) {
-    const char* text = std::getenv(name);
+    const char* text = std::getenv(name);  // NOLINT(concurrency-mt-unsafe): one thread
     return text != nullptr ? std::stoull(text) : fallback;
 }
 
