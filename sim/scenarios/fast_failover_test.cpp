@@ -44,7 +44,7 @@ TEST(FastFailover, DoesNotWaitForAnotherMemberThatIsDown) {
         run.world().network().options().unreachable = Unreachable::closed_ports;
         cluster.await_all_active();
         cluster.lose(*cluster.follower(), false);
-        EXPECT_LT(kill_leader(run, cluster), kTimeoutNs);
+        EXPECT_LT(kill_leader(run, cluster), kTimeoutNs * 7 / 8);
         cluster.bring_back();
         cluster.serve_again("by the new leader");
         cluster.finish();
