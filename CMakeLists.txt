@@ -120,8 +120,8 @@ set(tools_demo buffer_room.cpp cluster_mark_text.cpp cluster_tool.* component_fi
     module_snapshot_text.cpp node_command.cpp service_process.cpp stat/counter_samples.cpp
     stat/stream_counters.cpp thread_room.cpp upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
-set(tools_load bench/echo.cpp bench/exactly_once_bench.cpp bench/languages_bench.cpp
-    bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
+set(tools_load bench/bare_quorum.cpp bench/echo.cpp bench/exactly_once_bench.cpp
+    bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
     USES tern_platform nlohmann_json::nlohmann_json CLI11::CLI11)
 tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line tern_node tern_platform_xdp)

@@ -10,14 +10,17 @@ set_target_properties(tern_shared PROPERTIES
 target_include_directories(tern_shared INTERFACE ${TERN_ROOT})
 target_link_libraries(tern_shared PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,tern_capi>)
 
-# As in tern_static, the static libraries come first and whole, so that the shared ones are not needed.
+# As in tern_static, the static libraries come first, so that the shared ones are not needed. Only the
+# three stack-switching functions are taken from Boost.Context: the rest of Debian's archive uses
+# initial-exec TLS, which would make dlopen() fail.
 # libgcc_s stays shared, because an exception that a C++ host throws in a callback needs one unwinder.
 # The library cannot be unloaded: it has threads and a SIGBUS handler.
 target_link_options(tern_shared PRIVATE
     LINKER:--version-script=${symbols} LINKER:-z,nodelete LINKER:--as-needed)
 if(NOT TERN_SANITIZE)
     target_link_options(tern_shared PRIVATE -static-libstdc++ LINKER:-z,defs
-        LINKER:--push-state,-Bstatic,--whole-archive,-lboost_context,-lstdc++,--pop-state)
+        LINKER:--undefined=jump_fcontext,--undefined=make_fcontext,--undefined=ontop_fcontext
+        LINKER:--push-state,-Bstatic,-lboost_context,--whole-archive,-lstdc++,--pop-state)
 endif()
 if(TERN_IS_X86_64)
     target_sources(tern_shared PRIVATE apps/static_libraries.cpp)

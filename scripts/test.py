@@ -202,6 +202,23 @@ def install(tier: Tier) -> None:
     tier.steps(steps, JOBS)
 
 
+def bindings(tier: Tier) -> None:
+    subprocess.run(["./dev", "bindings"], cwd=ROOT, check=True)
+    tier.build("debug", "tern", "example_visitors_member")
+    tier.build_ahead()
+    rust_member = "build/debug/cargo/debug/examples/visitors"
+    with tier.step_beside("python lint", "bindings/python/check", "lint"):
+        tier.step("rust lint", "bindings/rust/check", "lint")
+        tier.step("rust examples", "bindings/rust/check", "build", "build/debug")
+    tier.steps(
+        {
+            "python": ["bindings/python/check", "test", "build/debug", rust_member],
+            "rust": ["bindings/rust/check", "test", "build/debug"],
+        },
+        JOBS,
+    )
+
+
 def sim(tier: Tier) -> None:
     models = ["consensus_model", "consensus_model_of_five", "membership_model"]
     tier.build("debug", "sim_tests", "example_ledger_test", *models)
@@ -265,7 +282,7 @@ def sanitizers(tier: Tier) -> None:
 
 TIERS: dict[str, Callable[[Tier], None]] = {
     tier.__name__: tier
-    for tier in [lint, unit, sim, integration, install, interop, sanitizers, same]
+    for tier in [lint, unit, sim, integration, bindings, install, interop, sanitizers, same]
 }
 
 

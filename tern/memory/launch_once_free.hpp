@@ -16,9 +16,8 @@ inline constexpr std::int64_t kOwnerRetryNs = 100'000'000;  ///< between two att
 /// Runs `launch` until it succeeds. When it is refused because of an owner that died without a word
 /// (owner.hpp), waits for what that takes, a few seconds at most; every other error is passed on,
 /// and so is that one when `stop` is raised.
-template <typename Launch>
-auto launch_once_free(const platform::Platform& platform, platform::posix::ShutdownSignal& stop,
-                      Launch&& launch) {
+template <typename Stop, typename Launch>
+auto launch_once_free(const platform::Platform& platform, Stop& stop, Launch&& launch) {
     const std::int64_t deadline_ns = platform.clock.nano_time() + kMaxOwnerWaitMs * kNanosPerMilli;
     while (true) {
         try {

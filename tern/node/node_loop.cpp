@@ -26,23 +26,6 @@ void close_for_good(ClusteredNode& node, const NodeLoop& loop) {
     throw Error(fmt::format("the node failed: {}", failure));
 }
 
-/// memory::launch_once_free(), for either kind of `stop`.
-template <typename Stop>
-std::unique_ptr<ClusteredNode> launch_node(const NodeContext& context,
-                                           const platform::Platform& platform, Stop& stop) {
-    const std::int64_t deadline_ns =
-        platform.clock.nano_time() + memory::kMaxOwnerWaitMs * kNanosPerMilli;
-    while (true) {
-        try {
-            return ClusteredNode::launch(context, platform);
-        } catch (const memory::OwnerActiveError& error) {
-            const bool is_owned = memory::is_owner_seen(platform.system, error.pid()) ||
-                                  platform.clock.nano_time() > deadline_ns;
-            if (is_owned || stop.wait(memory::kOwnerRetryNs)) throw;
-        }
-    }
-}
-
 template <typename Stop>
 void run_node_until(NodeContext context, const NodeLoop& loop, const platform::Platform& platform,
                     Stop& stop) {
@@ -57,7 +40,8 @@ void run_node_until(NodeContext context, const NodeLoop& loop, const platform::P
     };
     do {
         if (context.container) context.container->service = loop.make_service();
-        const auto node = launch_node(context, platform, stop);
+        const auto node = memory::launch_once_free(
+            platform, stop, [&] { return ClusteredNode::launch(context, platform); });
         loop.wait(*node);
         if (!node->ended() || !is_restart_needed.exchange(false) || ++restarts > kMaxRestarts) {
             close_for_good(*node, loop);

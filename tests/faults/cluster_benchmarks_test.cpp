@@ -64,7 +64,7 @@ TEST_F(ClusterBenchmarks, SnapshotComparesOneFollowerWithAllMembers) {
 TEST_F(ClusterBenchmarks, ClusterMeasuresLatencyAtAFixedRateWithSyncing) {
     const auto result = run({"bench", "cluster", "--alone", "--sync", "--only", "rate", "--rate",
                              "500", "--seconds", "0.2", "--rounds", "1"});
-    for (const char* name : {"tern", "tern unsynced", "bare disk"}) {
+    for (const char* name : {"tern", "tern unsynced", "bare disk", "bare quorum"}) {
         const auto median_us = result.at(name).at("fixed rate 288 B p50, us").at(0).get<double>();
         EXPECT_GT(median_us, 0) << name;
         EXPECT_GE(result.at(name).at("fixed rate 288 B p99, us").at(0).get<double>(), median_us);

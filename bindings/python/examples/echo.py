@@ -4,6 +4,8 @@ import tern_cluster as tern
 
 
 class Echo(tern.StateMachine):
+    exactly_once = True
+
     def on_message(self, sender: int | None, message: bytes) -> None:
         self.answer(sender, message)
 

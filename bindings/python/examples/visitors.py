@@ -2,6 +2,7 @@ import tern_cluster as tern
 
 
 class Visitors(tern.StateMachine):
+    exactly_once = True
     count = 0
 
     def on_message(self, sender: int | None, name: bytes) -> None:

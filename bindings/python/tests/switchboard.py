@@ -6,6 +6,7 @@ SECOND = 1_000_000_000
 
 
 class Switchboard(tern.StateMachine):
+    exactly_once = True
     versions = range(2)
 
     def __init__(self):

@@ -5,6 +5,7 @@
 struct Echo;
 
 impl tern::StateMachine for Echo {
+    const EXACTLY_ONCE: bool = true;
     fn on_message(&mut self, cx: &mut tern::Context, message: &[u8]) {
         cx.answer(message);
     }

@@ -1,6 +1,7 @@
 #[derive(Default)]
 struct Visitors(u64);
 impl tern::StateMachine for Visitors {
+    const EXACTLY_ONCE: bool = true;
     fn on_message(&mut self, cx: &mut tern::Context, name: &[u8]) {
         self.0 += 1;
         cx.answer([b"Hello ", name, format!(", you are visitor {}", self.0).as_bytes()].concat());
@@ -13,7 +14,6 @@ impl tern::StateMachine for Visitors {
         Ok(())
     }
 }
-
 fn main() -> std::process::ExitCode {
     tern::run_service(Visitors::default)
 }

@@ -137,7 +137,8 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         newest_version: (*S::VERSIONS.end()).into(),
         ..Zeroed::zeroed()
     };
-    if let Some(limits) = S::EXACTLY_ONCE {
+    if S::EXACTLY_ONCE {
+        let limits = S::EXACTLY_ONCE_LIMITS;
         table.exactly_once = 1;
         table.client_timeout_ns =
             ffi::positive("client_timeout", ffi::nanos(limits.client_timeout))?;

@@ -19,9 +19,12 @@ pub trait StateMachine: 'static {
     /// The versions of its behaviour that the service implements (`docs/service-versions.md`).
     const VERSIONS: RangeInclusive<u8> = 0..=0;
 
-    /// The limits for exactly-once clients. `None` serves only plain clients. Every member must
-    /// have the same value.
-    const EXACTLY_ONCE: Option<ExactlyOnceLimits> = Some(ExactlyOnceLimits::DEFAULT);
+    /// Whether to serve [`Client`](crate::Client), whose commands are applied exactly once. Plain
+    /// clients work either way. Every member must have the same value.
+    const EXACTLY_ONCE: bool = false;
+
+    /// The limits for exactly-once clients. Every member must have the same value.
+    const EXACTLY_ONCE_LIMITS: ExactlyOnceLimits = ExactlyOnceLimits::DEFAULT;
 
     /// Applies a command, or a message from [`Context::offer`].
     fn on_message(&mut self, cx: &mut Context, message: &[u8]);

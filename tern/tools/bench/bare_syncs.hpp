@@ -18,30 +18,39 @@
 
 namespace tern::tools::bench {
 
+inline constexpr std::size_t kBareFileLength = 16 << 20;
+inline constexpr std::size_t kMaxBareWrite = 1 << 20;
+/// What a cluster's log adds to each command.
+inline constexpr std::size_t kBareLogHeaders = 64;
+
+inline std::unique_ptr<platform::File> create_bare_file(const BenchDirectory& directory,
+                                                        std::size_t id,
+                                                        platform::Platform platform) {
+    auto file =
+        platform.storage.create(directory.file(fmt::format("bare-{}", id)), {.exclusive = false});
+    const std::vector<std::byte> page(4096, std::byte{1});
+    for (std::size_t at = 0; at < kBareFileLength; at += page.size()) {
+        file->write_at(static_cast<std::int64_t>(at), page);
+    }
+    file->sync(true);
+    return file;
+}
+
 /// Returns the latency of every message until it was synced, in ns and ascending. With a `rate`,
 /// each write takes all messages that are due. Without one, each follows the previous sync.
 inline std::vector<std::int64_t> time_bare_syncs(const BenchDirectory& directory,
                                                  std::size_t length, std::int64_t duration_ns,
                                                  platform::Platform platform, int rate = 0) {
-    constexpr std::size_t kFileLength = 16 << 20;
-    constexpr std::size_t kMaxWrite = 1 << 20;
     struct Writer {
         std::unique_ptr<platform::File> file;
         std::vector<std::int64_t> times;
         std::exception_ptr error;
     };
     std::array<Writer, 3> writers;
-    const std::vector<std::byte> page(4096, std::byte{1});
     for (std::size_t id = 0; id < writers.size(); ++id) {
-        auto& file = writers[id].file;
-        file = platform.storage.create(directory.file(fmt::format("bare-{}", id)),
-                                       {.exclusive = false});
-        for (std::size_t at = 0; at < kFileLength; at += page.size()) {
-            file->write_at(static_cast<std::int64_t>(at), page);
-        }
-        file->sync(true);
+        writers[id].file = create_bare_file(directory, id, platform);
     }
-    const std::vector<std::byte> block(kMaxWrite, std::byte{2});
+    const std::vector<std::byte> block(kMaxBareWrite, std::byte{2});
     const auto begin_ns = platform.clock.nano_time();
     const auto append = [&](Writer& writer) {
         try {
@@ -49,7 +58,7 @@ inline std::vector<std::int64_t> time_bare_syncs(const BenchDirectory& directory
             std::vector<std::int64_t> due;
             for (auto now_ns = begin_ns; now_ns < begin_ns + duration_ns;) {
                 due.assign(rate == 0 ? 1 : 0, now_ns);
-                while (rate > 0 && (due.size() + 1) * length <= kMaxWrite) {
+                while (rate > 0 && (due.size() + 1) * length <= kMaxBareWrite) {
                     const auto due_ns = begin_ns + (std::ssize(writer.times) + std::ssize(due)) *
                                                        kNanosPerSecond / rate;
                     if (due_ns > now_ns && !due.empty()) break;
@@ -59,7 +68,7 @@ inline std::vector<std::int64_t> time_bare_syncs(const BenchDirectory& directory
                 writer.file->write_at(static_cast<std::int64_t>(offset),
                                       ConstBytes(block).first(due.size() * length));
                 writer.file->sync(false);
-                offset = (offset + due.size() * length) % (kFileLength - kMaxWrite);
+                offset = (offset + due.size() * length) % (kBareFileLength - kMaxBareWrite);
                 now_ns = platform.clock.nano_time();
                 for (const auto due_ns : due) writer.times.push_back(now_ns - due_ns);
             }

@@ -12,6 +12,7 @@
 #include "tern/base/error.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/bare_quorum.hpp"
 #include "tern/tools/bench/bare_syncs.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
@@ -219,16 +220,15 @@ void measure_etcd(const ClusterBenchOptions& options, const platform::Platform& 
 /// Throughput is that of appending as much as the client keeps in flight, with one sync each.
 void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platform& platform,
                        ClusterFigures& figures) {
-    constexpr std::size_t kLogHeaders = 64;
     const BenchDirectory directory(options.directory, platform);
     if (options.has("echo")) {
         const auto times =
-            time_bare_syncs(directory, kLogHeaders + 32, options.duration_ns(), platform);
+            time_bare_syncs(directory, kBareLogHeaders + 32, options.duration_ns(), platform);
         figures.p50_us.push_back(percentile_us(times, 0.5));
         figures.p99_us.push_back(percentile_us(times, 0.99));
     }
     if (options.has("rate")) {
-        const auto times = time_bare_syncs(directory, kLogHeaders + LoadRound::kRateLength,
+        const auto times = time_bare_syncs(directory, kBareLogHeaders + LoadRound::kRateLength,
                                            options.duration_ns(), platform, options.rate);
         figures.rate_p50_us.push_back(percentile_us(times, 0.5));
         figures.rate_p99_us.push_back(percentile_us(times, 0.99));
@@ -238,9 +238,20 @@ void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platf
         const auto times = time_bare_syncs(directory, length, options.duration_ns(), platform);
         const double bytes_per_second = static_cast<double>(times.size() * length) * 1e9 /
                                         std::accumulate(times.begin(), times.end(), 0.0);
-        figures.small_per_second.push_back(bytes_per_second / (kLogHeaders + 32));
-        figures.large_per_second.push_back(bytes_per_second / (kLogHeaders + 1024));
+        figures.small_per_second.push_back(bytes_per_second / (kBareLogHeaders + 32));
+        figures.large_per_second.push_back(bytes_per_second / (kBareLogHeaders + 1024));
     }
+}
+
+void measure_bare_quorum(const ClusterBenchOptions& options, const platform::Platform& platform,
+                         ClusterFigures& figures) {
+    const BenchDirectory directory(options.directory, platform);
+    const auto client = start_bare_quorum(directory, platform);
+    LoadRound load(
+        *client, [] { return 0; }, options.duration_ns(), figures);
+    if (options.has("echo")) load.measure_round_trips(options.echo);
+    if (options.has("rate")) load.measure_rate(options.rate);
+    figures.cpu_us.clear();  // The members are threads of this process, so it was not measured.
 }
 
 std::vector<Contender> contenders(const ClusterBenchOptions& options) {
@@ -249,7 +260,10 @@ std::vector<Contender> contenders(const ClusterBenchOptions& options) {
     if (!options.is_alone) all.push_back(Contender::upstream);
     all.push_back(Contender::tern);
     if (!options.baseline.empty()) all.push_back(Contender::baseline);
-    if (options.syncs) all.insert(all.end(), {Contender::bare_disk, Contender::tern_unsynced});
+    if (options.syncs) {
+        all.insert(all.end(),
+                   {Contender::bare_quorum, Contender::bare_disk, Contender::tern_unsynced});
+    }
     if (!options.etcd.empty()) all.push_back(Contender::etcd);
     return all;
 }
@@ -274,6 +288,8 @@ void measure_clusters(const ClusterBenchOptions& options) {
                 measure_etcd(options, platform, report[contender]);
             } else if (contender == Contender::bare_disk) {
                 measure_bare_disk(options, platform, report[contender]);
+            } else if (contender == Contender::bare_quorum) {
+                measure_bare_quorum(options, platform, report[contender]);
             } else {
                 ClusterRound(contender, java, options, platform).measure(report[contender]);
             }

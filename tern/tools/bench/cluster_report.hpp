@@ -9,7 +9,15 @@
 
 namespace tern::tools::bench {
 
-enum class Contender : std::uint8_t { upstream, tern, tern_unsynced, etcd, bare_disk, baseline };
+enum class Contender : std::uint8_t {
+    upstream,
+    tern,
+    tern_unsynced,
+    etcd,
+    bare_disk,
+    bare_quorum,
+    baseline
+};
 [[nodiscard]] std::string_view to_string(Contender contender) noexcept;
 
 struct RateFigures {

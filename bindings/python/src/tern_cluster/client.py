@@ -38,7 +38,7 @@ class _BlockingClient:
 class Client(_BlockingClient):
     """A client whose commands are applied exactly once, through failovers and lost sessions.
 
-    A C++ service must opt in to this. `endpoints` lists the members, as "alpha:9000,beta:9000".
+    The service must opt in to this. `endpoints` lists the members, as "alpha:9000,beta:9000".
     `timeout` limits each call, in seconds. The client connects at its first call. It starts a media
     driver of its own, unless `settings` has "aeron.dir".
 

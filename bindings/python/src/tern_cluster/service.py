@@ -128,10 +128,10 @@ class StateMachine(abc.ABC):
     a restart applies the same entry again. Answer invalid input with an error instead of raising.
     """
 
-    exactly_once: ClassVar[bool | ExactlyOnceLimits] = True
+    exactly_once: ClassVar[bool | ExactlyOnceLimits] = False
     """Whether to serve Client and AsyncClient, whose reply is the last answer to the sender.
 
-    It must be the same on every member. A C++ service has it off unless it opts in.
+    It must be the same on every member. PlainClient works either way.
     """
 
     versions: ClassVar[range] = range(1)

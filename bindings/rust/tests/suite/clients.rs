@@ -10,6 +10,7 @@ use crate::support::{assert_error, wait_for, Site, PATIENCE};
 struct Chatty;
 
 impl StateMachine for Chatty {
+    const EXACTLY_ONCE: bool = true;
     fn on_message(&mut self, cx: &mut Context, message: &[u8]) {
         if message == b"leave" {
             return cx.close_session(cx.sender().unwrap());

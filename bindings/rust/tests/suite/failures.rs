@@ -44,6 +44,7 @@ impl std::fmt::Display for Bomb {
 impl std::error::Error for Bomb {}
 
 impl StateMachine for Tripwire {
+    const EXACTLY_ONCE: bool = true;
     const VERSIONS: RangeInclusive<u8> = 0..=1;
 
     fn on_message(&mut self, cx: &mut Context, _message: &[u8]) {
@@ -209,6 +210,7 @@ fn a_member_ends_after_a_failure_in_any_callback() {
 fn a_restart_applies_the_message_that_panicked() -> Result<()> {
     struct Fragile(Option<Arc<AtomicU64>>);
     impl StateMachine for Fragile {
+        const EXACTLY_ONCE: bool = true;
         fn on_message(&mut self, _cx: &mut Context, _message: &[u8]) {
             self.0.as_ref().expect("a bug").fetch_add(1, Ordering::Relaxed);
         }

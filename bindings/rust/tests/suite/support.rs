@@ -1,8 +1,7 @@
 //! What several tests share.
 
-use std::net::UdpSocket;
+use std::net::TcpListener;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 use std::{env, fs, process, thread};
 
@@ -11,13 +10,14 @@ use tern::{Context, LoadResult, StateMachine};
 /// How long a test waits for something that must happen.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-const PORTS_PER_MEMBER: u32 = 30;
+const PORTS_PER_MEMBER: usize = 30;
 
 /// Counts its commands and answers with the count.
 #[derive(Debug, Default)]
 pub struct Counter(pub u64);
 
 impl StateMachine for Counter {
+    const EXACTLY_ONCE: bool = true;
     fn on_message(&mut self, cx: &mut Context, _message: &[u8]) {
         self.0 += 1;
         cx.answer(self.0.to_string());
@@ -35,15 +35,18 @@ impl StateMachine for Counter {
 pub struct Site {
     pub members: String,
     pub directory: PathBuf,
+    _reservation: TcpListener,
 }
 
 impl Site {
     pub fn new(members: usize) -> Self {
-        let ports: Vec<_> = (0..members).map(|_| free_ports()).collect();
+        let reservation = reserve_ports();
+        let first = usize::from(reservation.local_addr().unwrap().port()) + 1;
+        let ports: Vec<_> = (0..members).map(|id| first + id * PORTS_PER_MEMBER).collect();
         let directory = env::temp_dir().join(format!("tern-rust-{}-{}", process::id(), ports[0]));
         fs::create_dir(&directory).unwrap();
         let members: Vec<_> = ports.iter().map(|port| format!("127.0.0.1:{port}")).collect();
-        Self { members: members.join(","), directory }
+        Self { members: members.join(","), directory, _reservation: reservation }
     }
 
     pub fn data(&self, id: usize) -> String {
@@ -70,16 +73,11 @@ impl Drop for Site {
     }
 }
 
-/// A member needs consecutive ports, which the system cannot choose. These lie below its own range.
-fn free_ports() -> u16 {
-    static NEXT: AtomicU32 = AtomicU32::new(0);
-    const BLOCKS: u32 = 700;
-    let is_free = |port: u32| UdpSocket::bind(("127.0.0.1", port as u16)).is_ok();
-    (0..BLOCKS)
-        .map(|_| (process::id() * 37 + NEXT.fetch_add(1, Ordering::Relaxed)) % BLOCKS)
-        .map(|block| 10_000 + block * PORTS_PER_MEMBER)
-        .find(|&first| (first..first + PORTS_PER_MEMBER).all(is_free))
-        .expect("no free ports") as u16
+/// A member needs consecutive ports, which the system cannot choose. This reserves a block below the
+/// system's own range as tests/support/free_endpoint.hpp does, by holding its first port.
+fn reserve_ports() -> TcpListener {
+    let hold = |first: u16| TcpListener::bind(("127.0.0.1", first)).ok();
+    wait_for("a free block of ports", || (10_000..30_000).step_by(1_000).find_map(hold))
 }
 
 pub fn wait_for<T>(what: &str, mut attempt: impl FnMut() -> Option<T>) -> T {
