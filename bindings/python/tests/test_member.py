@@ -46,7 +46,7 @@ def test_an_exception_ends_the_member_and_its_message_is_not_skipped():
             client.receive(0)
 
         replay = run(*SWITCHBOARD, "--replay", member.data)
-        assert replay.returncode == 3
+        assert replay.returncode == 1
         assert "raise LookupError(text.decode())" in replay.stderr
 
 

@@ -88,8 +88,8 @@ def run_service(
     default to the command line: --data, --members, --id, -Dname=value, property files, --replay
     and --help.
 
-    It raises SystemExit with 0 after a clean stop, 1 after a failure, 2 for a usage or
-    configuration error, and 3 if the service raised an exception during a replay.
+    It raises SystemExit with 0 after a clean stop, 1 after a failure, and 2 for a usage or
+    configuration error. An exception in the service also ends a replay, with 1.
     """
     if threading.current_thread() is not threading.main_thread():
         raise StateError("run_service() handles signals, so it needs the main thread; use Member")
