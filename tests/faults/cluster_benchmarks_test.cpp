@@ -89,6 +89,15 @@ TEST_F(ClusterBenchmarks, ClusterRunsTheBaselineProgramAsItsOwnContender) {
     EXPECT_TRUE(output.contains("no-such-tern")) << output;
 }
 
+TEST_F(ClusterBenchmarks, LanguagesReportsAServiceThatDoesNotStart) {
+    const auto output =
+        expect_exit(*start_tern({"bench", "languages", "--rounds", "2", "--seconds", "0.01",
+                                 "--messages", "10", "--service", "broken=echo no interpreter"}),
+                    1);
+    EXPECT_TRUE(output.contains("broken")) << output;
+    EXPECT_TRUE(output.contains("no interpreter")) << output;
+}
+
 TEST(SocketsBenchmark, WaitsForAnEchoThatStartsLater) {
     const std::string endpoint = free_endpoint(platform::posix::make_platform());
     const auto ping =

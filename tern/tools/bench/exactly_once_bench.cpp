@@ -5,6 +5,7 @@
 #include <array>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -12,10 +13,12 @@
 #include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
+#include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/client_driver.hpp"
 #include "tern/tools/bench/ratio_estimate.hpp"
 #include "tern/tools/command_line.hpp"
+#include "tern/tools/json.hpp"
 
 namespace tern::tools::bench {
 namespace {
@@ -84,6 +87,9 @@ struct ExactlyOnceBenchOptions {
     int rounds = 5;
     double seconds = 1;
     std::int64_t messages = 10'000;
+    std::string directory = "/var/tmp";
+    bool syncs = false;
+    bool json = false;
 };
 
 constexpr std::array kExactlyOnceRows{"round trip p50, us", "32-byte commands/s",
@@ -93,7 +99,14 @@ using ExactlyOnceFigures = std::array<double, kExactlyOnceRows.size()>;
 template <typename Client>
 ExactlyOnceFigures measure_echo_cluster(const ExactlyOnceBenchOptions& options,
                                         const platform::Platform& platform) {
-    ClusterProcesses cluster({.settings = {"tern.cluster.builtin.exactly.once=true"}}, platform);
+    std::optional<BenchDirectory> directory;
+    ClusterSetup setup;
+    if (options.syncs) {
+        setup.settings = production_settings(1);
+        setup.data_directory = directory.emplace(options.directory, platform).path();
+    }
+    setup.settings.emplace_back("tern.cluster.builtin.exactly.once=true");
+    ClusterProcesses cluster(setup, platform);
     const ClientDriver driver(cluster.member(0).directory() + "/client", platform);
     Client client(driver.place(cluster), platform);
     const auto round_trips =
@@ -117,11 +130,21 @@ void compare_exactly_once(const ExactlyOnceBenchOptions& options) {
             ratios.at(row).push_back(with.at(row) / without.at(row));
         }
     }
-    fmt::print("{:<22}{:>12}{:>14}{:>8}  {}\n", "geometric mean", "plain", "exactly-once", "ratio",
-               "95 % interval");
+    if (!options.json) {
+        fmt::print("{:<22}{:>12}{:>14}{:>8}  {}\n", "geometric mean", "plain", "exactly-once",
+                   "ratio", "95 % interval");
+    }
     for (std::size_t row = 0; row < kExactlyOnceRows.size(); ++row) {
         const double without = geometric_mean(plain.at(row));
         const RatioEstimate ratio = estimate_ratio(ratios.at(row));
+        if (options.json) {
+            fmt::print("{}\n", to_line({{"measurement", kExactlyOnceRows.at(row)},
+                                        {"plain", without},
+                                        {"ratio", ratio.mean},
+                                        {"ratio_low", ratio.low},
+                                        {"ratio_high", ratio.high}}));
+            continue;
+        }
         fmt::print("{:<22}{:>12.0f}{:>14.0f}{:>8.2f}  {:.2f} to {:.2f}\n", kExactlyOnceRows.at(row),
                    without, without * ratio.mean, ratio.mean, ratio.low, ratio.high);
     }
@@ -144,7 +167,14 @@ void add_exactly_once_bench(Command& bench) {
     command.add_option("--messages", options->messages, "Round trips per round")
         .positive()
         .show_default();
-    command.footer("Example: ./dev bench exactly-once --rounds 10");
+    command.add_flag("--sync", options->syncs, "Sync and checksum the log on disk");
+    command
+        .add_option("--dir", options->directory,
+                    "Parent directory for the members' data with --sync")
+        .check(BenchDirectory::error_of_parent)
+        .show_default();
+    command.add_flag("--json", options->json, "Print one JSON object for each measurement");
+    command.footer("Example: ./dev bench exactly-once --sync --rounds 10");
     command.run([options] { compare_exactly_once(*options); });
 }
 
