@@ -53,12 +53,12 @@ ForeignService::ForeignService(const tern_service& table, const void* owner)
 ForeignService::~ForeignService() {
     if (!is_created_ || table_.destroy == nullptr) return;
     // An instance is often destroyed on the way out of a call that has just failed.
-    const std::string last_error = tern_last_error();
+    const std::string earlier_error = tern_last_error();
     Callback{.name = "destroy", .owner = owner_}.run([&](tern_context) {
         table_.destroy(instance_);
         return TERN_OK;
     });
-    set_last_error(last_error);
+    set_last_error(earlier_error);
 }
 
 void ForeignService::check_not_failed() const {
