@@ -1,5 +1,8 @@
 """A service for the tests. A command names one of its methods, followed by an argument."""
 
+import os
+import time
+
 import tern_cluster as tern
 
 SECOND = 1_000_000_000
@@ -19,6 +22,12 @@ class Switchboard(tern.StateMachine):
 
     def echo(self, sender, text):
         self.answer(sender, text)
+
+    def hold(self, sender, path):
+        """Answers once the file exists."""
+        while not os.path.exists(path):
+            time.sleep(0.01)
+        self.answer(sender, "held")
 
     def ignore(self, sender, _):
         pass

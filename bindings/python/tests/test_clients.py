@@ -62,10 +62,11 @@ def test_threads_can_share_a_client(client):
         assert [int(reply) for reply in replies] == list(range(40))
 
 
-def test_an_interrupted_calls_reply_does_not_reach_the_next(client):
-    with interrupted_after(0.01):
-        while True:
-            client.call("echo stale")
+def test_an_interrupted_calls_reply_does_not_reach_the_next(client, tmp_path):
+    release = tmp_path / "release"
+    with interrupted_after(0.05):
+        client.call(f"hold {release}")
+    release.touch()
     assert client.call("echo fresh") == b"fresh"
 
 
