@@ -94,6 +94,9 @@ fn sessions_and_offers_reach_the_service() -> Result<()> {
     assert!(harness.send(ada, "who").is_err());
     let expected = ["open 1", "open 2", "offered by None", "close 1 Service", "close 2 Timeout"];
     assert_eq!(harness.service()?.0, expected);
+    let carol = harness.connect()?;
+    harness.disconnect(carol, CloseReason::Client)?;
+    assert_eq!(harness.service()?.0.last().unwrap(), "close 3 Client");
     Ok(())
 }
 
