@@ -122,6 +122,8 @@ endfunction()
 function(tern_thread_tests)
     cmake_parse_arguments(TESTS "" "" "USES" ${ARGN})
     file(GLOB_RECURSE tests CONFIGURE_DEPENDS ${TERN_ROOT}/tern/*_test.cpp)
+    # The C ABI would need the whole library built with the thread sanitizer, which CI has no time for.
+    list(FILTER tests EXCLUDE REGEX "/tern/capi/")
     foreach(test ${tests})
         file(STRINGS ${test} threads REGEX "std::(jthread|thread|async)" LIMIT_COUNT 1)
         if(threads)
