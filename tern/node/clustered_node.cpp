@@ -13,6 +13,7 @@
 #include "tern/node/resting_idle.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 
 namespace tern::node {
@@ -319,6 +320,7 @@ std::unique_ptr<platform::IdleStrategy> ClusteredNode::make_single_idle_strategy
         .log_position = [this] { return module_->status().append_position; },
         .depends_on_polling =
             [this] { return depends_on_polling(module_->status(), driver_->counters()); },
+        .yield = platform::posix::yield_thread,
         .park = [](std::int64_t ns) { platform::posix::WakeSet::of_this_thread().park(ns); }};
     return std::make_unique<RestingIdle>(std::move(strategy), platform_.clock, std::move(member));
 }

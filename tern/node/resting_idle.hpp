@@ -1,7 +1,8 @@
 #pragma once
-// The idle strategy of a member on one thread that syncs its log. Polling gains little beside a
-// sync, and takes the CPU from the writer. Usually all work arrives through sockets or from the
-// writer, and both end a park at once, so the thread can sleep instead of backing off.
+// The idle strategy of a member on one thread that syncs its log. Usually all work arrives through
+// sockets or from the writer, and both end a park at once, so the thread can sleep instead of
+// backing off. While commands follow each other closely it yields instead, because a round trip
+// would wake it several times. It never spins, which would take the CPU from the writer.
 //
 // Thread safety: the member's thread.
 
@@ -17,6 +18,8 @@ namespace tern::node {
 
 class RestingIdle final : public platform::IdleStrategy {
   public:
+    /// A member yields for this long after its log has grown.
+    static constexpr std::int64_t kYieldNs = kNanosPerMilli;
     /// A member is at rest when its log has not grown for this long.
     static constexpr std::int64_t kQuietNs = 20 * kNanosPerMilli;
     /// Shorter parks cost more CPU time, because the kernel must reprogram its timer for each.
@@ -28,6 +31,7 @@ class RestingIdle final : public platform::IdleStrategy {
         std::function<std::int64_t()> log_position;
         /// Returns true while work can arrive that would not end a park.
         std::function<bool()> depends_on_polling;
+        std::function<void()> yield;
         std::function<void(std::int64_t duration_ns)> park;
     };
 
@@ -38,8 +42,10 @@ class RestingIdle final : public platform::IdleStrategy {
         if (work_count > 0) return reset();
         const auto now_ns = clock_.nano_time();
         if (must_poll(now_ns)) return awake_->idle(0);
+        const auto quiet_ns = time_since_log_grew(now_ns);
+        if (quiet_ns < kYieldNs) return member_.yield();
         // The first park is always short, because the last duty cycle may have started a task.
-        const bool is_long = is_log_quiet(now_ns) && has_parked_ && !has_worked_;
+        const bool is_long = quiet_ns >= kQuietNs && has_parked_ && !has_worked_;
         has_parked_ = true;
         member_.park(is_long ? kLongParkNs : kShortParkNs);
     }
@@ -50,10 +56,10 @@ class RestingIdle final : public platform::IdleStrategy {
     }
 
   private:
-    bool is_log_quiet(std::int64_t now_ns) {
+    std::int64_t time_since_log_grew(std::int64_t now_ns) {
         const auto position = member_.log_position();
         if (std::exchange(position_, position) != position) changed_ns_ = now_ns;
-        return now_ns - changed_ns_ >= kQuietNs;
+        return now_ns - changed_ns_;
     }
     /// The question is expensive, and only work changes the answer.
     bool must_poll(std::int64_t now_ns) {

@@ -15,7 +15,9 @@ class RestingIdleTest : public testing::Test, private platform::Clock {
     static constexpr auto kShort = RestingIdle::kShortParkNs;
     static constexpr auto kLong = RestingIdle::kLongParkNs;
 
-    /// Lets the time pass, does some work, and returns the parks of three idle cycles.
+    static constexpr std::int64_t kYield = RestingIdle::kYieldNs / 2;  // as long as a yield takes
+
+    /// Lets the time pass, does some work, and returns the yields and parks of three idle cycles.
     std::vector<std::int64_t> parks_after(std::int64_t duration_ns) {
         now_ns_ += duration_ns;
         idle_.idle(1);
@@ -36,18 +38,16 @@ class RestingIdleTest : public testing::Test, private platform::Clock {
                       *this,
                       {.log_position = [this] { return position_; },
                        .depends_on_polling = [this] { return must_poll_; },
-                       .park =
-                           [this](std::int64_t ns) {
-                               parks_.push_back(ns);
-                               now_ns_ += ns;
-                           }}};
+                       .yield = [this] { now_ns_ += parks_.emplace_back(kYield); },
+                       .park = [this](std::int64_t ns) { now_ns_ += parks_.emplace_back(ns); }}};
 };
 
 TEST_F(RestingIdleTest, AMemberSleepsLongOnlyWhileItsLogDoesNotGrow) {
+    EXPECT_THAT(parks_after(0), ElementsAre(kYield, kYield, kShort));
     EXPECT_THAT(parks_after(0), ElementsAre(kShort, kShort, kShort));
     EXPECT_THAT(parks_after(RestingIdle::kQuietNs), ElementsAre(kShort, kLong, kLong));
     position_ += 96;
-    EXPECT_THAT(parks_after(0), ElementsAre(kShort, kShort, kShort));
+    EXPECT_THAT(parks_after(0), ElementsAre(kYield, kYield, kShort));
 }
 
 TEST_F(RestingIdleTest, AMemberPollsWhileWorkCanArriveWithoutWakingIt) {
