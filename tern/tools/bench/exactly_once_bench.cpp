@@ -7,9 +7,11 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <type_traits>
 #include <vector>
 
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -93,7 +95,7 @@ struct ExactlyOnceBenchOptions {
 };
 
 constexpr std::array kExactlyOnceRows{"round trip p50, us", "32-byte commands/s",
-                                      "1 KiB commands/s"};
+                                      "1 KiB commands/s", "equal log entries/s"};
 using ExactlyOnceFigures = std::array<double, kExactlyOnceRows.size()>;
 
 template <typename Client>
@@ -112,9 +114,18 @@ ExactlyOnceFigures measure_echo_cluster(const ExactlyOnceBenchOptions& options,
     const auto round_trips =
         client.round_trips({.warm_up_messages = options.messages, .messages = options.messages});
     const auto duration_ns = static_cast<std::int64_t>(options.seconds * 1e9);
-    return {static_cast<double>(percentile(round_trips, 0.5)) / 1e3,
-            client.messages_per_second(32, duration_ns),
-            client.messages_per_second(1024, duration_ns)};
+    const double small = client.messages_per_second(32, duration_ns);
+    ExactlyOnceFigures figures{static_cast<double>(percentile(round_trips, 0.5)) / 1e3, small,
+                               client.messages_per_second(1024, duration_ns), small};
+    if constexpr (std::is_same_v<Client, EchoClient>) {
+        // As many plain messages in flight as there are calls, each as long as a call.
+        constexpr std::size_t kCallLength = 32 + cluster::CallEnvelope::kLength;
+        client.set_bytes_in_flight(LoadClient::kDefaultBytesInFlight *
+                                   (kCallLength + LoadClient::kEchoOverhead) /
+                                   (32 + LoadClient::kEchoOverhead));
+        figures.back() = client.messages_per_second(kCallLength, duration_ns);
+    }
+    return figures;
 }
 
 void compare_exactly_once(const ExactlyOnceBenchOptions& options) {

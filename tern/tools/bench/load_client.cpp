@@ -5,12 +5,6 @@
 #include "tern/base/duration.hpp"
 
 namespace tern::tools::bench {
-namespace {
-
-/// The session header, the data frame's header and alignment add this much to a message.
-constexpr std::size_t kEchoOverhead = 80;
-
-}  // namespace
 
 std::vector<std::int64_t> LoadClient::round_trips(const EchoOptions& options) {
     std::vector<std::int64_t> round_trips;

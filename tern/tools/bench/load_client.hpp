@@ -20,6 +20,8 @@ struct EchoOptions {
 class LoadClient {
   public:
     static constexpr std::int64_t kDefaultBytesInFlight = 256 << 10;
+    /// The session header, the data frame's header and alignment add this much to a message.
+    static constexpr std::size_t kEchoOverhead = 80;
 
     explicit LoadClient(platform::Clock& clock) : clock_(clock) {}
     virtual ~LoadClient() = default;
