@@ -6,6 +6,7 @@ find_dependency(fmt)
 
 # Only Tern::node and Tern::testing link these, so other programs do not need them.
 find_package(ZLIB QUIET)
+find_package(OpenSSL QUIET)
 find_package(PkgConfig QUIET)
 if(PKG_CONFIG_FOUND)
     pkg_check_modules(ISAL QUIET IMPORTED_TARGET libisal)

@@ -98,7 +98,7 @@ tern_pkg_config(cluster-service
 tern_pkg_config(node
     DESCRIPTION "Aeron media driver, archive and cluster node, embedded"
     LIBRARIES node cluster archive driver
-    REQUIRES tern-cluster-service zlib libisal)
+    REQUIRES tern-cluster-service zlib libisal openssl)
 tern_pkg_config(testing
     DESCRIPTION "Test kit for clustered services, with a simulated cluster"
     LIBRARIES testing sim_core platform_sim
@@ -166,7 +166,7 @@ set(CPACK_DEBIAN_HEADERS_PACKAGE_DEPENDS libfmt-dev)
 if(TERN_C_LIBRARY)
     string(APPEND CPACK_DEBIAN_HEADERS_PACKAGE_DEPENDS ", libtern1 (= ${PROJECT_VERSION})")
 endif()
-set(CPACK_DEBIAN_HEADERS_PACKAGE_RECOMMENDS "pkg-config, libboost-context-dev, libisal-dev, zlib1g-dev")
+set(CPACK_DEBIAN_HEADERS_PACKAGE_RECOMMENDS "pkg-config, libboost-context-dev, libisal-dev, libssl-dev, zlib1g-dev")
 set(CPACK_COMPONENT_GROUP_HEADERS_DESCRIPTION
     "Aeron client, archive client, clustered services and nodes for C++ and C\nStatic libraries, headers, and files for CMake and pkg-config.")
 set(CPACK_DEBIAN_LIBRARY_PACKAGE_NAME libtern1)

@@ -11,7 +11,7 @@ cross=$PWD/build/cross
 root=$cross/root # the tools, and the target's headers and libraries
 tool_packages=(g++-aarch64-linux-gnu qemu-user-static)
 target_packages=(libc6-dev libstdc++6 libboost-context-dev libfmt-dev libcli11-dev nlohmann-json3-dev
-    zlib1g-dev libisal-dev libgtest-dev libgmock-dev librapidcheck-dev libxdp-dev libbpf-dev)
+    zlib1g-dev libisal-dev libssl-dev libgtest-dev libgmock-dev librapidcheck-dev libxdp-dev libbpf-dev)
 qemu=$root/usr/bin/qemu-aarch64-static
 
 # Unpacks packages and their dependencies, apart from those that the dpkg status file lists.

@@ -41,6 +41,7 @@ WITHOUT_SANITIZER = (
     ":AnAbandonedChange.*:ARecordingThatTheArchiveHasNotConfirmed.*:BackupScenario.*"
     ":AnInstallation.SurvivesAPowerFailure*:Retention.LetsABackupReturn*:AVoter.*:MembersStop.*"
     ":ADamagedEntry.*:ASnapshotOnAFollower.IsNotReportedAsCompared:TheLogReader.*PurgeTheirLogs"
+    ":Security.ASealedSeed*:Security.Rolls*:Security.AService*:Security.AUsers*"
 )
 
 

@@ -12,7 +12,7 @@ type Result<T> = std::result::Result<T, Box<dyn Error>>;
 const SONAME: &str = "libtern.so.1";
 
 const BUILD_ADVICE: &str = "On Debian 12, Tern builds after `apt-get install g++ make cmake \
-    pkg-config libfmt-dev zlib1g-dev libisal-dev libboost-context-dev`. To use a library that is \
+    pkg-config libfmt-dev zlib1g-dev libisal-dev libssl-dev libboost-context-dev`. To use a library that is \
     already built, set TERN_LIB_DIR to its directory.";
 
 fn main() -> ExitCode {
@@ -103,7 +103,7 @@ fn build_static(build: &Path) -> Result<()> {
     for name in names.iter().filter_map(|name| name.strip_prefix("lib")?.strip_suffix(".a")) {
         println!("cargo::rustc-link-lib=static={name}");
     }
-    for name in ["fmt", "z", "isal", "boost_context", "stdc++"] {
+    for name in ["fmt", "z", "isal", "ssl", "crypto", "boost_context", "stdc++"] {
         println!("cargo::rustc-link-lib=dylib={name}");
     }
     Ok(())

@@ -260,7 +260,19 @@
     X(admission_ignores_configuration, "cluster", "a former quorum admits an empty member")        \
     X(admission_ignores_learners, "cluster", "an abandoned change admits an empty member")         \
     X(change_before_log_is_held, "cluster", "the new voters lack committed entries")               \
-    X(only_former_voters_hold_log, "cluster", "the log is counted on the former voters")
+    X(only_former_voters_hold_log, "cluster", "the log is counted on the former voters")           \
+    /* Transport security. */                                                                      \
+    X(seal_counter_reset, "driver", "a link's counter starts again, so a nonce is used twice")     \
+    X(replay_window_moved_early, "driver", "a forged counter moves the replay window")             \
+    X(clear_taken_when_required, "driver", "clear datagrams are accepted in mode require")         \
+    X(sender_not_admitted, "driver", "an image is created for a peer that is not admitted")        \
+    X(receiver_not_admitted, "driver", "a stream is sent to a peer that is not admitted")          \
+    X(image_owner_unchecked, "driver", "an image takes data from any admitted peer")               \
+    X(revoked_link_kept, "driver", "a link outlives its peer's revocation")                        \
+    X(member_identity_unchecked, "cluster", "any admitted peer may speak as a member")             \
+    X(session_owner_unchecked, "cluster", "the first image to name a session gets it")             \
+    X(operator_unchecked, "cluster", "a client may do what only operators may")                    \
+    X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {
 

@@ -87,6 +87,8 @@ class Image {
     [[nodiscard]] const std::string& source_identity() const noexcept {
         return spec_.source_identity;
     }
+    /// Who sends this stream, if the driver has checked that (docs/security.md).
+    [[nodiscard]] PeerIdentity peer() const { return log_.metadata().peer(); }
     /// Where this subscriber joined the stream.
     [[nodiscard]] std::int64_t join_position() const noexcept { return join_position_; }
 

@@ -7,9 +7,11 @@
 // timers. Releases need no request: when a command that removes something has returned, neither
 // agent refers to it any more.
 
+#include <array>
 #include <cstdint>
 #include <string_view>
 
+#include "tern/base/peer.hpp"
 #include "tern/platform/socket_address.hpp"
 #include "tern/wire/udp_frames.hpp"
 
@@ -24,6 +26,8 @@ struct CreateImageRequest {
     std::int64_t destination_id = 0;  ///< the destination it came in on; may be gone meanwhile
     platform::SocketAddress source;
     wire::SetupFrame setup;
+    bool is_peer_checked = false;
+    std::array<char, kMaxPeerNameLength + 1> peer_name = {};  ///< empty on a clear network
 };
 
 /// A receiver refused a publication (DSR-3.11).

@@ -15,6 +15,7 @@
 #include "tern/base/error.hpp"
 #include "tern/driver/cubic_congestion_control.hpp"
 #include "tern/driver/loss_rules.hpp"
+#include "tern/driver/security_options.hpp"
 #include "tern/platform/thread_settings.hpp"
 
 namespace tern::driver {
@@ -186,6 +187,7 @@ struct DriverContext {
     LossConfig incoming_loss = {};  ///< datagrams that are lost on purpose
     std::int64_t re_resolution_check_interval_ns = 1'000'000'000;  ///< 0: never
     NameResolution name_resolution = {};
+    SecurityOptions security = {};
 };
 
 /// Throws ConfigurationError, naming the setting, when the context cannot work (DRV-2.6, DRV-4.4).

@@ -64,6 +64,7 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     images_.on_time_event(now_ns_);
     ipc_.on_time_event(now_ns_, log_subscriptions_);
     work += services_.names.do_work(now_ns_);
+    if (services_.security != nullptr) services_.security->poll(now_ns_);
     work += waiting_commands_.do_work();
     work += waiting_re_resolutions_.do_work();
     work += read_commands();

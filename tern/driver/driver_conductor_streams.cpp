@@ -7,6 +7,7 @@
 
 #include "tern/driver/driver_conductor.hpp"
 #include "tern/driver/error_report.hpp"
+#include "tern/driver/security/channel_security.hpp"
 
 namespace tern::driver {
 namespace {
@@ -16,6 +17,11 @@ bool is_spy(std::string_view channel) { return channel.starts_with(wire::kSpyPre
 
 /// Options that every subscription of a stream on one endpoint has to agree on (DRV-8.5).
 void check_agrees(const Subscription& existing, const Subscription& added) {
+    if (existing.stream_id == added.stream_id && existing.admission != added.admission) {
+        throw Error(fmt::format(
+            "option conflicts with existing subscription: peers existingChannel={} channel={}",
+            existing.channel, added.channel));
+    }
     if (existing.endpoint != added.endpoint || existing.stream_id != added.stream_id ||
         existing.params.session_id != added.params.session_id) {
         return;
@@ -141,7 +147,9 @@ std::unique_ptr<Subscription> DriverConductor::make_subscription(std::int64_t re
     subscription->kind = spy ? SubscriptionKind::spy : SubscriptionKind::network;
     subscription->udp_channel =
         parse_udp_channel(spy ? channel.substr(wire::kSpyPrefix.size()) : channel, services_);
-    if (!spy) check_subscription_channel(uri, *subscription->udp_channel);
+    if (spy) return subscription;
+    check_subscription_channel(uri, *subscription->udp_channel);
+    subscription->admission = channel_admission(*subscription->udp_channel, services_.security);
     return subscription;
 }
 

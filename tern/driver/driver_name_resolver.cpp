@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/driver/error_recorder.hpp"
 #include "tern/driver/event_log.hpp"
 #include "tern/memory/counter_keys.hpp"
@@ -181,6 +182,7 @@ int DriverNames::receive(std::int64_t now_ns) {
 }
 
 void DriverNames::on_datagram(const platform::Datagram& datagram, std::int64_t now_ns) {
+    if (!Admission().admits(datagram.peer)) return;
     wire::ResolutionReader reader(datagram.bytes);
     while (const auto entry = reader.next()) on_entry(*entry, datagram.source, now_ns);
     if (reader.malformed()) {

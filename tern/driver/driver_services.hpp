@@ -9,6 +9,7 @@
 #include "tern/driver/event_log.hpp"
 #include "tern/driver/log_store.hpp"
 #include "tern/driver/name_resolver.hpp"
+#include "tern/driver/security/security.hpp"
 #include "tern/memory/counters.hpp"
 #include "tern/memory/many_to_one_ring_buffer.hpp"
 #include "tern/memory/system_counters.hpp"
@@ -27,6 +28,7 @@ struct DriverServices {
     LogStore& logs;
     NameResolver& names;
     EventLog* event_log = nullptr;  ///< null unless one is written
+    Security* security = nullptr;   ///< null without certificates
 
     template <typename MakeText>
     void tell(DriverEvent event, MakeText&& make_text) const {

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/driver/backlog_window.hpp"
 #include "tern/driver/cubic_congestion_control.hpp"
 #include "tern/driver/error_report.hpp"
@@ -54,10 +56,11 @@ void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns
                 matches.push_back(subscription);
             }
         }
-        if (matches.empty()) return cancel_init(*endpoint, request.setup);
+        const auto peer = matches.empty() ? std::nullopt : admit(*matches.front(), request);
+        if (!peer) return cancel_init(*endpoint, request.setup);
         stream->endpoint = endpoint;
         endpoint->images.push_back(stream.get());
-        build(*stream, request, matches, now_ns);
+        build(*stream, request, matches, *peer, now_ns);
     } catch (...) {
         cancel_init(*endpoint, request.setup);
         free(*stream);
@@ -70,6 +73,38 @@ void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns
         [&receiver = agents_.receiver, added = streams_.back()->image.get()] {
             receiver.on_add_image(*added);
         });
+}
+
+std::optional<PeerIdentity> ImageStreams::admit(const Subscription& first,
+                                                const CreateImageRequest& request) const {
+    if (services_.security == nullptr) return PeerIdentity();
+    const auto policy = services_.security->policy();
+    const std::string_view name = request.peer_name.data();
+    auto peer = !request.is_peer_checked ? PeerIdentity()
+                : name.empty()           ? policy->peers.clear_peer()
+                                         : policy->find(name);
+    if (!peer || first.admission.admits(peer->is_checked() ? &*peer : nullptr) ||
+        planted(Fault::sender_not_admitted))
+        return peer;
+    services_.security->warn(
+        fmt::format("refused stream {} from {} at {}: the `peers` of {} do not include it",
+                    first.stream_id, peer->describe(), request.source.host(), first.channel));
+    return std::nullopt;
+}
+
+void ImageStreams::publish_peer(ImageStream& stream) {
+    const auto& metadata = stream.image->log().metadata();
+    if (stream.peer || !metadata.has_peer()) return;
+    const PeerIdentity peer = metadata.peer();
+    const auto label =
+        fmt::format("rcv-peer {} {}", peer.is_named() ? peer.name : "-", peer.role_text());
+    stream.peer =
+        allocate_stream_counter(services_.counters_manager, memory::counter_type::kImagePeer, label,
+                                {.registration_id = stream.stream.correlation_id,
+                                 .session_id = stream.stream.session_id,
+                                 .stream_id = stream.stream.stream_id,
+                                 .channel = stream.channel});
+    stream.peer.set(std::to_underlying(peer.role));
 }
 
 void ImageStreams::cancel_init(const ReceiveEndpoint& endpoint, const wire::SetupFrame& setup) {
@@ -130,7 +165,7 @@ void ImageStreams::check_setup(const ReceiveEndpoint& endpoint,
 }
 
 void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
-                         const Matches& matches, std::int64_t now_ns) {
+                         const Matches& matches, const PeerIdentity& peer, std::int64_t now_ns) {
     const DriverContext& context = services_.context;
     const wire::SetupFrame& setup = request.setup;
     const UdpChannel& channel = stream.endpoint->endpoint->channel();
@@ -168,12 +203,21 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
         .liveness_timeout_ns = context.image_liveness_timeout_ns,
         .source = request.source,
         .destination_id = request.destination_id,
-        .on_loss = [this, &stream](std::int64_t bytes) { record_loss(stream, bytes); }};
+        .on_loss = [this, &stream](std::int64_t bytes) { record_loss(stream, bytes); },
+        .admission = first.admission,
+        .peer = peer};
+    if (services_.security != nullptr && channel.is_manual()) {
+        // An image that merges several sources has no single sender, so it gets no privileges.
+        file.log.metadata().set_peer({.role = PeerRole::client});
+    } else if (peer.is_checked()) {
+        file.log.metadata().set_peer(peer);
+    }
     stream.image = std::make_unique<PublicationImage>(
         params, stream.counters, file.log, *stream.endpoint->endpoint,
         make_congestion_control(stream, setup),
         feedback_delay(first, channel, context, group, services_.platform.random),
         services_.system_counters, now_ns);
+    publish_peer(stream);
     for (Subscription* const subscription : matches) {
         linker_.link(stream.stream, *subscription, join_position, now_ns);
     }
@@ -280,6 +324,7 @@ WorkingPositions ImageStreams::working(const ImageStream& stream) {
 void ImageStreams::link(Subscription& subscription, std::int64_t now_ns) {
     for (ImageStream* const stream : subscription.endpoint->images) {
         if (stream->stream.stream_id != subscription.stream_id ||
+            stream->image->params().admission != subscription.admission ||
             !subscription.matches_session(stream->stream.session_id)) {
             continue;
         }
@@ -334,6 +379,7 @@ void ImageStreams::on_time_event(std::int64_t now_ns) {
 void ImageStreams::on_time_event(ImageStream& stream, std::int64_t now_ns) {
     PublicationImage& image = *stream.image;
     const WorkingPositions positions = working(stream);
+    if (services_.security != nullptr) publish_peer(stream);
     const bool is_active = image.state() == ImageState::active;
     if (is_active || image.state() == ImageState::draining) {
         TetherRules rules{.limit = image.untethered_limit(positions)};
@@ -402,6 +448,7 @@ void ImageStreams::free(ImageStream& stream) {
     manager.free(stream.counters.naks_sent);
     manager.free(stream.cubic_rtt);
     manager.free(stream.cubic_window);
+    manager.free(stream.peer);
     services_.logs.free(std::move(stream.mapping));
     std::erase(stream.endpoint != nullptr ? stream.endpoint->images : unavailable_, &stream);
     stream.endpoint = nullptr;

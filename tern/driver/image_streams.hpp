@@ -32,6 +32,7 @@ struct ImageStream {
     PublicationImageCounters counters;
     memory::Counter cubic_rtt;     ///< null unless cc=cubic
     memory::Counter cubic_window;  ///< null unless cc=cubic
+    memory::Counter peer;          ///< null until the sender has been identified
     std::unique_ptr<PublicationImage> image;
     std::string channel;  ///< of the first subscription, for the loss report
     std::optional<memory::LossReportEntry> loss_entry;
@@ -84,11 +85,15 @@ class ImageStreams {
     void check_setup(const ReceiveEndpoint& endpoint, const wire::SetupFrame& setup) const;
     [[nodiscard]] std::int32_t window_length(const ReceiveEndpoint& endpoint) const;
     void build(ImageStream& stream, const CreateImageRequest& request, const Matches& matches,
-               std::int64_t now_ns);
+               const PeerIdentity& peer, std::int64_t now_ns);
     [[nodiscard]] logbuffer::LogParameters log_parameters(const ImageStream& stream,
                                                           const wire::SetupFrame& setup,
                                                           const Subscription& first, bool is_sparse,
                                                           bool is_group) const;
+    /// Returns the sender of the SETUP, or nothing if the stream does not admit it.
+    [[nodiscard]] std::optional<PeerIdentity> admit(const Subscription& first,
+                                                    const CreateImageRequest& request) const;
+    void publish_peer(ImageStream& stream);
     void allocate_counters(ImageStream& stream, const Subscription& first);
     [[nodiscard]] std::unique_ptr<CongestionControl> make_congestion_control(
         ImageStream& stream, const wire::SetupFrame& setup);

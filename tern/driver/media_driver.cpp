@@ -11,6 +11,7 @@
 #include "tern/driver/driver_directory.hpp"
 #include "tern/driver/event_network.hpp"
 #include "tern/driver/loss_network.hpp"
+#include "tern/driver/security/sealed_network.hpp"
 #include "tern/driver/shared_turn.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/platform/agent_runner.hpp"
@@ -111,13 +112,16 @@ class OwnerDriven final : public Agent {
 /// Everything a driver consists of, in the order in which it is built up; taken down in reverse.
 struct MediaDriver::Parts {
     Parts(DriverContext driver_context, const platform::Platform& driver_platform,
-          std::shared_ptr<platform::Mapping> new_cnc);
+          std::shared_ptr<platform::Mapping> new_cnc, std::unique_ptr<Security> new_security);
 
     void start();
     void stop_agents();
     void close();
 
     const DriverContext context;
+    const std::unique_ptr<Security> security;                 // null without certificates
+    const std::unique_ptr<platform::Network> sealed_network;  // likewise
+    const platform::Platform sealed_platform;
     const std::unique_ptr<EventLog> event_log;               // null unless one is configured
     const std::unique_ptr<platform::Network> event_network;  // null unless the log has frames
     const platform::Platform logged_platform;
@@ -161,11 +165,15 @@ struct MediaDriver::Parts {
 };
 
 MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform& driver_platform,
-                          std::shared_ptr<platform::Mapping> new_cnc)
+                          std::shared_ptr<platform::Mapping> new_cnc,
+                          std::unique_ptr<Security> new_security)
     : context(std::move(driver_context)),
+      security(std::move(new_security)),
+      sealed_network(security ? make_sealed_network(driver_platform.network, *security) : nullptr),
+      sealed_platform(with_network(driver_platform, sealed_network.get())),
       event_log(make_event_log(context.event_log, driver_platform)),
-      event_network(make_event_network(event_log.get(), driver_platform.network)),
-      logged_platform(with_network(driver_platform, event_network.get())),
+      event_network(make_event_network(event_log.get(), sealed_platform.network)),
+      logged_platform(with_network(sealed_platform, event_network.get())),
       loss_network(make_loss_network(context, logged_platform.network)),
       platform(with_network(logged_platform, loss_network.get())),
       cnc_mapping(std::move(new_cnc)),
@@ -192,7 +200,8 @@ MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform
                .errors = errors,
                .logs = logs,
                .names = *names,
-               .event_log = event_log.get()},
+               .event_log = event_log.get(),
+               .security = security.get()},
       sender_commands(shares_one_thread(context.threading_mode),
                       system_counters[SystemCounter::sender_proxy_fails]),
       receiver_commands(shares_one_thread(context.threading_mode),
@@ -205,6 +214,10 @@ MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform
       shared_turn(sender, receiver, conductor, platform.clock, errors.as_handler()) {
     system_counters[SystemCounter::bytes_currently_mapped].set(cnc_mapping->size() +
                                                                loss_report_mapping->size());
+    if (security)
+        security->attach(counters_manager, [this](std::string_view text) {
+            errors.record(SecurityWarning(std::string(text)));
+        });
 }
 
 void MediaDriver::Parts::start() {
@@ -311,6 +324,9 @@ std::unique_ptr<MediaDriver> MediaDriver::launch(DriverContext context,
     check_context(context);
     // Before anything is printed: who is refused tries again.
     refuse_active_driver(context, platform);
+    auto security = context.security.is_enabled()
+                        ? std::make_unique<Security>(context.security, platform)
+                        : nullptr;
     check_socket_buffers(context, platform.network);
     take_over_directory(context, platform);
     if (context.print_configuration) {
@@ -320,7 +336,7 @@ std::unique_ptr<MediaDriver> MediaDriver::launch(DriverContext context,
     const std::shared_ptr<platform::Mapping> cnc = create_cnc(context, platform);
     try {
         auto driver = std::unique_ptr<MediaDriver>(
-            new MediaDriver(std::make_unique<Parts>(context, platform, cnc)));
+            new MediaDriver(std::make_unique<Parts>(context, platform, cnc, std::move(security))));
         driver->parts_->start();
         return driver;
     } catch (...) {
@@ -355,6 +371,10 @@ void MediaDriver::tell_event(std::string_view component, std::string_view event,
 }
 
 const DriverContext& MediaDriver::context() const noexcept { return parts_->context; }
+
+std::optional<PeerIdentity> MediaDriver::identity() const {
+    return parts_->security ? parts_->security->identity() : std::nullopt;
+}
 
 const std::string& MediaDriver::aeron_directory() const noexcept {
     return parts_->context.aeron_directory;

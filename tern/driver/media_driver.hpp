@@ -12,10 +12,12 @@
 // Thread safety: launch, invoke and close from one thread; the accessors from any.
 
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "tern/base/agent.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/driver/context.hpp"
 #include "tern/memory/counters.hpp"
 #include "tern/platform/posix/platform.hpp"
@@ -51,6 +53,8 @@ class MediaDriver {
     void report(const std::exception& error) noexcept;
 
     [[nodiscard]] const DriverContext& context() const noexcept;
+    /// Returns nothing unless the driver has a certificate that its own peers file lists.
+    [[nodiscard]] std::optional<PeerIdentity> identity() const;
     [[nodiscard]] const std::string& aeron_directory() const noexcept;
     /// Not after close().
     [[nodiscard]] const memory::CountersReader& counters() const noexcept;

@@ -15,6 +15,7 @@
 #include <memory>
 #include <vector>
 
+#include "tern/base/peer.hpp"
 #include "tern/driver/flow_control.hpp"
 #include "tern/driver/retransmit_handler.hpp"
 #include "tern/driver/term_trains.hpp"
@@ -64,6 +65,7 @@ struct NetworkPublicationParams {
     std::atomic<bool>* news = nullptr;
     /// Sender::ends(). Null: the end is told with the next heartbeat.
     std::atomic<bool>* ends = nullptr;
+    Admission admission = {};
 };
 
 /// All positions start at start_position: the publication sets them.

@@ -111,6 +111,7 @@ std::int64_t NetworkPublication::send_batch(Bytes term, TrainBatch& batch, std::
             }
         }
     }
+    for (Train& train : batch.span()) train.admission = &params_.admission;
     const auto result = endpoint_.send(batch.span(), now_ns, response_address_);
     return std::min<std::int64_t>(result.bytes, batch.bytes);
 }
@@ -159,7 +160,7 @@ void NetworkPublication::resend(std::int32_t term_id, std::int32_t term_offset, 
 // Frames of its own -----------------------------------------------------------------------------
 
 bool NetworkPublication::send_frame(ConstBytes frame, std::int64_t now_ns) {
-    Train train{frame, static_cast<std::uint32_t>(frame.size()), nullptr};
+    Train train{frame, static_cast<std::uint32_t>(frame.size()), nullptr, &params_.admission};
     const auto result = endpoint_.send({&train, 1}, now_ns, response_address_);
     const bool sent = result.bytes >= static_cast<std::int64_t>(frame.size());
     if (!sent) system_counters_[SystemCounter::short_sends].fetch_add(1);

@@ -9,6 +9,7 @@
 #include "tern/driver/error_report.hpp"
 #include "tern/driver/event_text.hpp"
 #include "tern/driver/ipc_streams.hpp"
+#include "tern/driver/security/channel_security.hpp"
 #include "tern/driver/stream_counters.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -20,6 +21,7 @@ struct NetworkStreams::Request {
     UdpChannel channel;
     PublicationParams params;
     bool is_exclusive;
+    Admission admission;
     std::int32_t session_id = 0;
 };
 
@@ -86,7 +88,10 @@ UdpChannel parse_udp_channel(std::string_view uri, const DriverServices& service
                                                            std::uint16_t port, std::string_view) {
         return names.resolve({host, port});
     };
-    return UdpChannel::parse(uri, resolve, services.platform.network, is_destination);
+    auto channel = UdpChannel::parse(uri, resolve, services.platform.network, is_destination,
+                                     services.security != nullptr);
+    if (is_destination) (void)channel_admission(channel, services.security);
+    return channel;
 }
 
 NetworkStream& NetworkStreams::find_or_create(const wire::AddPublication& command,
@@ -101,11 +106,13 @@ NetworkStream& NetworkStreams::find_or_create(const wire::AddPublication& comman
     const PublicationParams params = publication_params(uri, services_.context, find_tagged(uri));
     check_publication_channel(channel);
     check(channel, params);
+    Admission admission = channel_admission(channel, services_.security, params.mtu_length);
     Request request{.command = command,
                     .uri = std::move(uri),
                     .channel = std::move(channel),
                     .params = params,
-                    .is_exclusive = is_exclusive};
+                    .is_exclusive = is_exclusive,
+                    .admission = std::move(admission)};
 
     SendEndpoint* endpoint = endpoints_.find(request.channel);
     check_buffers(request, endpoint);
@@ -157,6 +164,7 @@ NetworkStream* NetworkStreams::find_reusable(const Request& request, const SendE
         const NetworkPublication& publication = *stream.publication;
         return publication.state() == PublicationState::active &&
                !publication.log().metadata().is_publication_revoked() &&
+               publication.params().admission == request.admission &&
                publication.params().response_correlation_id ==
                    request.params.response_correlation_id;
     };
@@ -250,7 +258,8 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         .send_timestamp = request.channel.timestamps().channel_send,
         .clock = &services_.platform.clock,
         .news = &news.has_any,
-        .ends = &agents_.sender.ends()};
+        .ends = &agents_.sender.ends(),
+        .admission = request.admission};
     const FlowControlDefaults defaults{
         .receiver_timeout_ns = context.flow_control_receiver_timeout_ns,
         .group_tag = context.flow_control_group_tag,

@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/driver/congestion_control.hpp"
 #include "tern/driver/latest_value.hpp"
 #include "tern/driver/loss_detector.hpp"
@@ -49,6 +50,8 @@ struct PublicationImageParams {
     /// Called on the conductor for each newly lost range, with its length in bytes (loss report);
     /// may be empty.
     std::function<void(std::int64_t bytes)> on_loss = {};
+    Admission admission = {};
+    PeerIdentity peer = {};  ///< of the SETUP
 };
 
 /// All positions start at join_position: the image sets them.
@@ -124,6 +127,12 @@ class PublicationImage {
 
     /// First of all: connects it with the destination that the SETUP came in on.
     void start(std::int64_t now_ns);
+    /// Whether a frame from this sender belongs to the image (SEC-6). An image that began in the
+    /// clear adopts the first admitted peer that seals from its address.
+    [[nodiscard]] bool takes_from(const PeerIdentity* peer, const platform::SocketAddress& source) {
+        return (params_.admission.admits(peer) || planted(Fault::sender_not_admitted)) &&
+               (peer == nullptr || is_owner(*peer, source));
+    }
     /// One datagram, at least a header long, whose first frame is a DATA or PAD `header` of this
     /// stream: a heartbeat, or frames to insert.
     void on_data(const wire::DataHeaderView& header, ConstBytes datagram,
@@ -180,6 +189,7 @@ class PublicationImage {
     };
 
     // Receiver.
+    [[nodiscard]] bool is_owner(const PeerIdentity& peer, const platform::SocketAddress& source);
     void on_heartbeat(std::int64_t position, std::uint8_t flags, ReceiveDestination& destination,
                       const platform::SocketAddress& source, std::int64_t now_ns);
     void on_overrun(std::int64_t sender_position, const ReceiveDestination& destination,
@@ -272,6 +282,7 @@ class PublicationImage {
     /// words within the padding are zero.
     std::int64_t padded_limit_ = 0;
     std::optional<std::string> rejection_reason_;
+    PeerIdentity owner_;
     std::vector<Connection> connections_;
 };
 

@@ -210,6 +210,16 @@ void PublicationImage::start(std::int64_t now_ns) {
     }
 }
 
+bool PublicationImage::is_owner(const PeerIdentity& peer, const SocketAddress& source) {
+    if (endpoint_.channel().is_manual() || planted(Fault::image_owner_unchecked)) return true;
+    if (owner_.is_checked()) return owner_.is_same_as(peer);
+    if (params_.peer.is_checked() ? !params_.peer.is_same_as(peer) : source != params_.source)
+        return false;
+    owner_ = peer;
+    if (!params_.peer.is_checked()) log_.metadata().set_peer(peer);
+    return true;
+}
+
 // Connections -----------------------------------------------------------------------------------
 
 PublicationImage::Connection& PublicationImage::connection_of(ReceiveDestination& destination,
@@ -272,7 +282,8 @@ void PublicationImage::ask_new_senders(std::int64_t told_position, std::int64_t 
         connection.told_position = told_position;
         connection.time_of_question_ns = now_ns;
         const auto question = rtt_request(now_ns);
-        endpoint_.send(*connection.destination, *address, wire::encode(question).bytes());
+        endpoint_.send(*connection.destination, *address, wire::encode(question).bytes(),
+                       params_.admission);
     }
 }
 
@@ -314,7 +325,8 @@ int PublicationImage::send_to_connections(ConstBytes frame, std::int64_t now_ns,
     int sent = 0;
     for (const Connection& connection : connections_) {
         const SocketAddress* const address = address_of(connection, now_ns);
-        if (address == nullptr || !endpoint_.send(*connection.destination, *address, frame)) {
+        if (address == nullptr ||
+            !endpoint_.send(*connection.destination, *address, frame, params_.admission)) {
             continue;
         }
         ++sent;
@@ -454,7 +466,8 @@ void PublicationImage::on_rttm(const wire::RttmFrame& rttm, ReceiveDestination& 
     reply.header.flags = 0;
     reply.reception_delta_ns = 0;
     reply.receiver_id = endpoint_.receiver_id();
-    endpoint_.send(destination, answer_address(destination, source), wire::encode(reply).bytes());
+    endpoint_.send(destination, answer_address(destination, source), wire::encode(reply).bytes(),
+                   params_.admission);
 }
 
 // Rejection -------------------------------------------------------------------------------------

@@ -9,6 +9,7 @@
 #include "tern/driver/channel_sockets.hpp"
 #include "tern/driver/conductor_requests.hpp"
 #include "tern/driver/publication_image.hpp"
+#include "tern/driver/security/channel_security.hpp"
 #include "tern/logbuffer/position.hpp"
 
 namespace tern::driver {
@@ -190,7 +191,7 @@ std::int64_t ReceiveChannelEndpoint::poll(ReceiveDestination& destination, std::
     for (std::size_t i = 0; i < count; ++i) {
         const platform::Datagram& datagram = received_[i];
         bytes += static_cast<std::int64_t>(datagram.bytes.size());
-        on_datagram(destination, datagram.bytes, datagram.source, now_ns, requests);
+        on_datagram(destination, datagram.bytes, datagram.source, now_ns, requests, datagram.peer);
     }
     return bytes;
 }
@@ -210,8 +211,10 @@ void ReceiveChannelEndpoint::stamp_received(std::span<platform::Datagram> datagr
 
 void ReceiveChannelEndpoint::on_datagram(ReceiveDestination& destination, ConstBytes datagram,
                                          const SocketAddress& source, std::int64_t now_ns,
-                                         ConductorRequests& requests) {
+                                         ConductorRequests& requests, const PeerIdentity* peer) {
+    sender_ = peer;
     if (!wire::has_frame_header(datagram)) {
+        report_if_envelope(datagram, channel(), on_error_);
         counters_[SystemCounter::invalid_packets].fetch_add(1);
         return;
     }
@@ -241,7 +244,8 @@ void ReceiveChannelEndpoint::on_data(ReceiveDestination& destination, ConstBytes
     const wire::DataHeaderView header(datagram.data());
     const auto [state, image] = dispatcher_.find(header.stream_id(), header.session_id());
     if (state == SessionState::active) [[likely]] {
-        image->on_data(header, datagram, destination, source, now_ns);
+        if (image->takes_from(sender_, source))
+            image->on_data(header, datagram, destination, source, now_ns);
     } else if (state == SessionState::unknown) {
         on_unknown_data(destination, header, source, now_ns);
     }
@@ -277,7 +281,8 @@ void ReceiveChannelEndpoint::on_setup(ReceiveDestination& destination, ConstByte
     }
     const auto [state, image] = dispatcher_.find(setup->stream_id, setup->session_id);
     if (state == SessionState::active) {
-        image->track_connection(destination, source, now_ns);
+        if (image->takes_from(sender_, source))
+            image->track_connection(destination, source, now_ns);
         return;
     }
     if (state != SessionState::unknown && state != SessionState::pending_setup) return;
@@ -297,10 +302,13 @@ void ReceiveChannelEndpoint::on_setup(ReceiveDestination& destination, ConstByte
         return !pending.is_periodic && pending.stream_id == setup->stream_id &&
                pending.session_id == setup->session_id;
     });
-    if (!requests.create_image({.receiver_id = receiver_id(),
-                                .destination_id = destination.id,
-                                .source = source,
-                                .setup = *setup})) {
+    CreateImageRequest request{.receiver_id = receiver_id(),
+                               .destination_id = destination.id,
+                               .source = source,
+                               .setup = *setup,
+                               .is_peer_checked = sender_ != nullptr};
+    if (sender_ != nullptr) sender_->name.copy(request.peer_name.data(), kMaxPeerNameLength);
+    if (!requests.create_image(request)) {
         dispatcher_.clear(setup->stream_id, setup->session_id, SessionState::init_in_progress);
     }
 }
@@ -315,15 +323,15 @@ void ReceiveChannelEndpoint::on_rttm(ReceiveDestination& destination, ConstBytes
     if (rttm->receiver_id != receiver_id() && rttm->receiver_id != 0) return;
     destination.time_of_last_activity_ns = now_ns;
     const auto [state, image] = dispatcher_.find(rttm->stream_id, rttm->session_id);
-    if (state != SessionState::active) return;
+    if (state != SessionState::active || !image->takes_from(sender_, source)) return;
     image->on_rttm(*rttm, destination, source, now_ns);
 }
 
 // Sending ---------------------------------------------------------------------------------------
 
 bool ReceiveChannelEndpoint::send(ReceiveDestination& destination, const SocketAddress& to,
-                                  ConstBytes frame) {
-    const platform::Train train{frame, static_cast<std::uint32_t>(frame.size()), &to};
+                                  ConstBytes frame, const Admission& admission) {
+    const platform::Train train{frame, static_cast<std::uint32_t>(frame.size()), &to, &admission};
     const auto result = destination.socket->send({&train, 1});
     const bool sent = result.bytes == static_cast<std::int64_t>(frame.size());
     if (!sent) counters_[SystemCounter::short_sends].fetch_add(1);

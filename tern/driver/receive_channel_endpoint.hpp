@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "tern/base/error.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/driver/data_packet_dispatcher.hpp"
 #include "tern/driver/udp_channel.hpp"
 #include "tern/memory/system_counters.hpp"
@@ -121,10 +122,11 @@ class ReceiveChannelEndpoint {
     /// Validates and dispatches one datagram. Public for tests of garbage.
     void on_datagram(ReceiveDestination& destination, ConstBytes datagram,
                      const platform::SocketAddress& source, std::int64_t now_ns,
-                     ConductorRequests& requests);
+                     ConductorRequests& requests, const PeerIdentity* peer = nullptr);
 
     /// Sends one frame from the destination's socket; a short send is counted.
-    bool send(ReceiveDestination& destination, const platform::SocketAddress& to, ConstBytes frame);
+    bool send(ReceiveDestination& destination, const platform::SocketAddress& to, ConstBytes frame,
+              const Admission& admission = Admission::any());
     [[nodiscard]] std::optional<std::int64_t> group_tag() const noexcept { return group_tag_; }
 
   private:
@@ -171,6 +173,7 @@ class ReceiveChannelEndpoint {
     std::vector<ReceiveDestination*> active_;
     DataPacketDispatcher dispatcher_;
     std::vector<PendingSetup> pending_setups_;
+    const PeerIdentity* sender_ = nullptr;  // of the datagram that is being dispatched
     std::array<platform::Datagram, kReceiveBatch> received_;
 };
 

@@ -11,6 +11,7 @@
 #include "tern/driver/event_log.hpp"
 #include "tern/driver/event_text.hpp"
 #include "tern/driver/network_publication.hpp"
+#include "tern/driver/security/channel_security.hpp"
 
 namespace tern::driver {
 
@@ -83,7 +84,8 @@ void SendChannelEndpoint::unregister_publication(const NetworkPublication& publi
 NetworkPublication* SendChannelEndpoint::find(std::int32_t session_id,
                                               std::int32_t stream_id) const {
     const auto found = publications_.find(key_of(session_id, stream_id));
-    return found == publications_.end() ? nullptr : found->second;
+    if (found == publications_.end()) return nullptr;
+    return found->second->params().admission.admits(sender_) ? found->second : nullptr;
 }
 
 // Sending ---------------------------------------------------------------------------------------
@@ -133,16 +135,19 @@ std::int64_t SendChannelEndpoint::poll_control(std::int64_t now_ns, ConductorReq
     for (std::size_t i = 0; i < count; ++i) {
         const platform::Datagram& datagram = received_[i];
         bytes += static_cast<std::int64_t>(datagram.bytes.size());
-        on_control_datagram(datagram.bytes, datagram.source, now_ns, requests);
+        on_control_datagram(datagram.bytes, datagram.source, now_ns, requests, datagram.peer);
     }
     publish_unreachable_count();
     return bytes;
 }
 
 void SendChannelEndpoint::on_control_datagram(ConstBytes datagram, const SocketAddress& source,
-                                              std::int64_t now_ns, ConductorRequests& requests) {
+                                              std::int64_t now_ns, ConductorRequests& requests,
+                                              const PeerIdentity* peer) {
+    sender_ = peer;
     const auto header = wire::decode_frame_header(datagram);
     if (!header) {
+        report_if_envelope(datagram, channel_, on_error_);
         counters_[SystemCounter::invalid_packets].fetch_add(1);
         return;
     }

@@ -95,9 +95,11 @@ class SendChannelEndpoint {
 
     /// Validates and dispatches one datagram. Public for tests of garbage.
     void on_control_datagram(ConstBytes datagram, const platform::SocketAddress& source,
-                             std::int64_t now_ns, ConductorRequests& requests);
+                             std::int64_t now_ns, ConductorRequests& requests,
+                             const PeerIdentity* peer = nullptr);
 
   private:
+    /// Returns null if the publication does not admit the sender of the current datagram.
     [[nodiscard]] NetworkPublication* find(std::int32_t session_id, std::int32_t stream_id) const;
     void on_status_message(ConstBytes datagram, const platform::SocketAddress& source,
                            std::int64_t now_ns, ConductorRequests& requests);
@@ -126,6 +128,7 @@ class SendChannelEndpoint {
     std::unordered_map<std::uint64_t, NetworkPublication*> publications_;  // never iterated
     std::int64_t time_of_last_status_ns_ = 0;
     int last_send_error_ = 0;
+    const PeerIdentity* sender_ = nullptr;  // of the datagram that is being dispatched
     std::array<platform::Datagram, kControlBatch> received_;
 };
 

@@ -355,6 +355,9 @@ void visit_settings(DriverContext& context, SettingVisitor& visitor) {
     visit_losses(fields, context.incoming_loss);
     visit_event_log(fields, context.event_log);
     visit_names(fields, context);
+    fields.text("tern.driver.certs", context.security.directory);
+    fields.duration("tern.driver.rekey.interval", context.security.rekey_interval_ns,
+                    1'000 * kMillisecond);
 }
 
 }  // namespace tern::driver

@@ -16,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "tern/base/peer.hpp"
 #include "tern/driver/context.hpp"
 #include "tern/driver/udp_channel.hpp"
 #include "tern/driver/working_positions.hpp"
@@ -47,6 +48,7 @@ struct Subscription {
     SubscriptionParams params;
     std::optional<UdpChannel> udp_channel;  ///< spies and network subscriptions
     ReceiveEndpoint* endpoint = nullptr;    ///< network subscriptions
+    Admission admission;
 
     /// A response subscription whose session is not known yet.
     [[nodiscard]] bool awaits_session() const noexcept {

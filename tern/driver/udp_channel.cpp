@@ -91,10 +91,11 @@ std::optional<std::uint8_t> traffic_class_of(const wire::ChannelUri& uri) {
     return static_cast<std::uint8_t>(*value);
 }
 
-/// `ats`: upstream's transport security, a commercial addition that neither has (DSR-19).
-void refuse_transport_security(const wire::ChannelUri& uri, std::string_view text) {
+/// `ats=true` needs a driver with certificates (DSR-19).
+void check_transport_security(const wire::ChannelUri& uri, std::string_view text, bool can_seal) {
     const std::string_view wanted = uri.get_or("ats", "false");
     if (wanted.starts_with("true")) {
+        if (can_seal) return;
         fail(fmt::format("ATS is not enabled and thus ats=true not allowed: channel={}", text),
              wire::ErrorCode::generic_error);
     }
@@ -113,7 +114,7 @@ std::string unique_suffix(std::optional<std::int64_t> tag) {
 }  // namespace
 
 UdpChannel UdpChannel::parse(std::string_view uri_text, const HostResolver& resolve,
-                             platform::Network& network, bool is_destination) {
+                             platform::Network& network, bool is_destination, bool can_seal) {
     const wire::ChannelUri uri = wire::ChannelUri::parse(uri_text);
     if (!uri.is_udp()) {
         fail("UDP channels must use UDP URIs", wire::ErrorCode::invalid_channel);
@@ -133,7 +134,7 @@ UdpChannel UdpChannel::parse(std::string_view uri_text, const HostResolver& reso
     channel.rcv_backlog_ = size_of<std::int32_t>(uri, uri_key::kReceiverBacklog);
     channel.nak_delay_ = uri.get_duration_ns(uri_key::kNakDelay);
     channel.timestamps_ = TimestampOffsets::parse(uri);
-    refuse_transport_security(uri, channel.uri_);
+    check_transport_security(uri, channel.uri_, can_seal);
     channel.group_tag_ = uri.get_int64(uri_key::kGroupTag);
     channel.ttl_ = static_cast<std::uint8_t>(
         std::clamp(uri.get_int32(uri_key::kTtl).value_or(0), std::int32_t{0}, std::int32_t{255}));

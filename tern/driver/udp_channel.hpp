@@ -30,7 +30,8 @@ class UdpChannel {
     /// `is_destination`: a destination of a multi-destination publication or subscription; such
     /// channels are never made unique.
     [[nodiscard]] static UdpChannel parse(std::string_view uri, const HostResolver& resolve,
-                                          platform::Network& network, bool is_destination = false);
+                                          platform::Network& network, bool is_destination = false,
+                                          bool can_seal = false);
 
     [[nodiscard]] const std::string& uri() const noexcept { return uri_; }  ///< as given
     /// Equal for channels that share an endpoint; unique for those that must not (wildcard ports).

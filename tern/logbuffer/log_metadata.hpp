@@ -5,12 +5,14 @@
 // Fields that change after the log was announced are named shared_* and accessed through functions
 // that order them; all others are written once, by the driver, before the log is announced.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <type_traits>
 
 #include "tern/base/atomic.hpp"
 #include "tern/base/bytes.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/logbuffer/position.hpp"
 #include "tern/wire/data_header.hpp"
 
@@ -84,7 +86,16 @@ struct LogMetadata {
     LogType type;
     std::byte pad_3[2];
     std::byte unaligned_untethered_linger_timeout_ns[8];
-    std::byte unused[3588];
+    std::byte pad_4[4];
+
+    // Tern only (SEC-6). The role is written last, and at most once.
+    std::uint8_t shared_peer_role;
+    std::uint8_t peer_name_length;
+    std::uint8_t peer_archive_rights;
+    std::uint8_t peer_is_self;
+    std::int32_t peer_member_id;
+    char peer_name[kMaxPeerNameLength];
+    std::byte unused[3512];
 
     // Tails and active term count: publisher clients and driver.
     [[nodiscard]] std::int64_t raw_tail(std::int32_t partition) const noexcept {
@@ -137,6 +148,27 @@ struct LogMetadata {
     /// Before the end_of_stream_position is set.
     void set_publication_revoked() noexcept {
         store_release<std::uint8_t>(at(&shared_is_publication_revoked), 1);
+    }
+
+    [[nodiscard]] bool has_peer() const noexcept {
+        return load_acquire<std::uint8_t>(at(&shared_peer_role)) != 0;
+    }
+    /// The sender of an image.
+    [[nodiscard]] PeerIdentity peer() const {
+        const auto role = static_cast<PeerRole>(load_acquire<std::uint8_t>(at(&shared_peer_role)));
+        if (role == PeerRole::none) return {};
+        return {.name = {peer_name, std::min<std::size_t>(peer_name_length, sizeof peer_name)},
+                .role = std::min(role, PeerRole::client),
+                .member_id = peer_member_id,
+                .archive_rights = peer_archive_rights,
+                .is_self = peer_is_self != 0};
+    }
+    void set_peer(const PeerIdentity& peer) noexcept {
+        peer_name_length = static_cast<std::uint8_t>(peer.name.copy(peer_name, sizeof peer_name));
+        peer_archive_rights = peer.archive_rights;
+        peer_is_self = peer.is_self ? 1 : 0;
+        peer_member_id = peer.member_id;
+        store_release(at(&shared_peer_role), static_cast<std::uint8_t>(peer.role));
     }
 
     [[nodiscard]] std::int64_t untethered_linger_timeout_ns() const noexcept {
@@ -195,5 +227,6 @@ static_assert(offsetof(LogMetadata, tether) == 495);
 static_assert(offsetof(LogMetadata, shared_is_publication_revoked) == 496);
 static_assert(offsetof(LogMetadata, type) == 497);
 static_assert(offsetof(LogMetadata, unaligned_untethered_linger_timeout_ns) == 500);
+static_assert(offsetof(LogMetadata, shared_peer_role) == 512);
 
 }  // namespace tern::logbuffer

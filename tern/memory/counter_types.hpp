@@ -27,6 +27,14 @@ inline constexpr std::int32_t kMdcDestinations = 18;
 inline constexpr std::int32_t kSenderNaksReceived = 19;
 inline constexpr std::int32_t kReceiverNaksSent = 20;
 inline constexpr std::int32_t kResolverBootstrapNeighbor = 21;
+// Tern only. A driver with certificates has the first six, and kImagePeer for each image.
+inline constexpr std::int32_t kSecurityMode = 41;
+inline constexpr std::int32_t kCertificateExpiry = 42;
+inline constexpr std::int32_t kHandshakes = 43;
+inline constexpr std::int32_t kFailedHandshakes = 44;
+inline constexpr std::int32_t kRefusedDatagrams = 45;
+inline constexpr std::int32_t kClearDatagrams = 46;
+inline constexpr std::int32_t kImagePeer = 47;
 inline constexpr std::int32_t kSendPortUnreachable = 90;  ///< Tern only
 
 // Archive.

@@ -19,6 +19,11 @@
 #include "tern/base/bytes.hpp"
 #include "tern/platform/socket_address.hpp"
 
+namespace tern {
+class Admission;
+struct PeerIdentity;
+}  // namespace tern
+
 namespace tern::platform {
 
 /// A contiguous run of datagrams of `segment_length` bytes each (the last may be shorter), all to
@@ -27,6 +32,8 @@ struct Train {
     ConstBytes bytes;
     std::uint32_t segment_length = 0;
     const SocketAddress* destination = nullptr;  ///< never null
+    /// Who may receive it from a driver with certificates; null stands for the default.
+    const Admission* admission = nullptr;
 };
 
 /// One received datagram. `bytes` points into the socket's own buffers: writable, valid until the
@@ -35,6 +42,8 @@ struct Datagram {
     Bytes bytes;
     SocketAddress source;
     std::int64_t receive_timestamp_ns = 0;  ///< kernel's, ns since the epoch; 0 unless requested
+    /// The sender, valid as long as `bytes`; null unless a driver with certificates has checked it.
+    const PeerIdentity* peer = nullptr;
 };
 
 struct SendResult {

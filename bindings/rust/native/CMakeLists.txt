@@ -7,6 +7,7 @@ project(tern_for_rust LANGUAGES CXX)
 
 # Tern would silently leave out the parts that need these.
 find_package(ZLIB REQUIRED)
+find_package(OpenSSL 3 REQUIRED)
 find_package(PkgConfig REQUIRED)
 pkg_check_modules(ISAL REQUIRED libisal)
 find_package(Boost REQUIRED COMPONENTS context)

@@ -1,0 +1,137 @@
+#include "tern/driver/security/certificates.hpp"
+
+#include <fmt/format.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+
+#include <initializer_list>
+#include <utility>
+
+#include "tern/driver/security/openssl.hpp"
+
+namespace tern::driver {
+namespace {
+
+constexpr std::int64_t kMaxCertificateFileLength = 4 << 20;
+
+struct Issuer {
+    X509* certificate = nullptr;  // null for a certificate that signs itself
+    EVP_PKEY* key = nullptr;
+};
+using Extensions = std::initializer_list<std::pair<int, const char*>>;
+
+std::string pem_written_by(const auto& write) {
+    const openssl::Bio bio(BIO_new(BIO_s_mem()));
+    openssl::check(bio && write(bio.get()) == 1, "encode a PEM file");
+    std::string text(BIO_ctrl_pending(bio.get()), '\0');
+    BIO_read(bio.get(), text.data(), static_cast<int>(text.size()));
+    return text;
+}
+
+std::uint64_t random_serial_number(OSSL_LIB_CTX* library) {
+    std::uint64_t number = 0;
+    openssl::check(
+        RAND_bytes_ex(library, reinterpret_cast<unsigned char*>(&number), sizeof number, 0) == 1,
+        "generate a serial number");
+    return number | 1;
+}
+
+CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer issuer,
+                             Extensions extensions, OSSL_LIB_CTX* library) {
+    const openssl::Key key(EVP_PKEY_Q_keygen(library, nullptr, "EC", "P-256"));
+    const openssl::Certificate owned(X509_new_ex(library, nullptr));
+    openssl::check(key && owned, "generate a key");
+    X509* const certificate = owned.get();
+    if (issuer.certificate == nullptr) issuer = {certificate, key.get()};
+    openssl::check(
+        X509_set_version(certificate, X509_VERSION_3) == 1 &&
+            ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate),
+                                    random_serial_number(library)) == 1 &&
+            ASN1_TIME_set(X509_getm_notBefore(certificate), validity.from_s) != nullptr &&
+            ASN1_TIME_set(X509_getm_notAfter(certificate), validity.until_s) != nullptr &&
+            X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate), NID_commonName,
+                                       MBSTRING_UTF8,
+                                       reinterpret_cast<const unsigned char*>(name.data()),
+                                       static_cast<int>(name.size()), -1, 0) == 1 &&
+            X509_set_issuer_name(certificate, X509_get_subject_name(issuer.certificate)) == 1 &&
+            X509_set_pubkey(certificate, key.get()) == 1,
+        "fill in a certificate");
+    X509V3_CTX context{};
+    X509V3_set_ctx(&context, issuer.certificate, certificate, nullptr, nullptr, 0);
+    for (const auto& [id, value] : extensions) {
+        const openssl::Owned<X509_EXTENSION, X509_EXTENSION_free> extension(
+            X509V3_EXT_conf_nid(nullptr, &context, id, value));
+        openssl::check(extension && X509_add_ext(certificate, extension.get(), -1) == 1,
+                       "add an extension to a certificate");
+    }
+    openssl::check(X509_sign(certificate, issuer.key, EVP_sha256()) > 0, "sign a certificate");
+    return {pem_written_by([&](BIO* bio) { return PEM_write_bio_X509(bio, certificate); }),
+            pem_written_by([&](BIO* bio) {
+                return PEM_write_bio_PrivateKey_ex(bio, key.get(), nullptr, nullptr, 0, nullptr,
+                                                   nullptr, library, nullptr);
+            })};
+}
+
+std::string read_certificate_file(const std::string& directory, std::string_view name,
+                                  platform::Storage& storage) {
+    const std::string path = platform::join_path(directory, name);
+    if (!storage.exists(path)) {
+        throw ConfigurationError(fmt::format(
+            "{} is missing. A certificate directory holds ca.pem, cert.pem, key.pem and peers; "
+            "`tern certs issue` creates one",
+            path));
+    }
+    const auto file = storage.open(path, platform::Access::read_only);
+    const auto protection = file->protection();
+    if (!protection.is_regular || file->size() > kMaxCertificateFileLength) {
+        throw ConfigurationError(fmt::format("{} must be a regular file of at most {} bytes", path,
+                                             kMaxCertificateFileLength));
+    }
+    if (name == kKeyFileName && (protection.mode & 077) != 0) {
+        throw ConfigurationError(
+            fmt::format("other users have access to {} (mode {:04o}); run chmod 600 on it", path,
+                        protection.mode));
+    }
+    std::string text(static_cast<std::size_t>(file->size()), '\0');
+    text.resize(file->read_at(0, std::as_writable_bytes(std::span(text))));
+    return text;
+}
+
+}  // namespace
+
+CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library) {
+    // Distinct names let a refusal say "unknown authority" instead of "bad signature".
+    return certify_new_key(fmt::format("Tern CA {:016x}", random_serial_number(library)), validity,
+                           {},
+                           {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
+                            {NID_key_usage, "critical,keyCertSign"},
+                            {NID_subject_key_identifier, "hash"}},
+                           library);
+}
+
+CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
+                               Validity validity, ossl_lib_ctx_st* library) {
+    const auto certificates =
+        openssl::read_certificates(authority.certificate, "the CA's certificate", library);
+    const auto key = openssl::read_key(authority.key, "the CA's key", library);
+    for (const auto& certificate : certificates) {
+        if (EVP_PKEY_eq(X509_get0_pubkey(certificate.get()), key.get()) != 1) continue;
+        return certify_new_key(name, validity, {certificate.get(), key.get()},
+                               {{NID_basic_constraints, "critical,CA:FALSE"},
+                                {NID_key_usage, "critical,digitalSignature"},
+                                {NID_ext_key_usage, "serverAuth,clientAuth"},
+                                {NID_authority_key_identifier, "keyid"}},
+                               library);
+    }
+    throw ConfigurationError("the CA's key belongs to none of the certificates in ca.pem");
+}
+
+CertificateFiles read_certificate_files(const std::string& directory, platform::Storage& storage) {
+    return {.authority = read_certificate_file(directory, kAuthorityFileName, storage),
+            .certificate = read_certificate_file(directory, kCertificateFileName, storage),
+            .key = read_certificate_file(directory, kKeyFileName, storage),
+            .peers = read_certificate_file(directory, kPeersFileName, storage)};
+}
+
+}  // namespace tern::driver

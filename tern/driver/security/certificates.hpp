@@ -1,0 +1,39 @@
+#pragma once
+// Creates a certificate authority and its certificates, with P-256 keys, and reads a certificate
+// directory. Functions throw Error.
+
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+#include "tern/driver/security_options.hpp"
+#include "tern/platform/storage.hpp"
+
+namespace tern::driver {
+
+inline constexpr std::string_view kAuthorityFileName = "ca.pem";
+inline constexpr std::string_view kCertificateFileName = "cert.pem";
+inline constexpr std::string_view kKeyFileName = "key.pem";
+inline constexpr std::string_view kPeersFileName = "peers";
+
+/// Both are in PEM format.
+struct CertifiedKey {
+    std::string certificate;
+    std::string key;
+};
+
+/// In seconds since 1970.
+struct Validity {
+    std::int64_t from_s = 0;
+    std::int64_t until_s = 0;
+};
+
+[[nodiscard]] CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library = nullptr);
+[[nodiscard]] CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
+                                             Validity validity, ossl_lib_ctx_st* library = nullptr);
+
+/// Refuses a key that other users have access to.
+[[nodiscard]] CertificateFiles read_certificate_files(const std::string& directory,
+                                                      platform::Storage& storage);
+
+}  // namespace tern::driver

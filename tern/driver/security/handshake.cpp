@@ -1,0 +1,102 @@
+#include "tern/driver/security/handshake.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace tern::driver {
+namespace {
+
+constexpr std::int64_t kFirstCookieIntervalNs = kNanosPerMilli;
+constexpr std::int64_t kFirstFlightIntervalNs = 20 * kNanosPerMilli;
+constexpr std::int64_t kMaxHandshakeIntervalNs = 100 * kNanosPerMilli;
+/// A failed handshake repeats its alert for this long, and the next one starts after it.
+constexpr std::int64_t kFailedHandshakeNs = kNanosPerSecond;
+
+}  // namespace
+
+void send_envelope(platform::UdpSocket& socket, const platform::SocketAddress& to,
+                   const wire::Envelope& header, ConstBytes cookie, ConstBytes payload) {
+    std::array<std::byte, sizeof header + sizeof(Cookie) + Handshake::kMaxFragmentLength> buffer;
+    store(buffer.data(), header);
+    std::byte* end = std::ranges::copy(cookie, buffer.data() + sizeof header).out;
+    end = std::ranges::copy(payload, end).out;
+    const ConstBytes bytes(buffer.data(), end);
+    const platform::Train train{bytes, static_cast<std::uint32_t>(bytes.size()), &to};
+    socket.send({&train, 1});
+}
+
+Handshake::Handshake(platform::UdpSocket& socket, const platform::SocketAddress& address,
+                     std::uint32_t number, bool is_initiator, std::int64_t now_ns)
+    : socket_(socket),
+      address_(address),
+      number_(number),
+      is_initiator_(is_initiator),
+      end_ns_(now_ns + kTimeoutNs),
+      resend_ns_(is_initiator ? now_ns : INT64_MAX),
+      resend_interval_ns_(kFirstCookieIntervalNs) {
+    poll(now_ns);
+}
+
+bool Handshake::on_cookie(const Cookie& cookie) {
+    if (cookie_ == cookie || has_failed_) return true;
+    cookie_ = cookie;
+    return received_ == 0;
+}
+
+void Handshake::on_fragment(std::uint64_t offset, ConstBytes bytes) {
+    if (offset > received_ || offset + bytes.size() > kMaxStreamLength) return;
+    const std::uint64_t end = offset + bytes.size();
+    if (end > received_ && !has_failed_) {
+        input_.insert(input_.end(), bytes.end() - static_cast<std::ptrdiff_t>(end - received_),
+                      bytes.end());
+        received_ = end;
+    } else if (end >= received_ && !is_initiator_ && input_.empty()) {
+        send_flight();  // The initiator repeats itself, so the answer was lost.
+    }
+}
+
+void Handshake::poll(std::int64_t now_ns) {
+    if (now_ns < resend_ns_) return;
+    resend_ns_ = now_ns + resend_interval_ns_;
+    resend_interval_ns_ = std::min(2 * resend_interval_ns_, kMaxHandshakeIntervalNs);
+    if (cookie_) return send_flight();
+    send_envelope(socket_, address_, {.link = number_, .kind = wire::EnvelopeKind::cookie_request},
+                  Cookie{});
+}
+
+bool Handshake::needs_step() const noexcept {
+    if (has_failed_ || (is_initiator_ && !cookie_)) return false;
+    return !input_.empty() || (is_initiator_ && !tls_);
+}
+
+const TlsSession& Handshake::step(const std::shared_ptr<const SecurityPolicy>& policy,
+                                  std::int64_t epoch_s, std::int64_t now_ns) {
+    if (!tls_) {
+        policy_ = policy;
+        tls_.emplace(*policy_->tls, policy_->peers, is_initiator_, epoch_s);
+    }
+    auto output = tls_->advance(std::exchange(input_, {}));
+    has_failed_ = tls_->state() == TlsSession::State::failed;
+    if (has_failed_) end_ns_ = now_ns + kFailedHandshakeNs;
+    if (has_failed_ || !output.empty()) {
+        flight_offset_ += flight_.size();
+        flight_ = std::move(output);
+        send_flight();
+        resend_interval_ns_ = kFirstFlightIntervalNs;
+        if (is_initiator_) resend_ns_ = now_ns + resend_interval_ns_;
+    }
+    return *tls_;
+}
+
+void Handshake::send_flight() {
+    const auto kind =
+        is_initiator_ ? wire::EnvelopeKind::from_initiator : wire::EnvelopeKind::from_responder;
+    for (std::size_t at = 0; at < flight_.size(); at += kMaxFragmentLength) {
+        send_envelope(
+            socket_, address_, {.link = number_, .kind = kind, .counter = flight_offset_ + at},
+            cookie_.value_or(Cookie{}),
+            ConstBytes(flight_).subspan(at, std::min(kMaxFragmentLength, flight_.size() - at)));
+    }
+}
+
+}  // namespace tern::driver

@@ -1,0 +1,74 @@
+#pragma once
+// Carries the bytes of one TLS handshake in datagrams, and sends them again when they are lost
+// (SEC-3). Only step() is expensive, so its owner decides when to call it. Thread safety: none.
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/driver/security/security.hpp"
+#include "tern/driver/security/tls.hpp"
+#include "tern/platform/network.hpp"
+#include "tern/wire/envelope.hpp"
+
+namespace tern::driver {
+
+using Cookie = std::array<std::byte, wire::kEnvelopeCookieLength>;
+
+/// Sends a datagram that is not sealed. A failure counts as loss.
+void send_envelope(platform::UdpSocket& socket, const platform::SocketAddress& to,
+                   const wire::Envelope& header, ConstBytes cookie = {}, ConstBytes payload = {});
+
+class Handshake {
+  public:
+    static constexpr std::int64_t kTimeoutNs = 5 * kNanosPerSecond;
+    static constexpr std::size_t kMaxFragmentLength = 1'100;
+    static constexpr std::size_t kMaxStreamLength = std::size_t{32} * 1024;  ///< in each direction
+
+    /// An initiator asks for a cookie at once.
+    Handshake(platform::UdpSocket& socket, const platform::SocketAddress& address,
+              std::uint32_t number, bool is_initiator, std::int64_t now_ns);
+
+    /// Returns false if the responder has forgotten a handshake that it has already answered.
+    [[nodiscard]] bool on_cookie(const Cookie& cookie);
+    void on_fragment(std::uint64_t offset, ConstBytes bytes);
+    /// Sends again what is due.
+    void poll(std::int64_t now_ns);
+
+    [[nodiscard]] bool needs_step() const noexcept;
+    /// Throws Error if OpenSSL fails.
+    const TlsSession& step(const std::shared_ptr<const SecurityPolicy>& policy,
+                           std::int64_t epoch_s, std::int64_t now_ns);
+
+    [[nodiscard]] const platform::SocketAddress& address() const noexcept { return address_; }
+    [[nodiscard]] bool is_initiator() const noexcept { return is_initiator_; }
+    [[nodiscard]] bool is_over(std::int64_t now_ns) const noexcept { return now_ns >= end_ns_; }
+    [[nodiscard]] bool is_stalled() const noexcept { return cookie_ && !has_failed_; }
+    [[nodiscard]] std::int64_t due_ns() const noexcept { return std::min(resend_ns_, end_ns_); }
+
+  private:
+    void send_flight();
+
+    platform::UdpSocket& socket_;
+    const platform::SocketAddress address_;
+    const std::uint32_t number_;
+    const bool is_initiator_;
+    bool has_failed_ = false;
+    std::optional<Cookie> cookie_;
+    std::shared_ptr<const SecurityPolicy> policy_;  // which tls_ refers to
+    std::optional<TlsSession> tls_;
+
+    std::vector<std::byte> input_;  // not processed yet
+    std::uint64_t received_ = 0;
+    std::vector<std::byte> flight_;  // the latest bytes to send
+    std::uint64_t flight_offset_ = 0;
+
+    std::int64_t end_ns_;
+    std::int64_t resend_ns_;
+    std::int64_t resend_interval_ns_;
+};
+
+}  // namespace tern::driver

@@ -1,0 +1,108 @@
+#include "tern/driver/security/sealed_network.hpp"
+
+#include <algorithm>
+#include <utility>
+#include <vector>
+
+#include "tern/driver/security/sealed_socket.hpp"
+
+namespace tern::driver {
+namespace {
+
+class SealedPoller final : public platform::SocketPoller, SocketScheduler {
+  public:
+    SealedPoller(std::unique_ptr<platform::SocketPoller> real, Security& security)
+        : real_(std::move(real)), security_(security) {}
+    ~SealedPoller() override {
+        for (SealedSocket* const socket : sockets_) socket->set_scheduler(nullptr);
+    }
+
+    void add(platform::UdpSocket& socket, std::uint64_t token) override {
+        auto& sealed = static_cast<SealedSocket&>(socket);
+        real_->add(sealed.real(), token);
+        sockets_.push_back(&sealed);
+        sealed.set_scheduler(this);
+        sealed.service(security_.clock().nano_time(), false);
+        wake_by(sealed.due_ns());
+    }
+    void remove(platform::UdpSocket& socket) override {
+        auto& sealed = static_cast<SealedSocket&>(socket);
+        real_->remove(sealed.real());
+        forget(socket);
+        sealed.set_scheduler(nullptr);
+    }
+    std::size_t poll(std::span<std::uint64_t> tokens) noexcept override {
+        const std::int64_t now_ns = security_.clock().nano_time();
+        const std::uint64_t generation = security_.generation();
+        const bool has_new_policy = std::exchange(generation_, generation) != generation;
+        if (now_ns >= due_ns_ || has_new_policy) service(now_ns, has_new_policy);
+        return real_->poll(tokens);
+    }
+
+  private:
+    static constexpr int kMaxStepsPerPoll = 8;
+    static constexpr std::int64_t kStepBudgetNs = 2 * kNanosPerMilli;
+
+    void wake_by(std::int64_t due_ns) noexcept override { due_ns_ = std::min(due_ns_, due_ns); }
+    void forget(platform::UdpSocket& socket) noexcept override { std::erase(sockets_, &socket); }
+
+    /// The sockets take turns at handshake steps, until the budget is used up.
+    void service(std::int64_t now_ns, bool is_due_for_all) {
+        int steps = 0;
+        bool may_step = true;
+        for (int steps_before = -1; may_step && steps > steps_before; is_due_for_all = false) {
+            steps_before = steps;
+            due_ns_ = INT64_MAX;
+            const std::size_t first = next_;
+            for (std::size_t i = 0; i < sockets_.size(); ++i) {
+                const std::size_t index = (first + i) % sockets_.size();
+                SealedSocket& socket = *sockets_[index];
+                if ((is_due_for_all || now_ns >= socket.due_ns()) &&
+                    socket.service(now_ns, may_step)) {
+                    next_ = index + 1;
+                    may_step = ++steps < kMaxStepsPerPoll &&
+                               security_.clock().nano_time() - now_ns < kStepBudgetNs;
+                }
+                wake_by(socket.due_ns());
+            }
+        }
+    }
+
+    std::unique_ptr<platform::SocketPoller> real_;
+    Security& security_;
+    std::vector<SealedSocket*> sockets_;
+    std::size_t next_ = 0;
+    std::uint64_t generation_ = 0;
+    std::int64_t due_ns_ = INT64_MAX;
+};
+
+class SealedNetwork final : public platform::WrappedNetwork {
+  public:
+    SealedNetwork(platform::Network& real, Security& security)
+        : WrappedNetwork(real), below_(real), security_(security) {}
+
+    std::unique_ptr<platform::SocketPoller> make_poller() override {
+        return std::make_unique<SealedPoller>(below_.make_poller(), security_);
+    }
+
+  protected:
+    std::unique_ptr<platform::WrappedSocket> wrap(
+        std::unique_ptr<platform::UdpSocket> socket,
+        const platform::UdpSocketOptions& options) override {
+        return std::make_unique<SealedSocket>(std::move(socket), !options.multicast_group.empty(),
+                                              security_);
+    }
+
+  private:
+    platform::Network& below_;
+    Security& security_;
+};
+
+}  // namespace
+
+std::unique_ptr<platform::Network> make_sealed_network(platform::Network& real,
+                                                       Security& security) {
+    return std::make_unique<SealedNetwork>(real, security);
+}
+
+}  // namespace tern::driver

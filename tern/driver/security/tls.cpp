@@ -1,0 +1,227 @@
+#include "tern/driver/security/tls.hpp"
+
+#include <fmt/format.h>
+#include <openssl/err.h>
+#include <openssl/x509v3.h>
+
+#include <algorithm>
+
+#include "tern/base/error.hpp"
+#include "tern/driver/security/certificates.hpp"
+
+namespace tern::driver {
+namespace {
+
+constexpr std::string_view kExporterLabel = "EXPORTER-tern-envelope-v1";
+
+/// The two codes choose the alerts certificate_revoked and bad_certificate.
+int check_listed(const std::string& name, const PeersFile& peers) {
+    if (peers.find(name, {})) return X509_V_OK;
+    return peers.is_revoked(name) ? X509_V_ERR_CERT_REVOKED : X509_V_ERR_CERT_REJECTED;
+}
+
+/// Continues a sentence whose subject is a certificate.
+std::string verification_text(int error) {
+    switch (error) {
+        case X509_V_ERR_CERT_HAS_EXPIRED:
+            return "has expired, or its authority has; issue a new one";
+        case X509_V_ERR_CERT_NOT_YET_VALID:
+            return "is not valid yet; check the clocks";
+        case X509_V_ERR_CERT_REVOKED:
+            return "is revoked in the peers file";
+        case X509_V_ERR_CERT_REJECTED:
+            return "is not listed in the peers file";
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT:
+        case X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY:
+        case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
+        case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
+            return "comes from an unknown authority, which is not in ca.pem";
+        case X509_V_ERR_INVALID_PURPOSE:
+            return "must permit both serverAuth and clientAuth";
+        default:
+            return fmt::format("is invalid: {}", X509_verify_cert_error_string(error));
+    }
+}
+
+/// The cause behind an alert that the peer has sent, or X509_V_OK if it is not a certificate.
+int verification_error_of_alert(int reason) {
+    switch (reason - SSL_AD_REASON_OFFSET) {
+        case SSL_AD_CERTIFICATE_EXPIRED:
+            return X509_V_ERR_CERT_HAS_EXPIRED;
+        case SSL_AD_CERTIFICATE_REVOKED:
+            return X509_V_ERR_CERT_REVOKED;
+        case SSL_AD_UNKNOWN_CA:
+            return X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT;
+        case SSL_AD_UNSUPPORTED_CERTIFICATE:
+            return X509_V_ERR_INVALID_PURPOSE;
+        default:
+            return X509_V_OK;
+    }
+}
+
+}  // namespace
+
+TlsContext::TlsContext(const CertificateFiles& files, const std::string& directory,
+                       OSSL_LIB_CTX* library)
+    : library_(library), context_(SSL_CTX_new_ex(library, nullptr, TLS_method())) {
+    SSL_CTX* const context = context_.get();
+    // Larger groups would make a handshake several times slower.
+    auto groups = std::to_array("X25519:P-256");
+    openssl::check(
+        context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
+            SSL_CTX_set_ciphersuites(context, "TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256") ==
+                1 &&
+            SSL_CTX_set1_groups_list(context, groups.data()) == 1 &&
+            SSL_CTX_set_num_tickets(context, 0) == 1,
+        "set up TLS 1.3");
+    SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    SSL_CTX_clear_options(context, SSL_OP_ENABLE_MIDDLEBOX_COMPAT);
+    SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
+    SSL_CTX_set_security_level(context, std::max(2, SSL_CTX_get_security_level(context)));
+
+    const auto path = [&](std::string_view name) { return platform::join_path(directory, name); };
+    X509_STORE* const store = SSL_CTX_get_cert_store(context);
+    X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+    for (const auto& authority :
+         openssl::read_certificates(files.authority, path(kAuthorityFileName), library)) {
+        openssl::check(X509_STORE_add_cert(store, authority.get()) == 1, "trust an authority");
+    }
+    const auto chain =
+        openssl::read_certificates(files.certificate, path(kCertificateFileName), library);
+    const auto key = openssl::read_key(files.key, path(kKeyFileName), library);
+    bool is_usable = SSL_CTX_use_certificate(context, chain.front().get()) == 1 &&
+                     SSL_CTX_use_PrivateKey(context, key.get()) == 1 &&
+                     SSL_CTX_check_private_key(context) == 1;
+    for (const auto& intermediate : std::span(chain).subspan(1)) {
+        is_usable = is_usable && SSL_CTX_add1_chain_cert(context, intermediate.get()) == 1;
+    }
+    if (!is_usable) {
+        throw ConfigurationError(fmt::format("{} cannot be used with {}: {}",
+                                             path(kCertificateFileName), kKeyFileName,
+                                             openssl::take_error()));
+    }
+    name_ = openssl::name_of(*chain.front());
+    if (name_.empty()) {
+        throw ConfigurationError(fmt::format("{} needs exactly one common name (CN); {}",
+                                             path(kCertificateFileName), kPeerNameRule));
+    }
+    expiry_s_ = verify_own(X509_PURPOSE_SSL_SERVER, std::nullopt).expiry_s;
+}
+
+TlsContext::Verdict TlsContext::verify_own(int purpose, std::optional<std::int64_t> epoch_s) const {
+    const openssl::Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(
+        X509_STORE_CTX_new_ex(library_, nullptr));
+    STACK_OF(X509)* intermediates = nullptr;
+    SSL_CTX_get0_chain_certs(context_.get(), &intermediates);
+    X509* const own = SSL_CTX_get0_certificate(context_.get());
+    openssl::check(check &&
+                       X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()), own,
+                                           intermediates) == 1 &&
+                       X509_STORE_CTX_set_purpose(check.get(), purpose) == 1,
+                   "verify a certificate");
+    if (epoch_s) {
+        X509_STORE_CTX_set_time(check.get(), 0, *epoch_s);
+    } else {
+        X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+    }
+    Verdict verdict{.expiry_s = openssl::expiry_of(*own)};
+    if (X509_verify_cert(check.get()) != 1) verdict.error = X509_STORE_CTX_get_error(check.get());
+    const auto* const chain = X509_STORE_CTX_get0_chain(check.get());
+    for (int i = 0; i < sk_X509_num(chain); ++i) {
+        verdict.expiry_s = std::min(verdict.expiry_s, openssl::expiry_of(*sk_X509_value(chain, i)));
+    }
+    ERR_clear_error();
+    return verdict;
+}
+
+std::string TlsContext::problem(const PeersFile& peers, std::int64_t epoch_s) const {
+    for (const int error :
+         {verify_own(X509_PURPOSE_SSL_SERVER, epoch_s).error,
+          verify_own(X509_PURPOSE_SSL_CLIENT, epoch_s).error, check_listed(name_, peers)}) {
+        if (error != X509_V_OK)
+            return fmt::format("the certificate of {} {}", name_, verification_text(error));
+    }
+    return {};
+}
+
+TlsSession::TlsSession(const TlsContext& context, const PeersFile& peers, bool is_initiator,
+                       std::int64_t epoch_s)
+    : peers_(peers), ssl_(SSL_new(context.context_.get())) {
+    openssl::Bio input(BIO_new(BIO_s_mem()));
+    openssl::Bio output(BIO_new(BIO_s_mem()));
+    openssl::check(ssl_ && input && output && SSL_set_app_data(ssl_.get(), this) == 1,
+                   "start a handshake");
+    SSL_set_bio(ssl_.get(), input.release(), output.release());
+    SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, on_verify);
+    X509_VERIFY_PARAM_set_time(SSL_get0_param(ssl_.get()), epoch_s);
+    if (is_initiator) {
+        SSL_set_connect_state(ssl_.get());
+    } else {
+        SSL_set_accept_state(ssl_.get());
+    }
+}
+
+int TlsSession::on_verify(int is_valid, X509_STORE_CTX* store) noexcept {
+    const auto* const ssl =
+        static_cast<SSL*>(X509_STORE_CTX_get_ex_data(store, SSL_get_ex_data_X509_STORE_CTX_idx()));
+    auto& self = *static_cast<TlsSession*>(SSL_get_app_data(ssl));
+    if (is_valid == 1 && X509_STORE_CTX_get_error_depth(store) > 0) return 1;
+    const std::string name = openssl::name_of(*X509_STORE_CTX_get0_cert(store));
+    const int error =
+        is_valid == 1 ? check_listed(name, self.peers_) : X509_STORE_CTX_get_error(store);
+    if (is_valid == 1 && error == X509_V_OK) {
+        self.peer_name_ = name;
+        return 1;
+    }
+    X509_STORE_CTX_set_error(store, error);
+    self.failure_ = fmt::format("its certificate ({}) {}", name.empty() ? "no valid name" : name,
+                                verification_text(error));
+    return 0;
+}
+
+std::vector<std::byte> TlsSession::advance(ConstBytes input) {
+    SSL* const ssl = ssl_.get();
+    ERR_clear_error();
+    if (!input.empty()) BIO_write(SSL_get_rbio(ssl), input.data(), static_cast<int>(input.size()));
+    // A finished session reads only to find an alert; there is no application data.
+    char ignored = 0;
+    const int result =
+        state_ == State::running ? SSL_do_handshake(ssl) : SSL_read(ssl, &ignored, 1);
+    if (state_ == State::running && result == 1) {
+        state_ = State::finished;
+    } else if (SSL_get_error(ssl, result) != SSL_ERROR_WANT_READ) {
+        fail();
+    }
+    BIO* const written = SSL_get_wbio(ssl);
+    std::vector<std::byte> output(BIO_ctrl_pending(written));
+    if (!output.empty()) BIO_read(written, output.data(), static_cast<int>(output.size()));
+    return output;
+}
+
+void TlsSession::fail() {
+    state_ = State::failed;
+    const int reason = ERR_GET_REASON(ERR_peek_error());
+    const std::string text = openssl::take_error();
+    if (!failure_.empty()) return;
+    if (const int error = verification_error_of_alert(reason); error != X509_V_OK) {
+        failure_ = "it says that this driver's certificate " + verification_text(error);
+    } else if (reason == SSL_AD_REASON_OFFSET + SSL_AD_BAD_CERTIFICATE) {
+        failure_ =
+            "it says that this driver's certificate is not listed in its peers file, or is not "
+            "valid yet";
+    } else {
+        failure_ = "TLS reports: " + text;
+    }
+}
+
+TlsSession::Keys TlsSession::export_keys(std::uint32_t link_number) const {
+    Keys keys{};
+    openssl::check(SSL_export_keying_material(ssl_.get(), keys.data(), keys.size(),
+                                              kExporterLabel.data(), kExporterLabel.size(),
+                                              reinterpret_cast<const unsigned char*>(&link_number),
+                                              sizeof link_number, 1) == 1,
+                   "export a link's keys");
+    return keys;
+}
+
+}  // namespace tern::driver

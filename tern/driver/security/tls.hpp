@@ -1,0 +1,77 @@
+#pragma once
+// OpenSSL's TLS 1.3 handshake over memory buffers (SEC-3).
+// Thread safety: a TlsContext may be used from any thread, and a TlsSession from one.
+
+#include <array>
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tern/base/bytes.hpp"
+#include "tern/driver/security/openssl.hpp"
+#include "tern/driver/security/peers_file.hpp"
+#include "tern/driver/security_options.hpp"
+
+namespace tern::driver {
+
+/// A driver's own certificate and key, and the authorities that it trusts.
+class TlsContext {
+  public:
+    /// Throws ConfigurationError that names the file in `directory`.
+    TlsContext(const CertificateFiles& files, const std::string& directory, OSSL_LIB_CTX* library);
+
+    [[nodiscard]] const std::string& name() const noexcept { return name_; }
+    /// When the first certificate of the own chain expires, in seconds since 1970.
+    [[nodiscard]] std::int64_t expiry_s() const noexcept { return expiry_s_; }
+    /// Why a peer with the same files would refuse this certificate; empty if it would not.
+    [[nodiscard]] std::string problem(const PeersFile& peers, std::int64_t epoch_s) const;
+
+  private:
+    friend class TlsSession;
+    struct Verdict {
+        int error = X509_V_OK;
+        std::int64_t expiry_s = INT64_MAX;
+    };
+    [[nodiscard]] Verdict verify_own(int purpose, std::optional<std::int64_t> epoch_s) const;
+
+    OSSL_LIB_CTX* library_;
+    openssl::Owned<SSL_CTX, SSL_CTX_free> context_;
+    std::string name_;
+    std::int64_t expiry_s_ = 0;
+};
+
+class TlsSession {
+  public:
+    enum class State : std::uint8_t { running, finished, failed };
+    /// The initiator's key, and then the responder's.
+    using Keys = std::array<unsigned char, 64>;
+
+    /// `peers` outlives the session.
+    TlsSession(const TlsContext& context, const PeersFile& peers, bool is_initiator,
+               std::int64_t epoch_s);
+    TlsSession(const TlsSession&) = delete;
+    TlsSession& operator=(const TlsSession&) = delete;
+
+    /// Processes the peer's bytes, and returns those to send. A finished session can still fail,
+    /// because the initiator finishes before the responder has seen its certificate.
+    [[nodiscard]] std::vector<std::byte> advance(ConstBytes input);
+
+    [[nodiscard]] State state() const noexcept { return state_; }
+    /// A clause that gives the cause, once the session has failed.
+    [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
+    [[nodiscard]] const std::string& peer_name() const noexcept { return peer_name_; }
+    [[nodiscard]] Keys export_keys(std::uint32_t link_number) const;
+
+  private:
+    static int on_verify(int is_valid, X509_STORE_CTX* store) noexcept;
+    void fail();
+
+    const PeersFile& peers_;
+    openssl::Owned<SSL, SSL_free> ssl_;
+    State state_ = State::running;
+    std::string peer_name_;
+    std::string failure_;
+};
+
+}  // namespace tern::driver
