@@ -6,6 +6,7 @@
 #include "tern/archive/registration.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/math.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/memory/many_to_one_ring_buffer.hpp"
 
 namespace tern::archive {
@@ -201,7 +202,8 @@ int ArchiveConductor::add_counters() {
 
 void ArchiveConductor::begin_streams() {
     if (d_.context.control_channel_enabled) {
-        network_.channel = control_subscription_channel(d_.context);
+        network_.channel = client::with_default_peers(control_subscription_channel(d_.context),
+                                                      "any", aeron_->counters_reader());
         network_.stream_id = d_.context.control_stream_id;
         begin_stream(network_);
     }

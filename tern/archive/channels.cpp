@@ -36,6 +36,7 @@ RecordingChannels recording_channels(std::string_view channel, std::int32_t stre
     RecordingChannels result;
     result.stripped = stripped.to_string();
     result.key = wire::recording_subscription_key(stream_id, given);
+    if (const auto peers = given.get(key::kPeers)) stripped.put(key::kPeers, *peers);
     stripped.set_spy(is_local && given.is_udp());
     result.subscription = stripped.to_string();
     return result;
@@ -51,7 +52,7 @@ std::string replay_publication_channel(const ArchiveContext& context,
     channel.put_int(
         key::kLinger,
         replay_channel.get_duration_ns(key::kLinger).value_or(context.replay_linger_timeout_ns));
-    for (const auto name : {key::kEndOfStream, key::kSparse}) {
+    for (const auto name : {key::kEndOfStream, key::kSparse, key::kPeers}) {
         if (const auto value = replay_channel.get(name)) channel.put(name, *value);
     }
     if (response_image) channel.put_int(key::kResponseCorrelationId, *response_image);

@@ -5,6 +5,9 @@
 #include "tern/archive/channels.hpp"
 #include "tern/archive/error_codes.hpp"
 #include "tern/archive/protocol.hpp"
+#include "tern/archive/users.hpp"
+#include "tern/base/planted_fault.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/wire/archive_messages.hpp"
 
 namespace tern::archive {
@@ -40,6 +43,11 @@ void answer_failure(ControlSession& session, std::int64_t correlation_id, Step&&
         session.send_error(correlation_id, error_code::of(error), error_code::text_of(error));
         throw;
     }
+}
+
+bool is_permitted_to(const PeerIdentity& peer, std::int32_t action_id) {
+    return !peer.is_checked() || peer.is_self || rights_permit(peer.archive_rights, action_id) ||
+           planted(Fault::archive_peer_unchecked);
 }
 
 bool is_local(msg::SourceLocation location) { return location == msg::SourceLocation::local; }
@@ -97,10 +105,13 @@ ControlSession* ControlRequests::admit(const Message& message, const Incoming& i
         return nullptr;
     }
     if (!is_own(*session, Message::kId.id, incoming)) return nullptr;
-    if (!authorisation_.is_authorised(Message::kId.id, session->principal())) {
-        services_.warn(fmt::format("unauthorised archive action={} controlSessionId={} source={}",
+    const PeerIdentity peer = incoming.image.peer();
+    if (!is_permitted_to(peer, Message::kId.id) ||
+        !authorisation_.is_authorised(Message::kId.id, session->principal())) {
+        services_.warn(fmt::format("unauthorised archive action={} controlSessionId={} source={}{}",
                                    Message::kId.id, session->session_id(),
-                                   session->spec().request_image->source_identity()));
+                                   session->spec().request_image->source_identity(),
+                                   peer.is_named() ? " peer=" + peer.name : ""));
         session->send_error(message.correlation_id, error_code::kUnauthorisedAction,
                             "unauthorised action");
         return nullptr;
@@ -176,8 +187,10 @@ void ControlRequests::connect(const Connect& request, const Incoming& incoming) 
     spec.session_id = sessions_.next_id();
     spec.correlation_id = request.correlation_id;
     spec.response_channel = std::string(request.response_channel);
-    spec.publication_channel = response_publication_channel(
-        services_.context, request.response_channel, image->correlation_id());
+    spec.publication_channel = client::bound_to_sender(
+        response_publication_channel(services_.context, request.response_channel,
+                                     image->correlation_id()),
+        image.get(), services_.aeron.counters_reader());
     spec.response_stream_id = request.response_stream_id;
     spec.client_info = std::string(request.client_info);
     spec.version_error = check_client_version(request.version);

@@ -8,6 +8,7 @@
 #include "tern/archive/error_codes.hpp"
 #include "tern/archive/registration.hpp"
 #include "tern/base/math.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/wire/data_header.hpp"
 
 namespace tern::archive {
@@ -75,9 +76,10 @@ void Replays::start(ControlSession& session, const Request& request) {
     spec.recording = *recording;
     if (!check_range(session, request, *recording, limit, spec)) return;
     try {
-        replay.publication_channel =
+        replay.publication_channel = client::bound_to_sender(
             replay_publication_channel(services_.context, wire::ChannelUri::parse(request.channel),
-                                       *recording, spec.start_position, request.response_image);
+                                       *recording, spec.start_position, request.response_image),
+            session.spec().request_image.get(), services_.aeron.counters_reader());
         replay.publication_id = services_.aeron.async_add_exclusive_publication(
             replay.publication_channel, request.stream_id);
     } catch (const std::exception& error) {

@@ -42,11 +42,11 @@ std::uint8_t parse_right(std::string_view name) {
 }
 
 /// 0 when it is no list of rights.
-std::uint8_t parse_rights(std::string_view names) {
+std::uint8_t parse_rights(std::string_view names, const Users::Vocabulary& vocabulary) {
     std::uint8_t rights = 0;
     while (true) {
         const auto comma = names.find(',');
-        const auto right = parse_right(names.substr(0, comma));
+        const auto right = vocabulary.bits_of(names.substr(0, comma));
         if (right == 0) return 0;
         rights |= right;
         if (comma == std::string_view::npos) return rights;
@@ -168,7 +168,11 @@ class UsersAuthorisation final : public AuthorisationService {
 
 }  // namespace
 
-Users Users::parse(std::string_view text, const std::string& source) {
+const Users::Vocabulary Users::kArchiveRights{
+    "tern.archive.auth.file", parse_right,
+    "a comma-separated list of permissions: all, read, record, replicate, manage"};
+
+Users Users::parse(std::string_view text, const std::string& source, const Vocabulary& vocabulary) {
     Users result;
     std::size_t number = 0;
     while (!text.empty()) {
@@ -188,11 +192,10 @@ Users Users::parse(std::string_view text, const std::string& source) {
             fail(source, number,
                  fmt::format("a name or secret has more than {} bytes", kMaxFieldLength));
         }
-        User user{std::string(name), fmt::format("{}:{}", name, secret), parse_rights(rights)};
+        User user{std::string(name), fmt::format("{}:{}", name, secret),
+                  parse_rights(rights, vocabulary)};
         if (user.rights == 0) {
-            fail(source, number,
-                 "the third field must be a comma-separated list of permissions: all, read, "
-                 "record, replicate, manage");
+            fail(source, number, fmt::format("the third field must be {}", vocabulary.expected));
         }
         if (std::ranges::find(result.users_, user.name, &User::name) != result.users_.end()) {
             fail(source, number, "duplicate user name");
@@ -208,9 +211,10 @@ Users Users::parse(std::string_view text, const std::string& source) {
     return result;
 }
 
-Users Users::load(const std::string& path, platform::Storage& storage) {
-    const auto refuse = [&path](const std::string& why) {
-        throw ConfigurationError(fmt::format("tern.archive.auth.file={}: {}", path, why));
+Users Users::load(const std::string& path, platform::Storage& storage,
+                  const Vocabulary& vocabulary) {
+    const auto refuse = [&](const std::string& why) {
+        throw ConfigurationError(fmt::format("{}={}: {}", vocabulary.setting, path, why));
     };
     std::string text;
     try {
@@ -232,7 +236,7 @@ Users Users::load(const std::string& path, platform::Storage& storage) {
     } catch (const platform::StorageError& error) {
         refuse(error.what());
     }
-    return parse(text, path);
+    return parse(text, path, vocabulary);
 }
 
 const std::string* Users::authenticate(ConstBytes credentials) const {
@@ -244,9 +248,18 @@ const std::string* Users::authenticate(ConstBytes credentials) const {
 }
 
 bool Users::is_authorised(std::int32_t action_id, ConstBytes name) const {
+    const auto rights = rights_of(as_text(name));
+    return rights != 0 && rights_permit(rights, action_id);
+}
+
+std::uint8_t Users::rights_of(std::string_view name) const {
+    const auto user = std::ranges::find(users_, name, &User::name);
+    return user == users_.end() ? 0 : user->rights;
+}
+
+bool rights_permit(std::uint8_t rights, std::int32_t action_id) {
     const auto needed = needed_rights(action_id);
-    const auto user = std::ranges::find(users_, as_text(name), &User::name);
-    return needed && user != users_.end() && (user->rights & *needed) == *needed;
+    return needed && (rights & *needed) == *needed;
 }
 
 std::unique_ptr<Authenticator> make_authenticator(std::shared_ptr<const Users> users) {

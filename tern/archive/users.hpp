@@ -43,16 +43,28 @@ class Users {
     static constexpr std::size_t kMaxFieldLength = 256;  ///< of a name or a secret, bytes
     static constexpr std::int64_t kMaxFileLength = 1 << 20;
 
+    /// What the third field of a line holds.
+    struct Vocabulary {
+        std::string_view setting;                        ///< that names the file
+        std::uint8_t (*bits_of)(std::string_view word);  ///< 0 for an unknown word
+        std::string_view expected;                       ///< for the error message
+    };
+    static const Vocabulary kArchiveRights;
+
     /// Throws ConfigurationError with `source` and the number of the line that cannot be used.
-    [[nodiscard]] static Users parse(std::string_view text, const std::string& source);
+    [[nodiscard]] static Users parse(std::string_view text, const std::string& source,
+                                     const Vocabulary& vocabulary = kArchiveRights);
     /// Refuses as well what is not a regular file, not this process's user's own, or open to others
     /// in any way (mode & 077).
-    [[nodiscard]] static Users load(const std::string& path, platform::Storage& storage);
+    [[nodiscard]] static Users load(const std::string& path, platform::Storage& storage,
+                                    const Vocabulary& vocabulary = kArchiveRights);
 
     /// The name of the user whose "name:secret" this is; nullptr for anything else.
     [[nodiscard]] const std::string* authenticate(ConstBytes credentials) const;
     /// `action_id`: template id of a request. False for users and requests that are not known.
     [[nodiscard]] bool is_authorised(std::int32_t action_id, ConstBytes name) const;
+    /// The bits of the third field; 0 for a user that is not known.
+    [[nodiscard]] std::uint8_t rights_of(std::string_view name) const;
 
   private:
     struct User {
@@ -62,6 +74,9 @@ class Users {
     };
     std::vector<User> users_;
 };
+
+/// Whether these rights suffice for the request with this template id.
+[[nodiscard]] bool rights_permit(std::uint8_t rights, std::int32_t action_id);
 
 [[nodiscard]] std::unique_ptr<Authenticator> make_authenticator(std::shared_ptr<const Users> users);
 [[nodiscard]] std::unique_ptr<AuthorisationService> make_authorisation_service(

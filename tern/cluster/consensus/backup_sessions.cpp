@@ -7,6 +7,7 @@
 
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/consensus/member_figures.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -30,10 +31,12 @@ RequestName request_name(std::uint16_t template_id) {
     if (template_id == msg::BackupQuery::kId) return {"BACKUP", "BackupQuery"};
     if (template_id == msg::HeartbeatRequest::kId) return {"HEARTBEAT", "Heartbeat"};
     if (template_id == MemberStatusRequest::kId) return {"STATUS", "MemberStatusRequest"};
+    if (template_id == OperatorRequest::kId) return {"OPERATOR", "OperatorRequest"};
     return {"STANDBY_SNAPSHOT", "StandbySnapshot"};
 }
 
-/// These two requests carry no version.
+/// These requests carry no version.
+std::int32_t version_of(const OperatorRequest& /*request*/) { return kClientProtocolVersion; }
 std::int32_t version_of(const msg::HeartbeatRequest&) { return kClientProtocolVersion; }
 std::int32_t version_of(const MemberStatusRequest&) { return kClientProtocolVersion; }
 std::int32_t version_of(const auto& message) { return message.version; }
@@ -56,6 +59,7 @@ struct BackupSessions::Request {
     ClusterSession session = {};
     std::int64_t log_position = INT64_MAX;     // a query's
     std::vector<RecordingLogEntry> rows = {};  // a standby's snapshot
+    std::vector<std::byte> message = {};       // an operator's request
 };
 
 /// What an authenticator may do to a request while it is asked about it.
@@ -77,8 +81,7 @@ class BackupSessions::Proxy final : public archive::SessionProxy {
         return true;
     }
     bool authenticate(ConstBytes encoded_principal) override {
-        request_.session.encoded_principal.assign(encoded_principal.begin(),
-                                                  encoded_principal.end());
+        request_.session.set_principal(encoded_principal);
         request_.session.state = State::authenticated;
         return true;
     }
@@ -94,7 +97,8 @@ class BackupSessions::Proxy final : public archive::SessionProxy {
     std::int64_t now_ns_;
 };
 
-BackupSessions::BackupSessions(ModuleCore& core) : core_(core), notices_(core) {}
+BackupSessions::BackupSessions(ModuleCore& core, std::optional<Leader>& leader)
+    : core_(core), leader_(leader), notices_(core) {}
 
 BackupSessions::~BackupSessions() = default;
 
@@ -112,6 +116,8 @@ bool BackupSessions::on_message(ConstBytes message, const client::Header& header
             return take<msg::StandbySnapshot>(message, header);
         case MemberStatusRequest::kId:
             return take<MemberStatusRequest>(message, header);
+        case OperatorRequest::kId:
+            return !leader_ || take<OperatorRequest>(message, header);
         case msg::ChallengeResponse::kId:
             on_challenge_response(message, header);
             return true;
@@ -142,6 +148,8 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     }
     auto request = std::make_unique<Request>();
     request->template_id = Message::kId.id;
+    if (Message::kId == OperatorRequest::kId)
+        request->message.assign(message.begin(), message.end());
     if constexpr (requires { decoded->log_position; }) {
         if (decoded->log_position != wire::kNullInt64)
             request->log_position = decoded->log_position;
@@ -168,9 +176,11 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     session.id = free_session_id();
     session.correlation_id = decoded->correlation_id;
     session.response_stream_id = decoded->response_stream_id;
-    session.response_channel = decoded->response_channel;
-    session.time_of_last_activity_ns = now.monotonic_ns;
     const auto* image = header.context();
+    session.response_channel =
+        client::bound_to_sender(decoded->response_channel, image, core_.aeron->counters_reader());
+    session.time_of_last_activity_ns = now.monotonic_ns;
+    const auto caller = core_.callers.identify(image, decoded->encoded_credentials);
     if (image != nullptr) session.ingress_image_correlation_id = image->correlation_id();
     connect(*request);
     const auto version = version_of(*decoded);
@@ -178,7 +188,10 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
         reject(*request, msg::EventCode::error,
                fmt::format("invalid client version {}, cluster={}", version_text(version),
                            version_text(kClientProtocolVersion)));
+    } else if (!caller) {
+        reject(*request, msg::EventCode::authentication_rejected, std::string(kUnknownUserText));
     } else {
+        session.caller = *caller;
         core_.sessions.authenticator().on_connect_request(session.id, decoded->encoded_credentials,
                                                           now.epoch_ms);
     }
@@ -319,18 +332,20 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
         reject(request, msg::EventCode::error, "Not configured to accept StandbySnapshot");
         return false;
     }
-    const bool is_status = request.template_id == MemberStatusRequest::kId;
-    const auto action = is_status ? msg::BackupQuery::kId.id : request.template_id;
-    if (!core_.ctx.authorisation_service(action, {}, session.encoded_principal)) {
-        reject(request, msg::EventCode::authentication_rejected,
-               fmt::format("Not authorised for {}", request_name(request.template_id).refusal));
+    if (!is_authorised(request)) {
+        auto detail =
+            fmt::format("Not authorised for {}", request_name(request.template_id).refusal);
+        if (session.caller.is_checked() || request.template_id == OperatorRequest::kId)
+            detail += fmt::format(": {} is not an operator", session.caller.describe());
+        reject(request, msg::EventCode::authentication_rejected, std::move(detail));
         return false;
     }
+    if (request.template_id == OperatorRequest::kId) return answer_operator(request);
     if (is_notice) {
         notices_.add(std::move(request.rows), now.monotonic_ns);
         return true;
     }
-    if (is_status) {
+    if (request.template_id == MemberStatusRequest::kId) {
         return egress_.status_response(*session.connected_response(),
                                        {session.correlation_id, figures_of(core_), label_commit(),
                                         encode_cluster_members(core_.members)});
@@ -338,6 +353,27 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
     if (request.template_id == msg::BackupQuery::kId) return answer_query(request);
     return egress_.heartbeat_response(*session.connected_response(),
                                       {.correlation_id = session.correlation_id});
+}
+
+bool BackupSessions::is_authorised(const Request& request) const {
+    const auto role = request.session.caller.role;
+    if (request.template_id == OperatorRequest::kId) return may_operate(role);
+    const bool is_status = request.template_id == MemberStatusRequest::kId;
+    return role != PeerRole::client &&
+           core_.ctx.authorisation_service(
+               is_status ? msg::BackupQuery::kId.id : request.template_id, {},
+               request.session.encoded_principal);
+}
+
+/// The tool repeats its request, so a reply that cannot be sent now is dropped.
+bool BackupSessions::answer_operator(Request& request) {
+    if (!leader_ || core_.is_election_due()) return true;
+    const auto& session = request.session;
+    const auto answer = leader_->operator_requests().on_request(
+        *wire::decode<OperatorRequest>(request.message), session.caller);
+    egress_.change_reply(*session.connected_response(),
+                         {session.correlation_id, std::to_underlying(answer.state), answer.text});
+    return true;
 }
 
 bool BackupSessions::answer_query(Request& request) {

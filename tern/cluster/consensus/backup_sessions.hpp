@@ -8,7 +8,8 @@
 //   StandbySnapshot   a standby has a snapshot for this member (standby_notices.hpp)
 //
 // `tern status` asks in the same way, also on the ingress stream. It needs the permission for a
-// BackupQuery, and is answered in every state.
+// BackupQuery, and is answered in every state. `tern admin` asks on both streams too, and only the
+// leader answers it.
 //
 // What cannot be answered now is tried again on the next tick, until the session's time-out: a log
 // without a leadership term yet, for example. Requests that come during an election are dropped, as
@@ -18,11 +19,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "tern/client/header.hpp"
+#include "tern/cluster/consensus/leader.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/standby_notices.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
@@ -33,7 +36,7 @@ class BackupSessions {
   public:
     static constexpr std::size_t kMaxSessions = 32;
 
-    explicit BackupSessions(ModuleCore& core);
+    BackupSessions(ModuleCore& core, std::optional<Leader>& leader);
     ~BackupSessions();
     BackupSessions(const BackupSessions&) = delete;
     BackupSessions& operator=(const BackupSessions&) = delete;
@@ -61,9 +64,12 @@ class BackupSessions {
     bool tell_rejection(Request& request);
     bool answer(Request& request, const ClusterNow& now);
     bool answer_query(Request& request);
+    bool answer_operator(Request& request);
+    [[nodiscard]] bool is_authorised(const Request& request) const;
     [[nodiscard]] std::int64_t free_session_id() const;
 
     ModuleCore& core_;
+    std::optional<Leader>& leader_;
     EgressPublisher egress_;
     StandbyNotices notices_;
     std::vector<RequestPtr> requests_;

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/base/peer.hpp"
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/cluster_types.hpp"
 
@@ -37,6 +38,7 @@ struct ClusterSession {
     std::int32_t response_stream_id = 0;
     std::string response_channel;
     std::vector<std::byte> encoded_principal;
+    PeerIdentity caller;  ///< Known only to the member that took the connect request.
 
     std::int64_t opened_log_position = INT64_MAX;
     std::optional<CloseReason> close_reason;  ///< while closing
@@ -58,6 +60,11 @@ struct ClusterSession {
     [[nodiscard]] client::Publication* connected_response() const noexcept {
         auto* publication = response.get();
         return publication != nullptr && publication->is_connected() ? publication : nullptr;
+    }
+    /// An authenticator that gives no principal leaves the caller's name in its place.
+    void set_principal(ConstBytes given) {
+        const ConstBytes principal = given.empty() ? as_bytes(caller.name) : given;
+        encoded_principal.assign(principal.begin(), principal.end());
     }
     void disconnect() noexcept {
         response.close();

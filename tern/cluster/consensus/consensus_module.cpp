@@ -18,6 +18,7 @@
 #include "tern/cluster/consensus/member_messages.hpp"
 #include "tern/cluster/consensus/member_startup.hpp"
 #include "tern/cluster/consensus/membership/configuration_exchange.hpp"
+#include "tern/cluster/consensus/message_sender.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/node_requests.hpp"
 #include "tern/cluster/consensus/peers/status_exchange.hpp"
@@ -94,7 +95,7 @@ class ConsensusModule::Impl {
     DataIntegrity integrity_{core_, termination_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
     Retention retention_{core_, integrity_.scrubber()};
-    BackupSessions backups_{core_};
+    BackupSessions backups_{core_, leader_};
     NodeRequests requests_{core_};
     ConsensusInvariants invariants_;
     ModuleConnection connection_{core_, handlers()};
@@ -113,6 +114,12 @@ class ConsensusModule::Impl {
 ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
     const auto on_member_message = [this](ConstBytes message, const client::Header& header) {
         if (backups_.on_message(message, header) || core_.is_single_member()) return;
+        if (const PeerIdentity peer = header.context()->peer(); !is_own_message(message, peer)) {
+            return core_.errors.event(fmt::format(
+                "ignoring {}, which speaks as a member that its certificate does not stand for; "
+                "check its role in the peers file",
+                peer.describe()));
+        }
         if (exchange_.on_message(message) || configurations_.on_message(message)) return;
         member_messages_.on_message(message);
     };

@@ -91,6 +91,7 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
 
 /// Who must be known to be let in must not be served by a node that does not ask.
 void read_security(ConsensusModuleContext& ctx, const Properties& p) {
+    ctx.auth_file = p.get("tern.cluster.auth.file", "");
     const auto authenticator = p.get("aeron.cluster.authenticator.supplier", "");
     require(authenticator.empty() || authenticator == ctx.authenticator_name,
             fmt::format("aeron.cluster.authenticator.supplier={}: only the default is built in; "

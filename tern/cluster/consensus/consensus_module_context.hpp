@@ -171,6 +171,8 @@ struct ConsensusModuleContext {
     bool is_snapshot_on_follower = false;
     /// The member keeps this many snapshots, and the log from the oldest of them. 0 keeps all.
     std::int32_t retained_snapshots = 0;
+    /// The users file, for clients without a certificate (docs/security.md). Empty admits them all.
+    std::string auth_file{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -20,6 +20,10 @@ bool EgressPublisher::session_event(client::Publication& to, msg::SessionEvent e
     return send(to, event);
 }
 
+bool EgressPublisher::change_reply(client::Publication& to, const ChangeReply& reply) {
+    return send(to, reply);
+}
+
 bool EgressPublisher::status_response(client::Publication& to,
                                       const MemberStatusResponse& response) {
     return send(to, response);

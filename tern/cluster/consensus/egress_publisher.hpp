@@ -11,6 +11,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/client/publication.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/status_messages.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -35,6 +36,7 @@ class EgressPublisher {
     bool heartbeat_response(client::Publication& to,
                             const wire::cluster::HeartbeatResponse& response);
     bool status_response(client::Publication& to, const MemberStatusResponse& response);
+    bool change_reply(client::Publication& to, const ChangeReply& reply);
 
   private:
     template <typename Message>

@@ -5,7 +5,9 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
+#include "tern/cluster/operator_messages.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/platform/socket_address.hpp"
@@ -33,13 +35,13 @@ Ingress::Ingress(ModuleCore& core, client::FragmentHandler on_status_request)
 
 void Ingress::connect() {
     const auto& ctx = core_.ctx;
-    auto channel =
+    const auto channel =
         ingress_subscription_channel(ctx.ingress_channel, core_.own_member().endpoints.ingress);
     const auto uri = wire::ChannelUri::parse(channel);
     const auto address = platform::SocketAddress::parse(uri.get_or(wire::uri_key::kEndpoint, ""));
     // Only the leader listens to a multicast group: a follower would redirect every client.
     if (!is_leader() && address && address->is_multicast()) return;
-    network_.channel = std::move(channel);
+    network_.channel = client::with_default_peers(channel, "any", core_.aeron->counters_reader());
     open(network_);
     if (is_leader() && ctx.is_ipc_ingress_allowed &&
         !network_.channel.starts_with(wire::kIpcChannel)) {
@@ -149,6 +151,7 @@ ControlledAction Ingress::on_message(ConstBytes message, const client::Header& h
             on_challenge_response(message, header);
             break;
         case MemberStatusRequest::kId:
+        case OperatorRequest::kId:
             on_status_request_(message, header);
             break;
         case msg::AdminRequest::kId:
@@ -166,7 +169,9 @@ ClusterSession* Ingress::open_session(std::int64_t term_id, std::int64_t session
     if (session == nullptr) return nullptr;
     const auto image = image_of(header);
     // Of a leader before: its client comes with a new publication.
-    if (session->ingress_image_correlation_id == kNullValue) {
+    if (session->ingress_image_correlation_id == kNullValue &&
+        (header.context() == nullptr ||
+         may_claim_session(session->response_channel, *header.context()))) {
         session->ingress_image_correlation_id = image;
     }
     if (session->ingress_image_correlation_id == image) return session;
@@ -208,7 +213,10 @@ void Ingress::on_connect(ConstBytes message, const client::Header& header) {
          .client_info = request->client_info,
          .image_correlation_id = image_of(header),
          .image_session_id = header.session_id(),
-         .source_identity = image == nullptr ? "" : std::string_view(image->source_identity())},
+         .source_identity = image == nullptr ? "" : std::string_view(image->source_identity()),
+         .image = image,
+         .caller = core_.callers.identify(image, request->encoded_credentials),
+         .client_host = core_.callers.host_to_bind(image)},
         is_leader(), core_.now());
 }
 
@@ -244,8 +252,13 @@ void Ingress::on_admin_request(ConstBytes message, const client::Header& header)
     auto& response = *session->connected_response();
     const auto type = request->request_type;
     using Code = msg::AdminResponseCode;
-    if (!core_.ctx.authorisation_service(msg::AdminRequest::kId.id, static_cast<std::int32_t>(type),
-                                         session->encoded_principal)) {
+    const auto role = core_.callers.role_in_session(header.context(), session->caller.role);
+    const bool is_authorised =
+        role != PeerRole::none ? may_operate(role)
+                               : core_.ctx.authorisation_service(msg::AdminRequest::kId.id,
+                                                                 static_cast<std::int32_t>(type),
+                                                                 session->encoded_principal);
+    if (!is_authorised) {
         egress_.admin_response(
             response, *request, Code::unauthorised_access,
             fmt::format("Execution of the {} request was not authorised", msg::to_string(type)));
@@ -255,6 +268,11 @@ void Ingress::on_admin_request(ConstBytes message, const client::Header& header)
     } else if (core_.counters.at(ModuleCounter::control_toggle)
                    .compare_and_set(static_cast<std::int64_t>(ControlToggle::neutral),
                                     static_cast<std::int64_t>(ControlToggle::snapshot))) {
+        if (role != PeerRole::none) {
+            const PeerIdentity caller =
+                session->caller.is_named() ? session->caller : header.context()->peer();
+            core_.notify(fmt::format("{} asks to take a snapshot", caller.describe()));
+        }
         egress_.admin_response(response, *request, Code::ok, "");
     } else {
         egress_.admin_response(response, *request, Code::error,

@@ -7,9 +7,9 @@
 // nobody.
 //
 // A session belongs to the image, the client's publication, that opened it or, under a new leader,
-// that names it first: its id is no secret. What comes for it from another is reported and dropped,
-// and so is what is no message of this protocol; what is not valid for the session or term is
-// ignored without a word, as upstream does. A message that the log does not take now is
+// that names it first and may claim it (callers.hpp). What comes for it from another is reported
+// and dropped, and so is what is no message of this protocol; what is not valid for the session or
+// term is ignored without a word, as upstream does. A message that the log does not take now is
 // left in its term and delivered again.
 //
 // Thread safety: the module's thread.

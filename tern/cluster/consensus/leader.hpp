@@ -12,6 +12,7 @@
 #include "tern/cluster/consensus/leadership_transfer.hpp"
 #include "tern/cluster/consensus/membership/membership_changes.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/operator_requests.hpp"
 #include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
@@ -37,6 +38,7 @@ class Leader {
     [[nodiscard]] ChangeAnswer on_request(const ChangeRequest& request) {
         return changes_.on_request(request);
     }
+    [[nodiscard]] OperatorRequests& operator_requests() { return operator_requests_; }
 
   private:
     int append();
@@ -57,6 +59,7 @@ class Leader {
     LeadershipTransfer transfer_{core_};
     VersionRaise raise_{core_, transfer_};
     MembershipChanges changes_{core_};
+    OperatorRequests operator_requests_{core_, changes_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
     std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -23,7 +24,9 @@ MemberLinks::MemberLinks(client::Aeron& aeron, const ConsensusModuleContext& con
       delay_(1'000'000, members.size() > 1 ? 100'000'000 : 30'000'000'000),
       assembler_(std::move(on_message)) {
     auto channel = wire::ChannelUri::parse(ctx_.consensus_channel);
-    own_channel_ = channel.put_if_absent(wire::uri_key::kEndpoint, own_endpoint_).to_string();
+    own_channel_ = client::with_default_peers(
+        channel.put_if_absent(wire::uri_key::kEndpoint, own_endpoint_).to_string(),
+        "member,backup,operator", aeron.counters_reader());
     set_members(members);
 }
 

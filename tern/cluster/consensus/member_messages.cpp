@@ -2,11 +2,10 @@
 
 #include <fmt/format.h>
 
-#include <type_traits>
-
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/election/announcement_message.hpp"
+#include "tern/cluster/consensus/message_sender.hpp"
 
 namespace tern::cluster {
 
@@ -15,28 +14,12 @@ namespace msg = wire::cluster;
 namespace {
 /// Of heartbeats, after which a leader that others have lost is believed to be gone.
 constexpr std::int64_t kSilentIntervals = 2;
-
-/// Messages that do not name their sender come from the leader.
-template <typename Message>
-std::int32_t sender_of(const Message& message, std::int32_t leader_id) {
-    constexpr bool names_receiver = std::is_same_v<Message, msg::StopCatchup>;
-    if constexpr (!names_receiver && requires { message.follower_member_id; }) {
-        return message.follower_member_id;
-    } else if constexpr (requires { message.candidate_member_id; }) {
-        return message.candidate_member_id;
-    } else if constexpr (requires { message.leader_member_id; }) {
-        return message.leader_member_id;
-    } else if constexpr (requires { message.member_id; }) {
-        return message.member_id;
-    } else {
-        return leader_id;
-    }
-}
 }  // namespace
 
 template <typename Message>
 void MemberMessages::decode_and_handle(ConstBytes bytes) {
     if (const auto message = wire::decode<Message>(bytes)) {
+        // Messages that do not name their sender come from the leader.
         const auto sender_id = sender_of(*message, core_.leader_id());
         const auto stamp = read_stamp(bytes);
         if (!core_.standing.accepts(sender_id, stamp)) return;

@@ -11,6 +11,7 @@
 #include <string_view>
 #include <utility>
 
+#include "tern/cluster/consensus/callers.hpp"
 #include "tern/cluster/consensus/election/election_memory.hpp"
 #include "tern/cluster/consensus/follower_log.hpp"
 #include "tern/cluster/consensus/leader_log.hpp"
@@ -47,6 +48,7 @@ class ModuleCore : public ReplicaState {
     ModuleCore(ConsensusModuleContext context, platform::Platform host)
         : ReplicaState(std::move(context), host) {}
 
+    const Callers callers{ctx.auth_file, platform.storage};
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
     rules::TermState terms;  ///< set when the recovery plan is known

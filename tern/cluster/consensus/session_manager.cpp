@@ -7,6 +7,8 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/base/version.hpp"
+#include "tern/client/peer_channels.hpp"
+#include "tern/cluster/consensus/callers.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -74,7 +76,7 @@ class SessionManager::Proxy final : public archive::SessionProxy {
             throw Error(fmt::format("encoded principal max length {} exceeded: length={}",
                                     kMaxEncodedPrincipalLength, encoded_principal.size()));
         }
-        session_.encoded_principal.assign(encoded_principal.begin(), encoded_principal.end());
+        session_.set_principal(encoded_principal);
         manager_.enter(session_, State::authenticated);
         return true;
     }
@@ -126,8 +128,12 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
     session->correlation_id = request.correlation_id;
     session->response_stream_id = request.response_stream_id;
     session->time_of_last_activity_ns = now.monotonic_ns;
-    session->response_channel = refine_response_channel(
-        request.response_channel, ctx_.egress_channel, ctx_.is_ipc_ingress_allowed);
+    session->response_channel =
+        with_client_host(client::bound_to_sender(
+                             refine_response_channel(request.response_channel, ctx_.egress_channel,
+                                                     ctx_.is_ipc_ingress_allowed),
+                             request.image, aeron_->counters_reader()),
+                         request.client_host);
     connect_response(*session,
                      fmt::format("{}{}sourceIdentity={} sessionId={}", request.client_info,
                                  request.client_info.empty() ? "" : " ", request.source_identity,
@@ -140,9 +146,14 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
         reject(*session, EventCode::error,
                fmt::format("invalid client version {}, cluster is {}",
                            version_text(request.version), version_text(kClientProtocolVersion)));
+    } else if (!request.caller) {
+        errors_.event("refused a client whose name and secret are not in the users file");
+        session->reject_code = EventCode::authentication_rejected;
+        session->reject_detail = kUnknownUserText;
     } else if (sessions >= static_cast<std::size_t>(std::max(0, ctx_.max_concurrent_sessions))) {
         reject(*session, EventCode::error, "concurrent session limit");
     } else {
+        session->caller = *request.caller;
         session->ingress_image_correlation_id = request.image_correlation_id;
         authenticator_->on_connect_request(session->id, request.encoded_credentials, now.epoch_ms);
         pending_.push_back(std::move(session));
@@ -152,8 +163,10 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
 }
 
 void SessionManager::connect_response(ClusterSession& session, std::string_view info) {
-    session.response.begin(*aeron_, aeron_->async_add_publication(session.response_channel,
-                                                                  session.response_stream_id));
+    session.response.begin(*aeron_, aeron_->async_add_publication(
+                                        client::with_default_peers(session.response_channel, "any",
+                                                                   aeron_->counters_reader()),
+                                        session.response_stream_id));
     session.counter.begin(
         *aeron_,
         aeron_->async_add_counter(memory::counter_type::kClusterSession,

@@ -15,6 +15,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +41,10 @@ struct SessionConnect {
     std::int64_t image_correlation_id = -1;
     std::int32_t image_session_id = 0;
     std::string_view source_identity;
+    const client::Image* image = nullptr;
+    std::optional<PeerIdentity> caller =
+        PeerIdentity();         ///< empty if the users file has refused it
+    std::string client_host{};  ///< empty unless the session is tied to its host
 };
 
 /// The times of one tick.

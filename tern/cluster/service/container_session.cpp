@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/sbe.hpp"
@@ -71,7 +72,9 @@ std::int64_t ContainerSession::add_wait(std::int64_t duration_ns) {
 
 void ContainerSession::begin_connect(client::Aeron& aeron) {
     if (publication_ || publication_id_ != kNullValue) return;
-    publication_id_ = aeron.async_add_publication(response_channel_, response_stream_id_);
+    publication_id_ = aeron.async_add_publication(
+        client::with_default_peers(response_channel_, "any", aeron.counters_reader()),
+        response_stream_id_);
 }
 
 bool ContainerSession::is_connect_complete(client::Aeron& aeron) {

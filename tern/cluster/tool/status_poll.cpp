@@ -124,8 +124,11 @@ void StatusPoll::ask(Target& target, const std::string& response_channel, std::i
         }
         auto* publication = target.publication.poll();
         if (publication == nullptr || !publication->is_connected()) return;
+        const auto credentials = context_.credentials.encoded_credentials
+                                     ? context_.credentials.encoded_credentials()
+                                     : std::vector<std::byte>();
         const MemberStatusRequest request{aeron_.next_correlation_id(), context_.egress_stream_id,
-                                          response_channel};
+                                          response_channel, credentials};
         std::vector<std::byte> bytes(wire::encoded_length(request));
         (void)wire::encode(bytes, request);
         if (publication->offer(ConstBytes(bytes)) > 0)

@@ -1,0 +1,44 @@
+#pragma once
+// Who has sent a request to this member, according to a certificate or the users file, and who may
+// claim a session (SEC-8, SEC-9). Thread safety: the module's thread.
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "tern/archive/users.hpp"
+#include "tern/base/peer.hpp"
+#include "tern/client/image.hpp"
+
+namespace tern::cluster {
+
+inline constexpr std::string_view kUnknownUserText =
+    "session failed authentication: the cluster needs a name and secret from its users file";
+
+class Callers {
+  public:
+    /// An empty `users_file` means that there is none. Throws ConfigurationError.
+    Callers(const std::string& users_file, platform::Storage& storage);
+
+    /// A certificate takes precedence over credentials. Returns nothing if there is a users file
+    /// and the credentials do not match it. The role is `none` if nothing has been checked.
+    [[nodiscard]] std::optional<PeerIdentity> identify(const client::Image* image,
+                                                       ConstBytes credentials) const;
+    /// The role for a later request of a session whose caller had the role `opened_as`.
+    [[nodiscard]] PeerRole role_in_session(const client::Image* image, PeerRole opened_as) const;
+    /// The host that a new session is tied to, if only the users file vouches for its client.
+    [[nodiscard]] std::string host_to_bind(const client::Image* image) const;
+
+  private:
+    std::optional<archive::Users> users_;
+};
+
+[[nodiscard]] bool may_operate(PeerRole role) noexcept;
+
+/// Records the host in a session's response channel, which the log and snapshots keep.
+[[nodiscard]] std::string with_client_host(std::string_view response_channel,
+                                           std::string_view host);
+/// Whether the sender of `image` is the owner that the response channel names.
+[[nodiscard]] bool may_claim_session(std::string_view response_channel, const client::Image& image);
+
+}  // namespace tern::cluster
