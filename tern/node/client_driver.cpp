@@ -1,6 +1,9 @@
 #include "tern/node/client_driver.hpp"
 
 #include <fmt/format.h>
+#include <cstdio>
+#include <set>
+#include <utility>
 
 #include "tern/base/duration.hpp"
 #include "tern/client/context.hpp"
@@ -30,8 +33,15 @@ ClientDriver::ClientDriver(Properties properties, const platform::Platform& plat
     // With these two, a closed publication disappears as soon as it has been sent.
     properties.set("aeron.timer.interval", "10ms");
     properties.set("aeron.publication.linger.timeout", "0");
-    driver_ =
-        driver::MediaDriver::launch(driver::driver_context_from(properties, platform), platform);
+    auto context = driver::driver_context_from(properties, platform);
+    // The directory is deleted at the end, so nobody could read a refusal in its error log.
+    context.error_handler =
+        [printed = std::make_shared<std::set<std::string>>()](const std::exception& error) {
+            const auto* const known = dynamic_cast<const driver::SecurityWarning*>(&error);
+            if (known != nullptr && printed->insert(known->what()).second)
+                std::fputs(fmt::format("tern: warning: {}\n", known->what()).c_str(), stderr);
+        };
+    driver_ = driver::MediaDriver::launch(std::move(context), platform);
 }
 
 ClientDriver::~ClientDriver() {

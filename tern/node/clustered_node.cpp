@@ -292,6 +292,11 @@ void ClusteredNode::start() {
     share_event_log(context_.archive.event_log, "ARCHIVE", context_.driver, driver_);
     share_event_log(context_.module.event_log, "CLUSTER", context_.driver, driver_);
     driver_ = driver::MediaDriver::launch(context_.driver, platform_);
+    if (const auto own = driver_->identity(); own && own->member_id != context_.module.member_id) {
+        throw ConfigurationError(fmt::format(
+            "this is member {0}, but its certificate is that of {1}; it needs the role member:{0}",
+            context_.module.member_id, own->describe()));
+    }
     context_.archive.frame_checksums = context_.archive.frame_checksums.value_or(true);
     context_.archive.is_replicated = has_peers(context_.module);
     archive_ = start_despite_damage(context_.module, platform_.storage, [this] {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "tern/node/client_driver.hpp"
+#include "tern/node/security_settings.hpp"
 
 namespace tern::node {
 namespace {
@@ -18,10 +19,12 @@ struct ClientWithDriver {
 
 /// `connect` makes the client from the Aeron context of the new driver.
 template <typename Client, typename Connect>
-std::shared_ptr<Client> with_embedded_driver(const platform::Platform& platform,
+std::shared_ptr<Client> with_embedded_driver(cluster::ClusterClientContext& context,
+                                             const platform::Platform& platform,
                                              const Connect& connect) {
     Properties properties;
     properties.set_from_environment(platform.system.environment());
+    read_credentials(context.credentials, properties, platform.storage);
     client::Context aeron = client::Context::from_properties(properties);
     auto both = std::make_shared<ClientWithDriver<Client>>(std::move(properties), platform);
     aeron.aeron_directory = both->driver.directory();
@@ -42,7 +45,7 @@ std::shared_ptr<cluster::ClusterClient> connect_with_embedded_driver(
     choose_default_channels(context, platform.network);
     context.validate();
     return with_embedded_driver<cluster::ClusterClient>(
-        platform, [&](const client::Context& aeron) {
+        context, platform, [&](const client::Context& aeron) {
             return cluster::ClusterClient::connect(std::move(context), aeron, platform);
         });
 }
@@ -52,7 +55,7 @@ std::shared_ptr<cluster::ExactlyOnceClient> exactly_once_client(
     platform::Platform platform) {
     choose_default_channels(context, platform.network);
     return with_embedded_driver<cluster::ExactlyOnceClient>(
-        platform, [&](const client::Context& aeron) {
+        context, platform, [&](const client::Context& aeron) {
             return std::make_unique<cluster::ExactlyOnceClient>(
                 std::move(context), std::move(options), aeron, platform);
         });

@@ -12,6 +12,7 @@
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/memory/owner.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/platform/property_text.hpp"
 
 namespace tern::node {
@@ -131,8 +132,11 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
     }
     MemberRecord member = choose_member(request, found, this_machine(platform));
     derive_member_properties(member, properties);
-    return MemberDirectory(std::move(found), std::move(member),
-                           {cluster_directory, properties.get("aeron.archive.dir", "")}, platform);
+    MemberDirectory directory(std::move(found), std::move(member),
+                              {cluster_directory, properties.get("aeron.archive.dir", "")},
+                              platform);
+    directory.new_security_file_ = recall_security_settings(*path, properties, platform.storage);
+    return directory;
 }
 
 std::string MemberDirectory::describe() const {
@@ -171,9 +175,13 @@ void MemberDirectory::check_address() const {
 
 void MemberDirectory::claim() const {
     check_address();
-    if (found_.record == member_) return;
     platform::Storage& storage = platform_.storage;
     create_durably(found_.path, storage);
+    if (!new_security_file_.empty()) {
+        cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kSecurityFileName),
+                                    as_bytes(new_security_file_));
+    }
+    if (found_.record == member_) return;
     for (const std::string& part : parts_) create_durably(storage.absolute(part), storage);
     cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kMemberFileName),
                                 as_bytes(format_member_file(member_)));

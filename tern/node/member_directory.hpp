@@ -43,6 +43,7 @@ class MemberDirectory {
     DataDirectoryState found_;
     MemberRecord member_;
     std::vector<std::string> parts_;  // the cluster and archive directories
+    std::string new_security_file_;   // empty if it needs no change
     platform::Platform platform_;
 };
 

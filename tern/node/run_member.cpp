@@ -19,6 +19,7 @@
 #include "tern/node/member_directory.hpp"
 #include "tern/node/node_loop.hpp"
 #include "tern/node/own_hosts.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/node/service_replay.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/platform/posix/service_manager.hpp"
@@ -26,7 +27,7 @@
 namespace tern::node {
 namespace {
 
-constexpr std::array kMemberFlags{kDataFlag, kIdFlag, kMembersFlag};
+constexpr std::array kMemberFlags{kDataFlag, kIdFlag, kMembersFlag, kCertsFlag, kUsersFlag};
 constexpr std::int64_t kServiceSilentAfterMs = 10'000;
 
 constexpr std::string_view kMemberUsage =
@@ -36,6 +37,8 @@ constexpr std::string_view kMemberUsage =
     "                   or starts a single-member cluster at localhost:9000.\n"
     "  --members LIST   All members, such as alpha:9000,beta:9000,gamma:9000\n"
     "  --id N           This member's position in the list, from 0; default: this machine's entry\n"
+    "  --certs DIR      This member's certificate directory, from `tern certs issue`\n"
+    "  --users FILE     Names, secrets and roles of clients that have no certificate\n"
     "  -Dname=value     Set one property; may be repeated\n"
     "  FILE             Read a property file\n";
 

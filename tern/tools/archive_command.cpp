@@ -175,6 +175,7 @@ void add_archive_command(Command& tern) {
     Command command = tern.add_command("archive", "Run a media driver and an archive");
     command.add_flag("--no-driver", options->is_driver_elsewhere,
                      "Use the media driver that runs in aeron.dir");
+    add_certs_option(command, options->configuration.certs);
     add_configuration_arguments(command, options->configuration);
     command.footer(archive_help());
     command.run([options] { run(*options); });

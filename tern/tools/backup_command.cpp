@@ -139,6 +139,8 @@ std::string backup_help() {
 void add_backup_command(Command& tern) {
     auto configuration = std::make_shared<ConfigurationArguments>();
     Command command = tern.add_command("backup", "Continuously back up a running cluster");
+    add_certs_option(command, configuration->certs);
+    add_credentials_option(command, configuration->credentials);
     add_configuration_arguments(command, *configuration);
     command.footer(backup_help());
     command.run([configuration] { run_backup(*configuration); });

@@ -1,5 +1,7 @@
 // The commands of ClusterTool that change who the members of a cluster are (CON-24).
 
+#include "tern/tools/cluster_tool_membership.hpp"
+
 #include <fmt/format.h>
 
 #include <algorithm>
@@ -32,20 +34,6 @@ void require_arguments(std::span<const std::string> arguments, std::size_t count
         throw ConfigurationError(fmt::format("usage: tern cluster-tool DIR {}", usage));
 }
 
-/// Reads "3=delta:9000", or an entry of aeron.cluster.members.
-cluster::ClusterMember parse_new_member(const std::string& text) {
-    if (!text.contains('=') && !text.contains(',')) {
-        throw ConfigurationError(
-            fmt::format("'{}' has no member id. Write the new member as ID=HOST:PORT, with an id "
-                        "that the cluster has never used",
-                        text));
-    }
-    const auto members = cluster::parse_cluster_members(
-        text.contains('=') ? node::aeron_member_string(node::parse_member_list(text)) : text);
-    if (members.size() != 1) throw ConfigurationError("members are added one at a time");
-    return members.front();
-}
-
 /// As `--members` takes it, if it can.
 std::string members_option(const std::string& member_list) {
     const auto list = node::member_list_of(member_list);
@@ -63,13 +51,49 @@ cluster::Configuration stored_configuration(platform::Storage& storage,
 
 }  // namespace
 
+cluster::ClusterMember parse_new_member(const std::string& text) {
+    if (!text.contains('=') && !text.contains(',')) {
+        throw ConfigurationError(
+            fmt::format("'{}' has no member id. Write the new member as ID=HOST:PORT, with an id "
+                        "that the cluster has never used",
+                        text));
+    }
+    const auto members = cluster::parse_cluster_members(
+        text.contains('=') ? node::aeron_member_string(node::parse_member_list(text)) : text);
+    if (members.size() != 1) throw ConfigurationError("members are added one at a time");
+    return members.front();
+}
+
+std::string endpoints_text(const cluster::ClusterMember& member) {
+    const auto entry = cluster::encode_cluster_members({&member, 1});
+    return entry.substr(entry.find(',') + 1);
+}
+
+std::string change_done_text(Change change, std::int32_t member_id,
+                             const std::string& member_list) {
+    switch (change) {
+        case Change::raise_level:
+            return "The cluster is at level 1, so its members can be changed.";
+        case Change::add:
+            return fmt::format(
+                "Member {} has been added. Start it with empty directories, its id and {}",
+                member_id, members_option(member_list));
+        case Change::promote:
+            return fmt::format("Member {} is a voter.", member_id);
+        case Change::remove:
+            break;
+    }
+    return fmt::format(
+        "Member {} has been removed. Update the clients' endpoints, and the "
+        "members' start commands to {}",
+        member_id, members_option(member_list));
+}
+
 std::optional<cluster::ChangeAnswer> ClusterTool::await_change(
     Change change, const cluster::ClusterMember& member) {
     const auto node = directory_.open_module().fields();
     const auto aeron = connect(node.aeron_directory);
-    const auto entry = cluster::encode_cluster_members({&member, 1});
-    cluster::ChangeClient client(*aeron, node, change, member.id,
-                                 entry.substr(entry.find(',') + 1));
+    cluster::ChangeClient client(*aeron, node, change, member.id, endpoints_text(member));
     const auto begin_ns = platform_.clock.nano_time();
     std::optional<cluster::ChangeAnswer> answer;
     std::string reason;
@@ -113,26 +137,7 @@ int ClusterTool::change_membership(Change change, const cluster::ClusterMember& 
                         printable(answer->text)));
     }
     json_["members"] = answer->text;
-    const auto option = members_option(answer->text);
-    switch (change) {
-        case Change::raise_level:
-            print("The cluster is at level 1, so its members can be changed.");
-            break;
-        case Change::add:
-            print(fmt::format(
-                "Member {} has been added. Start it with empty directories, its id and {}",
-                member.id, option));
-            break;
-        case Change::promote:
-            print(fmt::format("Member {} is a voter.", member.id));
-            break;
-        case Change::remove:
-            print(
-                fmt::format("Member {} has been removed. Update the clients' endpoints, and the "
-                            "members' start commands to {}",
-                            member.id, option));
-            break;
-    }
+    print(change_done_text(change, member.id, answer->text));
     return kExitSuccess;
 }
 

@@ -30,6 +30,8 @@ void add_backlog_command(Command& tern);
 void add_settings_command(Command& tern);
 void add_health_command(Command& tern);
 void add_status_command(Command& tern);
+void add_admin_command(Command& tern);
+void add_certs_command(Command& tern);
 void add_kv_command(Command& tern);
 void add_counter_command(Command& tern);
 void add_metrics_command(Command& tern);

@@ -8,6 +8,7 @@
 #include "tern/base/error.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/member_directory.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/platform/property_text.hpp"
 #include "tern/tools/command_line.hpp"
@@ -80,6 +81,17 @@ void add_configuration_arguments(Command& command, ConfigurationArguments& argum
         .value_name("FILE");
 }
 
+void add_certs_option(Command& command, std::optional<std::string>& directory) {
+    command.add_option("--certs", directory, "Certificate directory, from `tern certs issue`")
+        .value_name("DIR");
+}
+
+void add_credentials_option(Command& command, std::optional<std::string>& file) {
+    command
+        .add_option("--credentials", file, "File with NAME:SECRET, for a cluster with a users file")
+        .value_name("FILE");
+}
+
 Properties read_configuration(const ConfigurationArguments& arguments,
                               const platform::Platform& platform) {
     Properties properties;
@@ -102,6 +114,11 @@ Properties read_configuration(const ConfigurationArguments& arguments,
     if (!arguments.directory.empty()) properties.set("aeron.dir", arguments.directory);
     if (arguments.data_directory) {
         cluster::set_from_flag(properties, node::kDataFlag, *arguments.data_directory);
+    }
+    for (const auto& [flag, value] : {std::pair(node::kCertsFlag, arguments.certs),
+                                      std::pair(node::kUsersFlag, arguments.users),
+                                      std::pair(node::kCredentialsFlag, arguments.credentials)}) {
+        if (value) cluster::set_from_flag(properties, flag, *value);
     }
     cluster::apply_data_directory(properties, platform);
     if (properties.find(node::kDataFlag.setting)) {  // `tern service` may share its node's file.

@@ -29,10 +29,16 @@ struct ConfigurationArguments {
     std::vector<std::string> files;                  ///< paths, or file:// addresses
     std::string directory = {};                      ///< aeron.dir, whatever the others say
     std::optional<std::string> data_directory = {};  ///< likewise tern.node.data
+    std::optional<std::string> certs = {};
+    std::optional<std::string> users = {};
+    std::optional<std::string> credentials = {};
 };
 
 /// Gives the command --dir, -D and the PROPERTIES arguments.
 void add_configuration_arguments(Command& command, ConfigurationArguments& arguments);
+
+void add_certs_option(Command& command, std::optional<std::string>& directory);
+void add_credentials_option(Command& command, std::optional<std::string>& file);
 
 /// Throws ConfigurationError, one line, when a define is malformed or a file cannot be used. A file
 /// that is not there may be one of upstream's (upstream_profiles.hpp). Directories that are not

@@ -105,6 +105,7 @@ void add_driver_command(Command& tern) {
     Command command = tern.add_command("driver", "Run a media driver");
     command.add_option("--profile", options->profile, "A preset of settings; see below")
         .value_name("NAME");
+    add_certs_option(command, options->configuration.certs);
     add_configuration_arguments(command, options->configuration);
     command.footer(driver_help());
     command.run([options] { run(*options); });

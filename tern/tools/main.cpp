@@ -33,6 +33,8 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_settings_command(tern);
         add_health_command(tern);
         add_status_command(tern);
+        add_admin_command(tern);
+        add_certs_command(tern);
         add_kv_command(tern);
         add_counter_command(tern);
         add_metrics_command(tern);

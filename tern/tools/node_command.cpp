@@ -216,6 +216,11 @@ void add_node_command(Command& tern) {
                     "Built-in service to run; none waits for an external service container. "
                     "Default: the one that DIR remembers, or none")
         .one_of({"none", "echo", "counter", "kv"});
+    add_certs_option(command, options->configuration.certs);
+    command
+        .add_option("--users", options->configuration.users,
+                    "Names, secrets and roles of clients that have no certificate")
+        .value_name("FILE");
     add_configuration_arguments(command, options->configuration);
     command.footer(node_help());
     command.run([options] { run(*options); });

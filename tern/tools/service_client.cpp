@@ -9,9 +9,11 @@
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/memory/cnc_file.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command_line.hpp"
+#include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_files.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -43,6 +45,8 @@ void add_service_options(Command& command, ServiceOptions& options,
         .in_range(0.1, 86'400.0)
         .show_default();
     command.add_flag("--json", options.json, "Print one JSON object per line");
+    add_certs_option(command, options.certs);
+    add_credentials_option(command, options.credentials);
     add_directory_options(
         command, options.where,
         "Aeron directory of a driver to use; default: AERON_DIR, or an embedded driver");
@@ -63,8 +67,17 @@ ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform
     if (!options.endpoints.empty()) properties_.set(kEndpointsSetting, options.endpoints);
     properties_.set(kEndpointsSetting, properties_.get(kEndpointsSetting, kDefaultEndpoints));
     if (!options.where.directory.empty()) properties_.set("aeron.dir", options.where.directory);
+    if (options.certs) cluster::set_from_flag(properties_, node::kCertsFlag, *options.certs);
+    if (options.credentials)
+        cluster::set_from_flag(properties_, node::kCredentialsFlag, *options.credentials);
+    if (options.certs && properties_.find("aeron.dir")) {
+        throw ConfigurationError(
+            "--certs is for the embedded driver. With --dir or AERON_DIR, the certificate is that "
+            "of the named driver");
+    }
 
     context_ = cluster::ClusterClientContext::from_properties(properties_);
+    node::read_credentials(context_.credentials, properties_, platform.storage);
     if (context_.ingress_channel.empty()) {
         context_.ingress_channel = fmt::format("aeron:udp?{}", kServiceTermLength);
     }

@@ -49,6 +49,8 @@ struct ServiceOptions {
     std::string endpoints;
     double timeout_s = 30;
     bool json = false;
+    std::optional<std::string> certs;
+    std::optional<std::string> credentials;
 };
 
 /// Gives the command --endpoints, --timeout, --json, --dir and -D.

@@ -18,6 +18,7 @@
 #include "tern/node/builtin_services.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/node/member_directory.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/driver_network.hpp"
@@ -143,11 +144,13 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     add("backup", [](Properties& p) {
         p.set("aeron.cluster.members", kSomeMembers);
         (void)cluster::BackupContext::from_properties(p);
+        (void)p.get(node::kCredentialsFlag.setting, "");
     });
     add("client", [](const Properties& p) {
         (void)client::Context::from_properties(p);
         (void)archive::ArchiveClientContext::from_properties(p);
         (void)cluster::ClusterClientContext::from_properties(p);
+        (void)p.get(node::kCredentialsFlag.setting, "");
     });
     add("tool", [](const Properties& p) { (void)tool_timeout_ns(p); });
     // What the node itself adds to its parts.

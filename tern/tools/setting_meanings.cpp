@@ -255,6 +255,13 @@ constexpr SettingMeaning kStreams[] = {
 };
 
 constexpr SettingMeaning kNetwork[] = {
+    {"tern.driver.certs",
+     "Names the certificate directory with which the driver authenticates its peers and encrypts "
+     "its UDP traffic (see docs/security.md). The option is `--certs`.",
+     "none"},
+    {"tern.driver.rekey.interval",
+     "Sets how long a sealed link uses its keys before it repeats the handshake. A link ends at "
+     "twice this age."},
     {"tern.driver.socket.busy.poll",
      "If true, the driver polls its sockets with a system call in every duty cycle. This can lower "
      "the latency of a spinning driver but reduces throughput (see docs/performance.md)."},
@@ -608,6 +615,14 @@ constexpr SettingMeaning kCluster[] = {
      "fire in any order."},
     {"aeron.cluster.ticks.per.wheel",
      "Sets the number of ticks in the timer wheel, a power of two."},
+    {"tern.cluster.auth.file",
+     "Names the file that lists the cluster's users with their secrets and roles, for clients "
+     "without a certificate (see docs/security.md). The option is `--users`.",
+     "none"},
+    {"tern.cluster.credentials.file",
+     "Names a file with the NAME:SECRET that a tool, a backup or a client with an embedded driver "
+     "sends to a cluster with a users file. The option is `--credentials`.",
+     "none"},
     {"aeron.cluster.authenticator.supplier",
      "In Aeron, this names a Java authenticator class. Tern accepts only Aeron's default, which "
      "admits every client; a program can supply its own through ConsensusModuleContext."},

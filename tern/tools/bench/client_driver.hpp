@@ -14,10 +14,12 @@ namespace tern::tools::bench {
 
 class ClientDriver {
   public:
-    ClientDriver(const std::string& directory, const platform::Platform& platform) {
+    ClientDriver(const std::string& directory, const platform::Platform& platform,
+                 const std::string& certs = {}) {
         Properties properties;
         properties.set("aeron.dir", directory);
         properties.set("aeron.threading.mode", "INVOKER");
+        properties.set("tern.driver.certs", certs);
         driver_ = driver::MediaDriver::launch(driver::driver_context_from(properties, platform),
                                               platform);
     }

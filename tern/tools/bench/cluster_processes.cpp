@@ -99,6 +99,8 @@ std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
                "-Daeron.cluster.ingress.channel=aeron:udp?term-length=64k",
                "-Daeron.cluster.replication.channel=aeron:udp?endpoint=localhost:0"};
     }
+    if (!setup_.certs.empty())
+        own.push_back("--certs=" + setup_.certs.at(static_cast<std::size_t>(id)));
     // Java takes its properties before the class name.
     auto& with_settings = setup_.kind == ClusterKind::upstream ? arguments : own;
     for (const std::string& setting : setup_.settings) with_settings.push_back("-D" + setting);

@@ -30,6 +30,7 @@ struct ClusterSetup {
     std::vector<std::string> settings{};     ///< "name=value"; these override the benchmark's own
     std::string data_directory{};            ///< the parent of the members' data; empty: /dev/shm
     std::string program = "/proc/self/exe";  ///< `tern`, for Tern's members
+    std::vector<std::string> certs{};        ///< each member's certificate directory, or none
 };
 
 /// The default heartbeat timeout, which survives a slow disk, the IPC terms of `--data`, and the

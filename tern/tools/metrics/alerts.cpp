@@ -31,6 +31,13 @@ groups:
     annotations:
       summary: "{{ $labels.instance }}: media driver heartbeat is stale"
       description: "Its clients time out after 10 s. Run `tern health` for details."
+  - alert: AeronCertificateExpires
+    expr: aeron_driver_certificate_expiry_timestamp_seconds - time() < 21 * 86400
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }}: the driver's certificate or its authority expires within 21 days"
+      description: "Other drivers refuse an expired certificate. Renew it with `tern certs issue` (docs/security.md)."
   - alert: AeronArchiveDown
     expr: aeron_archive_up == 0 or aeron_archive_activity_age_seconds > 5
     for: 10s

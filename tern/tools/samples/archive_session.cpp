@@ -7,6 +7,7 @@
 
 #include "tern/archive/error_codes.hpp"
 #include "tern/base/duration.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/text.hpp"
@@ -15,20 +16,6 @@ namespace tern::tools {
 namespace {
 
 constexpr std::int64_t kArchivePatienceNs = 5 * kNanosPerSecond;
-constexpr std::int64_t kMaxCredentialsLength = 4096;
-
-std::vector<std::byte> read_credentials(const std::string& path, platform::Storage& storage) {
-    const auto file = storage.open(path, platform::Access::read_only);
-    std::vector<std::byte> line(
-        static_cast<std::size_t>(std::min(file->size(), kMaxCredentialsLength)));
-    line.resize(file->read_at(0, line));
-    line.erase(std::ranges::find(line, std::byte{'\n'}), line.end());
-    if (std::ranges::find(line, std::byte{':'}) == line.end()) {
-        throw ConfigurationError(
-            fmt::format("--credentials {}: the first line must be name:secret", path));
-    }
-    return line;
-}
 
 [[noreturn]] void explain_rejection(const archive::ArchiveError& error,
                                     const ArchiveOptions& options) {
@@ -76,7 +63,7 @@ ArchiveSession::ArchiveSession(const ArchiveOptions& options, SignalConsumer on_
     const auto platform = platform::posix::make_platform();
     if (!options.credentials_file.empty()) {
         context.credentials.encoded_credentials =
-            [bytes = read_credentials(options.credentials_file, platform.storage)] {
+            [bytes = node::read_credentials_file(options.credentials_file, platform.storage)] {
                 return bytes;
             };
     }

@@ -53,6 +53,8 @@ CounterKind kind_of(const CounterSample& counter) noexcept {
         case kSubscriberPosition:
         case kSenderBackPressureEvents:
         case kRecordingPosition:
+        case kHandshakes:
+        case kClearDatagrams:
         case kArchiveRecorderTotalWriteBytes:
         case kArchiveRecorderTotalWriteTime:
         case kArchiveReplayerTotalReadBytes:
@@ -68,6 +70,8 @@ CounterKind kind_of(const CounterSample& counter) noexcept {
             return CounterKind::count;
         case kSenderNaksReceived:
         case kReceiverNaksSent:
+        case kFailedHandshakes:
+        case kRefusedDatagrams:
         case kArchiveErrorCount:
         case kArchiveCycleTimeThresholdExceeded:
         case kClusterBackupErrorCount:
