@@ -39,6 +39,7 @@ void ArchiveActor::live(platform::Platform platform) {
     driver_ = nullptr;
     failure_.clear();
     if (!options_.driver) return serve(platform);
+    the_run().prepare_driver(*options_.driver, host(), {});
     const auto driver =
         launch([&] { return driver::MediaDriver::launch(*options_.driver, platform); });
     if (!driver) return;

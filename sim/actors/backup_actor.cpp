@@ -19,6 +19,7 @@ void BackupActor::live(platform::Platform platform) {
     node::BackupNode* closing = nullptr;
     const auto node = launch([&] {
         auto context = node::BackupNodeContext::from_properties(properties, platform);
+        the_run().prepare_driver(context.driver, host(), {.role = PeerRole::backup});
         context.error_handler = [this](const std::exception& error) { on_error(error); };
         context.idle = [&] {
             if (closing != nullptr) closing->invoke();

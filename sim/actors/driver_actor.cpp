@@ -24,6 +24,7 @@ driver::DriverContext make_driver_context(std::string aeron_directory,
 }
 
 void DriverActor::live(platform::Platform platform) {
+    the_run().prepare_driver(context_, host(), {});
     const auto driver = launch([&] { return driver::MediaDriver::launch(context_, platform); });
     if (!driver) return;
     driver_ = driver.get();

@@ -54,6 +54,8 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
     Properties properties = options_.layout.properties();
     for (const auto& [name, value] : options_.settings) properties.set(name, value);
     auto context = node::NodeContext::from_properties(properties, platform);
+    the_run().prepare_driver(context.driver, host(),
+                             {.role = PeerRole::member, .member_id = context.module.member_id});
     context.container = cluster::ServiceContainerContext::from_properties(properties);
     context.container->service = options_.make_service(*process());
     context.threading = node::NodeThreading::single;

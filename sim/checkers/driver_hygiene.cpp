@@ -48,7 +48,11 @@ std::vector<std::string> left_in_driver(platform::Platform host,
     const auto mapping = map_cnc(host, aeron_directory);
     const auto counters = memory::CncFile(mapping->bytes()).counters();
     counters.for_each([&](std::int32_t id) {
-        if (counters.type_id(id) == memory::counter_type::kSystem) return;
+        namespace type = memory::counter_type;
+        const auto type_id = counters.type_id(id);
+        if (type_id == type::kSystem ||
+            (type_id >= type::kSecurityMode && type_id <= type::kClearDatagrams))
+            return;
         lines.push_back(
             fmt::format("counter {} '{}': {}", id, counters.label(id), counters.value(id)));
     });

@@ -39,6 +39,7 @@ struct Options {
     std::string disks;
     bool is_tracing_events = false;
     bool is_listing = false;
+    bool is_sealed = false;
     bool is_hashing = false;
     bool is_stopping = false;
     bool is_proving = false;
@@ -55,6 +56,7 @@ std::vector<const Scenario*> chosen_scenarios(const Options& options) {
 RunOptions run_options(const Options& options, std::uint64_t seed) {
     RunOptions run;
     run.seed = seed;
+    run.is_sealed = options.is_sealed;
     run.duration_ns = static_cast<std::int64_t>(options.minutes * kNanosPerMinute);
     return run;
 }
@@ -243,6 +245,7 @@ void add_sim_command(tools::Command& tern) {
     command.add_option("--jobs", options->jobs, "Number of parallel processes; 0: one per CPU")
         .in_range(0, 1024)
         .show_default();
+    command.add_flag("--sealed", options->is_sealed, "Give every driver a certificate");
     command.add_flag("--stop", options->is_stopping, "Stop at the first seed that fails");
     command.add_flag("--hash", options->is_hashing,
                      "Print the hash of each seed's events, one per line");

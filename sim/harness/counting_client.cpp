@@ -16,6 +16,7 @@ constexpr std::size_t kMaxUnanswered = 32;
 driver::DriverContext driver_context(const CountingClientOptions& options) {
     driver::DriverContext context;
     context.aeron_directory = options.aeron_directory;
+    context.security = options.security;
     context.threading_mode = driver::ThreadingMode::invoker;
     context.term_buffer_length = 64 * 1024;
     context.ipc_term_buffer_length = 64 * 1024;

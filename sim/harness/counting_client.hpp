@@ -23,6 +23,7 @@ struct CountingClientOptions {
     std::string aeron_directory;   ///< of the client's own driver
     std::string ingress_endpoint;  ///< of the node
     std::string egress_endpoint;   ///< usually with port 0
+    driver::SecurityOptions security{};
 };
 
 class CountingClient final : public Agent {

@@ -15,8 +15,16 @@ NodeLayout layout_of(const virtual_world::Host& host, const std::string& archive
             .archive_connect_timeout = archive_connect_timeout};
 }
 
-SimNodeOptions draw_node_options(Run& run) {
+driver::SecurityOptions security_of(Run& run, virtual_world::Host& host,
+                                    const PeerIdentity& owner) {
+    driver::DriverContext context;
+    run.prepare_driver(context, host, owner);
+    return context.security;
+}
+
+SimNodeOptions draw_node_options(Run& run, virtual_world::Host& host) {
     SimNodeOptions options;
+    options.security = security_of(run, host, {.role = PeerRole::member, .member_id = 0});
     options.turns = run.prng().chance(200'000) ? TurnsOf::node : TurnsOf::parts;
     options.is_module_client_given = run.prng().chance(400'000);
     run.note_option(fmt::format("duty cycles driven by {}, module's client {}",
@@ -33,15 +41,16 @@ NodeAndClient::NodeAndClient(Run& run, FaultSet possible,
       node_host_(world_.add_host("node")),
       client_host_(world_.add_host("client")),
       stage_(world_, client_host_.start("clock").platform().clock),
-      node_(node_host_, layout_of(node_host_, archive_connect_timeout), draw_node_options(run)),
+      node_(node_host_, layout_of(node_host_, archive_connect_timeout),
+            draw_node_options(run, node_host_)),
       operator_(node_host_.start("operator").platform(), node_.layout()),
       client_process_(client_host_.start("client")),
       client_(std::make_unique<CountingClient>(
           client_process_.platform(),
-          CountingClientOptions{
-              .aeron_directory = "/dev/shm/aeron-client",
-              .ingress_endpoint = node_.layout().ingress_endpoint,
-              .egress_endpoint = client_host_.address().with_port(0).to_string()})) {
+          CountingClientOptions{.aeron_directory = "/dev/shm/aeron-client",
+                                .ingress_endpoint = node_.layout().ingress_endpoint,
+                                .egress_endpoint = client_host_.address().with_port(0).to_string(),
+                                .security = security_of(run, client_host_, {})})) {
     world_.scheduler().add(
         client_process_, *client_, [](const std::exception&) {}, virtual_world::Preemption::never);
 }

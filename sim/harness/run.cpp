@@ -19,6 +19,7 @@ virtual_world::World& Run::make_world(FaultSet possible) {
     note_option(faults_.to_string());
     world_ = std::make_unique<virtual_world::World>(options_.seed, faults_.world);
     if (options_.trace && options_.is_tracing_events) trace_timeline();
+    on_world();
     return *world_;
 }
 

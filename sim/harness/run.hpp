@@ -16,7 +16,12 @@
 
 #include "sim/harness/fault_options.hpp"
 #include "tern/base/error.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/platform/sim/world.hpp"
+
+namespace tern::driver {
+struct DriverContext;
+}
 
 namespace tern::sim {
 
@@ -38,6 +43,7 @@ struct RunOptions {
     std::uint32_t max_events_per_second = 500'000;
     /// Of the real machine: gets what is on the hosts' disks at the end. Empty: it is not kept.
     std::string disks_directory{};
+    bool is_sealed = false;  ///< Every driver has a certificate (sealing.hpp).
 };
 
 /// Thrown on the scenario's own stack when there is nothing left to run for.
@@ -55,6 +61,7 @@ class Run {
 
     [[nodiscard]] std::uint64_t seed() const noexcept { return options_.seed; }
     [[nodiscard]] std::int64_t duration_ns() const noexcept { return options_.duration_ns; }
+    [[nodiscard]] bool is_sealed() const noexcept { return options_.is_sealed; }
     /// For the scenario's own choices.
     [[nodiscard]] virtual_world::Prng& prng() noexcept { return prng_; }
 
@@ -65,6 +72,13 @@ class Run {
     [[nodiscard]] const FaultOptions& faults() const noexcept { return faults_; }
     /// An option that the scenario itself has drawn, for the report.
     void note_option(std::string text);
+
+    /// Prepares the context of every driver that an actor launches. `owner` has the role of the
+    /// program that it belongs to, or none for a plain driver.
+    std::function<void(driver::DriverContext&, virtual_world::Host&, const PeerIdentity& owner)>
+        prepare_driver = [](driver::DriverContext&, virtual_world::Host&, const PeerIdentity&) {};
+    /// Is called once the world exists.
+    std::function<void()> on_world = [] {};
 
     [[nodiscard]] std::int64_t now_ns() const noexcept;  ///< since the beginning
     /// A line of the story.

@@ -36,6 +36,7 @@ platform::Platform SimNode::begin_process() {
 }
 
 void SimNode::configure(node::NodeContext& context) {
+    context.driver.security = options_.security;
     context.idle = [this] {
         if (options_.turns == TurnsOf::node && node() != nullptr) node()->invoke();
         host_.world().scheduler().run_round();

@@ -33,6 +33,7 @@ enum class TurnsOf : std::uint8_t { node, parts };
 struct SimNodeOptions {
     TurnsOf turns = TurnsOf::parts;
     bool is_module_client_given = false;
+    driver::SecurityOptions security{};
 };
 
 class SimNode final : public EmbeddedNode {

@@ -85,8 +85,8 @@ class LossScenario {
         unreliable.adapt_subscriber = [&](SubscriberOptions& options) {
             be_steady(options);
             options.channel += "|reliable=false";
-            // What comes late comes after its gap was filled.
-            options.gaps = link_.keeps_order() ? Gaps::of_lost : Gaps::any;
+            // What comes late comes after its gap was filled. A sealed loss shows no position.
+            options.gaps = link_.keeps_order() && !run_.is_sealed() ? Gaps::of_lost : Gaps::any;
         };
         unreliable_key_ = add(unreliable);
         stage_.play();

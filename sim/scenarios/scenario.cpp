@@ -4,13 +4,16 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 
+#include "sim/harness/sealing.hpp"
 #include "sim/scenarios/archive.hpp"
 #include "sim/scenarios/calls.hpp"
 #include "sim/scenarios/channels.hpp"
 #include "sim/scenarios/cluster.hpp"
 #include "sim/scenarios/durability.hpp"
 #include "sim/scenarios/elections.hpp"
+#include "sim/scenarios/intruder.hpp"
 #include "sim/scenarios/loss.hpp"
 #include "sim/scenarios/members.hpp"
 #include "sim/scenarios/persistent.hpp"
@@ -38,18 +41,20 @@ constexpr std::array kScenarios{
              "cluster", play_elections},
     Scenario{"backup", "a cluster with a running backup, from which a node is restored at the end",
              "cluster node", play_backup},
+    Scenario{"intruder", "a sealed cluster, and intruders with a client's key, a backup's or none",
+             "driver archive cluster", play_intruder},
     Scenario{"shutdown", "a node starts and stops in every possible way, and must log no errors",
              "archive cluster node", play_shutdown},
     Scenario{"streams", "publishers and subscribers on three hosts with a media driver each",
-             "driver client logbuffer memory", play_streams},
+             "driver client logbuffer memory", play_streams, true},
     Scenario{"channels",
              "streams over every kind of channel, while destinations are added and removed",
-             "driver client logbuffer", play_channels},
+             "driver client logbuffer", play_channels, true},
     Scenario{"loss", "loss, reordering and duplication of datagrams, and the cost of recovery",
-             "driver", play_loss},
+             "driver", play_loss, true},
     Scenario{"archive", "an archive with clients on three hosts", "archive", play_archive},
     Scenario{"persistent", "a stream that is read from its recording and then live, without a gap",
-             "archive", play_persistent},
+             "archive", play_persistent, true},
     Scenario{"durability", "an archive crashes after a chosen disk operation, and restarts",
              "archive", play_durability},
     Scenario{"replication",
@@ -68,6 +73,11 @@ const Scenario* find_scenario(std::string_view name) noexcept {
 
 Report play(const Scenario& scenario, const RunOptions& options) {
     Run run(options);
+    std::optional<Sealing> sealing;
+    if (options.is_sealed) {
+        sealing.emplace(run, scenario.has_multicast ? driver::SecurityMode::seal
+                                                    : driver::SecurityMode::require);
+    }
     try {
         scenario.play(run);
     } catch (const RunEnded&) {
@@ -82,6 +92,7 @@ Report play(const Scenario& scenario, const RunOptions& options) {
     report.event_count = run.world().timeline().event_count();
     report.virtual_ns = run.now_ns();
     report.duration_ns = options.duration_ns;
+    report.is_sealed = options.is_sealed;
     report.drawn_options = run.drawn_options();
     report.violations = run.violations();
     report.last_events = {run.last_events().begin(), run.last_events().end()};
@@ -101,8 +112,9 @@ std::string describe(const Scenario& scenario, const Report& report) {
     return describe(scenario.name, report) +
            fmt::format(
                "to reproduce with a full trace: tern sim --scenario {} --seed {} --minutes "
-               "{} --trace -\n",
-               scenario.name, report.seed, static_cast<double>(report.duration_ns) / 60e9);
+               "{}{} --trace -\n",
+               scenario.name, report.seed, static_cast<double>(report.duration_ns) / 60e9,
+               report.is_sealed ? " --sealed" : "");
 }
 
 }  // namespace tern::sim

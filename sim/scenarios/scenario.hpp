@@ -19,6 +19,7 @@ struct Scenario {
     std::string_view summary;
     std::string_view rooms;  ///< whose mistakes it is there to find, separated by spaces
     void (*play)(Run& run);
+    bool has_multicast = false;  ///< Mode require would refuse it.
     [[nodiscard]] bool covers(std::string_view room) const noexcept {
         return rooms.find(room) != std::string_view::npos;
     }
@@ -34,6 +35,7 @@ struct Report {
     std::uint64_t event_count = 0;
     std::int64_t virtual_ns = 0;
     std::int64_t duration_ns = 0;  ///< as in its options
+    bool is_sealed = false;        ///< likewise
     std::string drawn_options;
     std::vector<std::string> violations;
     std::vector<std::string> last_events;

@@ -1,0 +1,221 @@
+// Transport security in a simulated cluster.
+
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "sim/actors/hooked_service.hpp"
+#include "sim/actors/program_actor.hpp"
+#include "sim/harness/sealing.hpp"
+#include "sim/scenarios/trio.hpp"
+#include "tern/memory/counter_types.hpp"
+
+namespace tern::sim::security_test {
+namespace {
+
+using driver::SecurityMode;
+
+Report play_sealed(std::string_view scenario, std::uint64_t seed) {
+    return play(*find_scenario(scenario),
+                {.seed = seed, .duration_ns = 2 * kNanosPerSecond, .is_sealed = true});
+}
+
+TEST(Security, IntrudersAchieveNothing) { expect_to_work(find_scenario("intruder")->play); }
+
+TEST(Security, ASealedSeedIsOneRun) {
+    for (const auto* scenario : {"backup", "channels", "replication"}) {
+        const Report report = play_sealed(scenario, 1);
+        EXPECT_TRUE(report.is_good()) << describe(*find_scenario(scenario), report);
+        EXPECT_EQ(play_sealed(scenario, 1).hash, report.hash) << scenario;
+    }
+}
+
+#ifdef TERN_PLANTED_FAULTS
+TEST(Security, TheIntrudersFindThePlantedFaults) {
+    for (const Fault fault :
+         {Fault::seal_counter_reset, Fault::replay_window_moved_early,
+          Fault::clear_taken_when_required, Fault::sender_not_admitted,
+          Fault::receiver_not_admitted, Fault::image_owner_unchecked, Fault::revoked_link_kept,
+          Fault::member_identity_unchecked, Fault::session_owner_unchecked,
+          Fault::operator_unchecked, Fault::archive_peer_unchecked}) {
+        const PlantedFault planted(fault);
+        EXPECT_FALSE(play(*find_scenario("intruder"), {.seed = 1}).is_good()) << to_string(fault);
+    }
+}
+#endif
+
+/// The clients' commands are checked as in every story, so none is lost.
+struct LiveChange {
+    LiveChange(Run& its_run, SecurityMode mode) : run(its_run), sealing(run, mode), trio(run) {}
+
+    void wait(std::int64_t duration_ns = 700 * kNanosPerMilli) {
+        trio.pass(duration_ns);
+        trio.serve_again("after a change");
+    }
+    void set_mode(SecurityMode mode) {
+        for (auto& member : trio.members()) {
+            sealing.set_mode(*member.host, mode);
+            wait();
+        }
+        sealing.set_mode(trio.client_driver().host(), mode);
+        wait();
+    }
+    [[nodiscard]] std::int64_t counter(std::int32_t type_id) {
+        return trio.counter(*trio.leader, type_id).value_or(-1);
+    }
+    void expect_undisturbed(const std::function<void()>& change) {
+        const auto term_id = counter(memory::counter_type::kClusterLeadershipTermId);
+        change();
+        if (counter(memory::counter_type::kClusterLeadershipTermId) != term_id)
+            run.violation("the change has caused an election");
+        for (const auto& client : trio.clients()) {
+            if (client->lost_sessions() > 0) run.violation("a client has lost its session");
+        }
+    }
+
+    Run& run;
+    Sealing sealing;
+    Trio trio;
+};
+
+TEST(Security, RollsOutAndBackUnderLoadAlsoWithAMemberDown) {
+    expect_to_work([](sim::Run& run) {
+        LiveChange live(run, SecurityMode::accept);
+        if (run.seed() % 2 == 0) live.trio.lose(*live.trio.second, true);
+        live.expect_undisturbed([&] {
+            live.set_mode(SecurityMode::seal);
+            const auto clear = live.counter(memory::counter_type::kClearDatagrams);
+            live.wait();
+            if (clear <= 0 || live.counter(memory::counter_type::kClearDatagrams) != clear)
+                run.violation("clear traffic goes on in mode seal");
+            for (const auto mode :
+                 {SecurityMode::require, SecurityMode::seal, SecurityMode::accept})
+                live.set_mode(mode);
+        });
+        live.trio.end();
+    });
+}
+
+TEST(Security, ReplacesTheAuthorityAndRevokesUnderLoad) {
+    expect_to_work([](sim::Run& run) {
+        LiveChange live(run, SecurityMode::require);
+        if (run.seed() % 2 == 0) live.trio.lose(*live.trio.second, true);
+        live.expect_undisturbed([&] {
+            live.sealing.trust_new_authority();
+            live.wait();
+            live.sealing.reissue_all();
+            live.wait();
+            live.sealing.drop_old_authority();
+            live.sealing.set_role(run.world().add_host("gone"), "revoked");
+            live.wait(2 * live.sealing.rekey_interval_ns());
+        });
+        if (live.counter(memory::counter_type::kFailedHandshakes) != 0)
+            run.violation("a handshake has failed");
+        live.trio.end();
+    });
+}
+
+TEST(Security, AServiceKnowsItsCallerAfterASnapshotAndAFailover) {
+    expect_to_work([](sim::Run& run) {
+        const Sealing sealing(run, SecurityMode::require);
+        std::set<std::string> callers;
+        const auto note_caller = [&](cluster::Cluster&, cluster::ClientSession& session) {
+            callers.emplace(as_text(session.encoded_principal()));
+        };
+        Trio trio(run, {.wrap_service = [&](std::int32_t, auto kv) {
+                      return std::make_shared<HookedService>(
+                          std::move(kv), HookedService::Hooks{.after_command = note_caller});
+                  }});
+        trio.snapshot(run);
+        trio.stop(*trio.first);
+        trio.fail_over([&]() -> auto& { return trio.await_leader(); });
+        trio.end();
+        if (callers != std::set{fmt::format("host-{}", trio.client_driver().host().index())})
+            run.violation("a service has seen another principal");
+    });
+}
+
+/// A user keeps its session through a failover, while another host tries to close it.
+void contest_a_users_session(Run& run) {
+    const std::string directory = "/dev/shm/aeron-user";
+    MembersStage stage(in_fair_weather(run),
+                       {.clients = 0, .settings = {{"tern.cluster.auth.file", "/users"}}});
+    std::string endpoints;
+    for (auto& member : stage.members()) {
+        with_storage(member, [](platform::Storage& storage) {
+            storage.create("/users", {.visibility = platform::Visibility::owner_only})
+                ->write_at(0, as_bytes("web secret client"));
+            return true;
+        });
+        endpoints += (endpoints.empty() ? "" : ",") + member.node->layout().ingress_endpoint;
+    }
+    stage.await_all_active();
+    const auto context = make_driver_context(directory, driver::ThreadingMode::shared);
+    DriverActor users_driver(run, run.world().add_host("user"), context);
+    DriverActor thiefs_driver(run, run.world().add_host("thief"), context);
+    std::int64_t session_id = -1;
+    std::int64_t term_id = -1;
+    std::optional<wire::cluster::AdminResponseCode> answer;
+    bool is_asking = false;
+    ProgramActor user(
+        run, users_driver.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
+            cluster::ClusterClientContext own;
+            own.ingress_channel = "aeron:udp";
+            own.ingress_endpoints = endpoints;
+            own.egress_channel = fmt::format("aeron:udp?endpoint={}:0", ip_of(self.host()));
+            own.new_leader_timeout_ns = kStoryPatienceNs;
+            own.credentials.encoded_credentials = [text = as_bytes("web:secret")] {
+                return std::vector(text.begin(), text.end());
+            };
+            own.listener.on_message = [](const cluster::EgressMessage&) {};
+            own.listener.on_admin_response = [&](const auto& response) {
+                answer = response.response_code;
+            };
+            cluster::AsyncClusterClient client(own, aeron, self.platform());
+            while (self.pause()) {
+                client.do_work();
+                if (client.is_closed()) run.violation("the user has lost its session");
+                if (!client.is_connected()) continue;
+                session_id = client.cluster_session_id();
+                term_id = client.leadership_term_id();
+                is_asking = is_asking && !client.request_snapshot(1);
+            }
+        });
+    ProgramActor thief(
+        run, thiefs_driver.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
+            std::vector<std::unique_ptr<client::Publication>> members;
+            for (const auto& member : stage.members())
+                members.push_back(aeron.add_publication(
+                    "aeron:udp?endpoint=" + member.node->layout().ingress_endpoint,
+                    cluster::kIngressStreamId));
+            for (const auto next_term_id = term_id + 1; self.pause();) {
+                for (const auto& member : members)
+                    ProgramActor::offer(
+                        *member, wire::cluster::SessionCloseRequest{next_term_id, session_id});
+            }
+        });
+    users_driver.start();
+    thiefs_driver.start();
+    user.start();
+    run.await("a session", kStoryPatienceNs, [&] { return session_id != -1; });
+    thief.start();
+    stage.pass(200 * kNanosPerMilli);
+    const auto first_term_id = term_id;
+    user.process()->pause();  // The thief reaches the new leader first.
+    stage.lose(stage.await_leader(), true);
+    stage.await_leader();
+    stage.pass(500 * kNanosPerMilli);
+    user.process()->resume();
+    run.await("the new leader", kStoryPatienceNs, [&] { return term_id > first_term_id; });
+    is_asking = true;
+    run.await("its answer", 5 * kNanosPerSecond, [&] { return answer.has_value(); });
+    if (answer != wire::cluster::AdminResponseCode::unauthorised_access)
+        run.violation("a client was allowed to take a snapshot");
+}
+
+TEST(Security, AUsersSessionStaysWithItsHost) {
+    expect_to_depend_on(Fault::session_owner_unchecked, contest_a_users_session);
+}
+
+}  // namespace
+}  // namespace tern::sim::security_test
