@@ -2,6 +2,7 @@ import io.aeron.Aeron;
 import io.aeron.cluster.client.AeronCluster;
 import io.aeron.cluster.client.EgressListener;
 import io.aeron.logbuffer.Header;
+import io.aeron.security.CredentialsSupplier;
 import org.agrona.DirectBuffer;
 import org.agrona.concurrent.UnsafeBuffer;
 
@@ -52,6 +53,19 @@ public final class ClusterCounterClient
             }
         };
 
+        final CredentialsSupplier credentials = new CredentialsSupplier()
+        {
+            public byte[] encodedCredentials()
+            {
+                return System.getProperty("test.credentials", "").getBytes();
+            }
+
+            public byte[] onChallenge(final byte[] challenge)
+            {
+                return encodedCredentials();
+            }
+        };
+
         final UnsafeBuffer message = new UnsafeBuffer(ByteBuffer.allocateDirect(length));
         try (Aeron aeron = Aeron.connect(new Aeron.Context().aeronDirectoryName(aeronDir));
             AeronCluster cluster = AeronCluster.connect(new AeronCluster.Context()
@@ -60,7 +74,9 @@ public final class ClusterCounterClient
                 .egressListener(listener)
                 .ingressChannel("aeron:udp?term-length=64k")
                 .ingressEndpoints(endpoints)
-                .egressChannel("aeron:udp?term-length=64k|endpoint=localhost:0")))
+                .credentialsSupplier(credentials)
+                .egressChannel(
+                    "aeron:udp?term-length=64k|endpoint=" + System.getProperty("test.egress.endpoint", "localhost:0"))))
         {
             System.out.println("CONNECTED " + cluster.clusterSessionId());
             final long deadline = System.nanoTime() + 60_000_000_000L;
