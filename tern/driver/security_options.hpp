@@ -32,6 +32,7 @@ struct SecurityOptions {
     /// twice a second, so it must not block. It throws Error if it fails.
     std::function<CertificateFiles()> read_files{};
     std::int64_t rekey_interval_ns = 600'000'000'000;
+    bool may_use_ipsec_mb = true;        ///< tern.driver.ipsec.mb
     ossl_lib_ctx_st* library = nullptr;  ///< OpenSSL's library context; null is its default one.
 
     [[nodiscard]] bool is_enabled() const noexcept { return !directory.empty() || read_files; }

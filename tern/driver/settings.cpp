@@ -356,6 +356,7 @@ void visit_settings(DriverContext& context, SettingVisitor& visitor) {
     visit_event_log(fields, context.event_log);
     visit_names(fields, context);
     fields.text("tern.driver.certs", context.security.directory);
+    fields.flag("tern.driver.ipsec.mb", context.security.may_use_ipsec_mb);
     fields.duration("tern.driver.rekey.interval", context.security.rekey_interval_ns,
                     1'000 * kMillisecond);
 }

@@ -259,6 +259,9 @@ constexpr SettingMeaning kNetwork[] = {
      "Names the certificate directory with which the driver authenticates its peers and encrypts "
      "its UDP traffic (see docs/security.md). The option is `--certs`.",
      "none"},
+    {"tern.driver.ipsec.mb",
+     "If true, the driver encrypts with Intel's ipsec-mb library where that is installed, which is "
+     "faster than OpenSSL. It is never used while OpenSSL is in FIPS mode."},
     {"tern.driver.rekey.interval",
      "Sets how long a sealed link uses its keys before it repeats the handshake. A link ends at "
      "twice this age."},

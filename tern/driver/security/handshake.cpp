@@ -8,7 +8,9 @@ namespace {
 
 constexpr std::int64_t kFirstCookieIntervalNs = kNanosPerMilli;
 constexpr std::int64_t kFirstFlightIntervalNs = 20 * kNanosPerMilli;
-constexpr std::int64_t kMaxHandshakeIntervalNs = 100 * kNanosPerMilli;
+constexpr std::int64_t kMaxCookieIntervalNs = 100 * kNanosPerMilli;
+/// A responder that has sent a cookie is there, and probably busy.
+constexpr std::int64_t kMaxFlightIntervalNs = kNanosPerSecond;
 /// A failed handshake repeats its alert for this long, and the next one starts after it.
 constexpr std::int64_t kFailedHandshakeNs = kNanosPerSecond;
 
@@ -58,7 +60,9 @@ void Handshake::on_fragment(std::uint64_t offset, ConstBytes bytes) {
 void Handshake::poll(std::int64_t now_ns) {
     if (now_ns < resend_ns_) return;
     resend_ns_ = now_ns + resend_interval_ns_;
-    resend_interval_ns_ = std::min(2 * resend_interval_ns_, kMaxHandshakeIntervalNs);
+    resend_interval_ns_ =
+        std::min(2 * resend_interval_ns_, cookie_ ? kMaxFlightIntervalNs : kMaxCookieIntervalNs);
+    if (needs_step()) return;
     if (cookie_) return send_flight();
     send_envelope(socket_, address_, {.link = number_, .kind = wire::EnvelopeKind::cookie_request},
                   Cookie{});
@@ -77,8 +81,8 @@ const TlsSession& Handshake::step(const std::shared_ptr<const SecurityPolicy>& p
     }
     auto output = tls_->advance(std::exchange(input_, {}));
     has_failed_ = tls_->state() == TlsSession::State::failed;
-    if (has_failed_) end_ns_ = now_ns + kFailedHandshakeNs;
     if (has_failed_ || !output.empty()) {
+        end_ns_ = now_ns + (has_failed_ ? kFailedHandshakeNs : kTimeoutNs);
         flight_offset_ += flight_.size();
         flight_ = std::move(output);
         send_flight();

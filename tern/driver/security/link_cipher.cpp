@@ -1,70 +1,47 @@
 #include "tern/driver/security/link_cipher.hpp"
 
-#include <openssl/core_names.h>
 #include <openssl/crypto.h>
 
 #include <algorithm>
-#include <array>
 
 #include "tern/base/planted_fault.hpp"
 
 namespace tern::driver {
 namespace {
 
-unsigned char* octets_of(std::byte* bytes) { return reinterpret_cast<unsigned char*>(bytes); }
-const unsigned char* octets_of(const std::byte* bytes) {
-    return reinterpret_cast<const unsigned char*>(bytes);
+std::unique_ptr<Gcm> make_link_gcm(const unsigned char* key, const SecurityOptions& options) {
+    const bool may_choose =
+        options.may_use_ipsec_mb && EVP_default_properties_is_fips_enabled(options.library) == 0;
+    auto gcm = may_choose ? make_ipsec_mb_gcm(key) : nullptr;
+    return gcm ? std::move(gcm) : make_openssl_gcm(key, options.library);
 }
 
-std::array<OSSL_PARAM, 2> gcm_tag_at(std::byte* tag) {
-    return {{OSSL_PARAM_octet_string(OSSL_CIPHER_PARAM_AEAD_TAG, tag, wire::kEnvelopeTagLength),
-             OSSL_PARAM_END}};
-}
-
-/// Encrypts or decrypts, as the context was set up. The header gives the nonce, and is
-/// authenticated too. Decryption fails unless the tag is `expected_tag`.
-bool run_gcm(EVP_CIPHER_CTX* context, const std::byte* header, ConstBytes input, std::byte* output,
-             const OSSL_PARAM* expected_tag) {
-    std::array<std::byte, 12> nonce{};
-    store(nonce.data() + 4, load<wire::Envelope>(header).counter);
-    int length = 0;
-    return EVP_CipherInit_ex2(context, nullptr, nullptr, octets_of(nonce.data()), -1,
-                              expected_tag) == 1 &&
-           EVP_CipherUpdate(context, nullptr, &length, octets_of(header), sizeof(wire::Envelope)) ==
-               1 &&
-           (input.empty() ||
-            EVP_CipherUpdate(context, octets_of(output), &length, octets_of(input.data()),
-                             static_cast<int>(input.size())) == 1) &&
-           EVP_CipherFinal_ex(context, octets_of(output + input.size()), &length) == 1;
+Gcm::Nonce nonce_of(std::uint64_t counter) {
+    Gcm::Nonce nonce{};
+    store(nonce.data() + nonce.size() - sizeof counter, counter);
+    return nonce;
 }
 
 }  // namespace
 
 LinkCipher::LinkCipher(std::uint32_t link_number, TlsSession::Keys& keys, bool is_initiator,
-                       OSSL_LIB_CTX* library)
-    : link_number_(link_number) {
-    const openssl::Owned<EVP_CIPHER, EVP_CIPHER_free> cipher(
-        EVP_CIPHER_fetch(library, "AES-256-GCM", nullptr));
-    const auto key_of = [&](bool of_initiator) {
-        return &keys[of_initiator ? 0 : keys.size() / 2];
-    };
-    const bool is_ready = cipher && sealing_ && opening_ &&
-                          EVP_EncryptInit_ex2(sealing_.get(), cipher.get(), key_of(is_initiator),
-                                              nullptr, nullptr) == 1 &&
-                          EVP_DecryptInit_ex2(opening_.get(), cipher.get(), key_of(!is_initiator),
-                                              nullptr, nullptr) == 1;
+                       const SecurityOptions& options)
+    : link_number_(link_number),
+      sealing_(make_link_gcm(&keys[is_initiator ? 0 : keys.size() / 2], options)),
+      opening_(make_link_gcm(&keys[is_initiator ? keys.size() / 2 : 0], options)) {
     OPENSSL_cleanse(keys.data(), keys.size());
-    openssl::check(is_ready, "set up AES-256-GCM");
 }
 
 void LinkCipher::seal(ConstBytes plain, std::byte* sealed) noexcept {
     if (planted(Fault::seal_counter_reset) && next_counter_ == 100) next_counter_ = 0;
-    store(sealed, wire::Envelope{.link = link_number_, .counter = next_counter_++});
+    const wire::Envelope header{.link = link_number_, .counter = next_counter_++};
+    store(sealed, header);
     sealed_bytes_ += plain.size() + wire::kEnvelopeOverhead;
-    std::byte* const body = sealed + sizeof(wire::Envelope);
-    auto tag = gcm_tag_at(body + plain.size());
-    if (!run_gcm(sealing_.get(), sealed, plain, body, nullptr) ||
-        EVP_CIPHER_CTX_get_params(sealing_.get(), tag.data()) != 1) {
+    std::byte* const body = sealed + sizeof header;
+    Gcm::Tag tag{};
+    if (sealing_->encrypt(nonce_of(header.counter), {sealed, body}, plain, body, tag)) {
+        store(body + plain.size(), tag);
+    } else {
         std::fill_n(sealed, plain.size() + wire::kEnvelopeOverhead, std::byte{});
     }
 }
@@ -76,8 +53,10 @@ std::optional<Bytes> LinkCipher::open(Bytes sealed) noexcept {
     if (planted(Fault::replay_window_moved_early)) window_.accept(counter);
     const Bytes body =
         sealed.subspan(sizeof(wire::Envelope), sealed.size() - wire::kEnvelopeOverhead);
-    const auto tag = gcm_tag_at(body.data() + body.size());
-    if (!run_gcm(opening_.get(), sealed.data(), body, body.data(), tag.data())) return std::nullopt;
+    if (!opening_->decrypt(nonce_of(counter), sealed.first(sizeof(wire::Envelope)), body,
+                           load<Gcm::Tag>(body.data() + body.size()))) {
+        return std::nullopt;
+    }
     window_.accept(counter);
     return body;
 }

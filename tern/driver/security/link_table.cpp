@@ -224,7 +224,7 @@ void LinkTable::add_link(Handshakes::iterator handshake, const TlsSession& tls,
     const std::uint32_t number = handshake->first;
     const bool is_initiator = handshake->second.is_initiator();
     auto keys = tls.export_keys(number);
-    SealedLink added{.cipher = {number, keys, is_initiator, security_.options().library},
+    SealedLink added{.cipher = {number, keys, is_initiator, security_.options()},
                      .peer = std::move(*peer),
                      .address = handshake->second.address(),
                      .number = number,

@@ -82,6 +82,7 @@ class ClientCrowd {
                     aeron_->do_work();
                 }
                 client.session->do_work();
+                if (client.session->is_closed()) throw Error(client.session->error());
                 are_all_done = is_done(client) && are_all_done;
             }
         }
