@@ -204,6 +204,24 @@ TEST_F(Security, TheCertsCommandRefusesMistakes) {
                 HasSubstr("chmod 600"));
 }
 
+TEST_F(Security, CertificatesMayComeFromAnotherAuthorityWithAnIntermediate) {
+    network_->run_on_host(0, "cd " + scratch_.path() + R"sh( && umask 077 && exec 2>/dev/null &&
+        new() { openssl req -x509 -newkey $1 -nodes -keyout $2.key -out $2.pem -subj /O=Example/CN=$2 $3; } &&
+        new rsa:2048 root && new rsa:2048 issuer "-CA root.pem -CAkey root.key" &&
+        leaf() {
+            new $1 $2 "-CA issuer.pem -CAkey issuer.key -addext basicConstraints=CA:FALSE -addext extendedKeyUsage=$3" &&
+            mkdir $2 && cp root.pem $2/ca.pem && cp $2.key $2/key.pem && cat $2.pem issuer.pem >$2/cert.pem &&
+            printf 'version 1\nmode require\npeer db.example member:0\npeer web client\n' >$2/peers
+        } &&
+        leaf rsa:2048 db.example serverAuth,clientAuth && leaf ed25519 web serverAuth,clientAuth &&
+        leaf ed25519 half serverAuth)sh");
+    start(0,
+          {"--members", "10.77.0.1:9000", "--service", "counter", "--certs", path("db.example")});
+    EXPECT_EQ(ask({"counter", "add", "1"}, {"--certs", path("web")}), "1\n");
+    EXPECT_THAT(expect_exit(*spawn({"tern", "certs", "check", path("half")}), 1),
+                HasSubstr("must permit both serverAuth and clientAuth"));
+}
+
 TEST_F(Security, SealedStreamsBypassTheKernel) {
     std::vector<Child> drivers;
     const Words identities{issue("left", "client"), issue("right", "client")};

@@ -2,6 +2,7 @@
 
 #if defined(__x86_64__) && __has_include(<intel-ipsec-mb.h>)
 
+#define NO_COMPAT_IMB_API_053  // Its old names are macros such as SHA1, which OpenSSL declares.
 #include <intel-ipsec-mb.h>
 #include <openssl/crypto.h>
 
