@@ -35,30 +35,27 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
         const std::int64_t now_ns = security_.clock().nano_time();
         const std::uint64_t generation = security_.generation();
         const bool has_new_policy = std::exchange(generation_, generation) != generation;
-        if (now_ns >= due_ns_ || has_new_policy) service(now_ns, has_new_policy);
-        const std::size_t count = real_->poll(tokens);
-        if (count == tokens.size()) security_.backlogs().fetch_add(1, std::memory_order_relaxed);
-        return count;
+        const std::int64_t cycle_ns = now_ns - std::exchange(last_poll_ns_, now_ns);
+        if (now_ns >= due_ns_ || has_new_policy) {
+            service(now_ns, std::min(cycle_ns, kMaxStepBudgetNs), has_new_policy);
+            last_poll_ns_ = security_.clock().nano_time();
+        }
+        return real_->poll(tokens);
     }
 
   private:
-    static constexpr int kMaxStepsPerPoll = 8;
-    static constexpr std::int64_t kStepBudgetNs = 2 * kNanosPerMilli;
-    static constexpr std::int64_t kMaxStepDelayNs = 10 * kNanosPerMilli;
+    static constexpr int kMaxStepsPerPoll = 32;
+    static constexpr std::int64_t kMaxStepBudgetNs = 20 * kNanosPerMilli;
 
     void wake_by(std::int64_t due_ns) noexcept override { due_ns_ = std::min(due_ns_, due_ns); }
     void forget(platform::UdpSocket& socket) noexcept override { std::erase(sockets_, &socket); }
 
-    /// The sockets take turns at handshake steps, until the budget is used up. Steps wait while
-    /// datagrams pile up, because losing those would end established streams.
-    void service(std::int64_t now_ns, bool is_due_for_all) {
+    /// The sockets take turns at handshake steps. They get one step, or as much time as the rest of
+    /// the duty cycle has taken, so that neither handshakes nor established streams starve.
+    void service(std::int64_t now_ns, std::int64_t budget_ns, bool is_due_for_all) {
         int steps = 0;
-        const std::uint64_t backlogs = security_.backlogs().load(std::memory_order_relaxed);
-        bool may_step =
-            std::exchange(backlogs_, backlogs) == backlogs || now_ns >= step_deadline_ns_;
-        if (may_step) step_deadline_ns_ = now_ns + kMaxStepDelayNs;
-        for (int steps_before = -1; steps_before < 0 || (may_step && steps > steps_before);
-             is_due_for_all = false) {
+        bool may_step = true;
+        for (int steps_before = -1; may_step && steps > steps_before; is_due_for_all = false) {
             steps_before = steps;
             due_ns_ = INT64_MAX;
             const std::size_t first = next_;
@@ -69,7 +66,7 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
                     socket.service(now_ns, may_step)) {
                     next_ = index + 1;
                     may_step = ++steps < kMaxStepsPerPoll &&
-                               security_.clock().nano_time() - now_ns < kStepBudgetNs;
+                               security_.clock().nano_time() - now_ns < budget_ns;
                 }
                 wake_by(socket.due_ns());
             }
@@ -81,8 +78,7 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
     std::vector<SealedSocket*> sockets_;
     std::size_t next_ = 0;
     std::uint64_t generation_ = 0;
-    std::uint64_t backlogs_ = 0;
-    std::int64_t step_deadline_ns_ = INT64_MIN;
+    std::int64_t last_poll_ns_ = security_.clock().nano_time();
     std::int64_t due_ns_ = INT64_MAX;
 };
 

@@ -116,7 +116,6 @@ std::size_t SealedSocket::receive(std::span<platform::Datagram> out) noexcept {
     if (scheduler_ == nullptr) service(security_.clock().nano_time(), true);
     const std::size_t count = real().receive(out);
     if (count == 0) return 0;
-    if (count == out.size()) security_.backlogs().fetch_add(1, std::memory_order_relaxed);
     const std::int64_t now_ns = security_.clock().nano_time();
     std::size_t accepted = 0;
     for (platform::Datagram& datagram : out.first(count)) {

@@ -64,9 +64,6 @@ class Security {
     [[nodiscard]] const platform::Clock& clock() const noexcept { return clock_; }
     [[nodiscard]] const SecurityCounters& counters() const noexcept { return counters_; }
 
-    /// Counts the times that any socket or poller had more to receive than fits in one batch.
-    [[nodiscard]] std::atomic<std::uint64_t>& backlogs() noexcept { return backlogs_; }
-
     /// Strangers can cause warnings, so both their rate and their variety are bounded.
     void warn(std::string text);
 
@@ -84,7 +81,6 @@ class Security {
     std::int64_t next_read_ns_ = INT64_MIN;
 
     std::atomic<std::uint64_t> generation_{1};
-    std::atomic<std::uint64_t> backlogs_{0};
     mutable std::mutex mutex_;  // guards the rest
     std::shared_ptr<const SecurityPolicy> policy_;
     std::map<std::string, std::int64_t> quiet_until_ns_;  // of each warning

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/cluster/client/ingress_members.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/authority_directory.hpp"
@@ -107,6 +108,8 @@ class SecurityBench {
                            .certs = identities.members};
         setup.settings.push_back(
             fmt::format("aeron.cluster.max.sessions={}", options_.clients + 10));
+        // Otherwise the last clients of a crowd would lose their sessions on a small machine.
+        setup.settings.emplace_back("aeron.cluster.session.timeout=60s");
         return setup;
     }
 
@@ -142,11 +145,15 @@ class SecurityBench {
         ClusterProcesses cluster(setup(identities, data), platform_);
         const ClientDriver driver(cluster.member(0).directory() + "/client", platform_,
                                   identities.client);
-        ClientCrowd crowd(driver.place(cluster), static_cast<std::size_t>(options_.clients),
-                          platform_);
-        crowd.await_echoes_after(-1);
         std::int32_t leader = 0;
         while (cluster.counter(leader, type::kClusterNodeRole) != 2) leader = (leader + 1) % 3;
+        ClientCrowd crowd(
+            driver.place(fmt::format("{}={}", leader,
+                                     cluster::parse_ingress_endpoints(cluster.ingress_endpoints())
+                                         .at(static_cast<std::size_t>(leader))
+                                         .endpoint)),
+            static_cast<std::size_t>(options_.clients), platform_);
+        crowd.await_echoes_after(-1);
         const std::int32_t survivor = (leader + 1) % 3;
         const auto elections = cluster.counter(survivor, type::kClusterElectionCount).value();
         const auto term_id = cluster.counter(leader, type::kClusterLeadershipTermId).value();
