@@ -66,9 +66,9 @@ TEST_F(SecurityInterop, AGoProgramSendsASealedStream) {
     const auto subscriber =
         spawn({"tern", "subscribe", "--dir", driver_directory(3), "--channel",
                "aeron:udp?endpoint=10.77.0.4:7000", "--stream", "7", "--print", "--messages", "1"});
-    const auto peer =
-        spawn_program({"go", "run", TERN_SOURCE_DIR "/tests/interop/go/sealed_peer.go", gopher,
-                       "10.77.0.4:7000"});
+    const auto peer = spawn_program(
+        {"go", "run", std::string(TERN_SOURCE_DIR) + "/tests/interop/go/sealed_peer.go", gopher,
+         "10.77.0.4:7000"});
     EXPECT_THAT(expect_exit(*peer, 0), HasSubstr("web has accepted the stream"));
     EXPECT_THAT(expect_exit(*subscriber, 0), HasSubstr("sealed by Go"));
 }

@@ -112,7 +112,7 @@ TlsContext::Verdict TlsContext::verify_own(int purpose, std::optional<std::int64
     const openssl::Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(
         X509_STORE_CTX_new_ex(library_, nullptr));
     STACK_OF(X509)* intermediates = nullptr;
-    SSL_CTX_get0_chain_certs(context_.get(), &intermediates);
+    SSL_CTX_get0_chain_certs(context_.get(), static_cast<void*>(&intermediates));
     X509* const own = SSL_CTX_get0_certificate(context_.get());
     openssl::check(check &&
                        X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()), own,
