@@ -150,7 +150,7 @@ class Intrusion {
 
     void forge_and_command() {
         const std::int64_t term_before = term_id();
-        sealing_.forge_counters(300);
+        sealing_.forge_counters(50);
         for (auto* host : {&with_client_key_, &with_backup_key_, &without_key_}) {
             start(*host, [this](auto& self, auto& aeron) { ask_for_votes(self, aeron); });
         }
@@ -233,8 +233,14 @@ class Intrusion {
                                         wire::cluster::SessionCloseRequest{term_id(), session});
             }
         });
-        stage_.fail_over(
-            [&]() -> auto& { return stage_.await_leader(); }, false);
+        const auto leader = [&]() -> auto& {
+            // The intruder reaches the new leader before the clients do.
+            for (const auto& member : stage_.members())
+                run_.world().network().stall(stage_.client_driver().host().index(),
+                                             member.host->index(), 2 * kNanosPerSecond);
+            return stage_.await_leader();
+        };
+        stage_.fail_over(leader, false);
         end_programs();
         stage_.await_all_active();
     }

@@ -156,7 +156,7 @@ TEST_F(ArchiveCommand, TakesFilesAndVariablesAndUpstreamsDefaultNames) {
     // One line is the archive's, the other of whoever started it: they come in any order.
     std::string said;
     while (said.find("is running") == std::string::npos ||
-           said.find("  archive ") == std::string::npos) {
+           said.find("  archive   ") == std::string::npos) {
         const auto line = process_->read_line(support::kPatienceNs);
         ASSERT_TRUE(line) << said;
         said += *line + "\n";
