@@ -86,16 +86,7 @@ struct LogMetadata {
     LogType type;
     std::byte pad_3[2];
     std::byte unaligned_untethered_linger_timeout_ns[8];
-    std::byte pad_4[4];
-
-    // Tern only (SEC-6). The role is written last, and at most once.
-    std::uint8_t shared_peer_role;
-    std::uint8_t peer_name_length;
-    std::uint8_t peer_archive_rights;
-    std::uint8_t peer_is_self;
-    std::int32_t peer_member_id;
-    char peer_name[kMaxPeerNameLength];
-    std::byte unused[3512];
+    std::byte unused[3588];  // by Aeron; Tern keeps an image's sender here (SEC-6)
 
     // Tails and active term count: publisher clients and driver.
     [[nodiscard]] std::int64_t raw_tail(std::int32_t partition) const noexcept {
@@ -151,24 +142,29 @@ struct LogMetadata {
     }
 
     [[nodiscard]] bool has_peer() const noexcept {
-        return load_acquire<std::uint8_t>(at(&shared_peer_role)) != 0;
+        return load_acquire<std::uint8_t>(unused + kPeerRoleAt) != 0;
     }
     /// The sender of an image.
     [[nodiscard]] PeerIdentity peer() const {
-        const auto role = static_cast<PeerRole>(load_acquire<std::uint8_t>(at(&shared_peer_role)));
+        const auto role = static_cast<PeerRole>(load_acquire<std::uint8_t>(unused + kPeerRoleAt));
         if (role == PeerRole::none) return {};
-        return {.name = {peer_name, std::min<std::size_t>(peer_name_length, sizeof peer_name)},
+        const auto length = load<std::uint8_t>(unused + kPeerNameLengthAt);
+        return {.name = std::string(as_text(
+                    {unused + kPeerNameAt, std::min<std::size_t>(length, kMaxPeerNameLength)})),
                 .role = std::min(role, PeerRole::client),
-                .member_id = peer_member_id,
-                .archive_rights = peer_archive_rights,
-                .is_self = peer_is_self != 0};
+                .member_id = load<std::int32_t>(unused + kPeerMemberIdAt),
+                .archive_rights = load<std::uint8_t>(unused + kPeerRightsAt),
+                .is_self = load<std::uint8_t>(unused + kPeerIsSelfAt) != 0};
     }
+    /// At most once. The role is written last.
     void set_peer(const PeerIdentity& peer) noexcept {
-        peer_name_length = static_cast<std::uint8_t>(peer.name.copy(peer_name, sizeof peer_name));
-        peer_archive_rights = peer.archive_rights;
-        peer_is_self = peer.is_self ? 1 : 0;
-        peer_member_id = peer.member_id;
-        store_release(at(&shared_peer_role), static_cast<std::uint8_t>(peer.role));
+        const auto length =
+            peer.name.copy(reinterpret_cast<char*>(unused + kPeerNameAt), kMaxPeerNameLength);
+        store(unused + kPeerNameLengthAt, static_cast<std::uint8_t>(length));
+        store(unused + kPeerRightsAt, peer.archive_rights);
+        store(unused + kPeerIsSelfAt, peer.is_self);
+        store(unused + kPeerMemberIdAt, peer.member_id);
+        store_release(unused + kPeerRoleAt, static_cast<std::uint8_t>(peer.role));
     }
 
     [[nodiscard]] std::int64_t untethered_linger_timeout_ns() const noexcept {
@@ -179,6 +175,14 @@ struct LogMetadata {
     }
 
   private:
+    // Offsets in `unused`.
+    static constexpr std::size_t kPeerRoleAt = 4;
+    static constexpr std::size_t kPeerNameLengthAt = 5;
+    static constexpr std::size_t kPeerRightsAt = 6;
+    static constexpr std::size_t kPeerIsSelfAt = 7;
+    static constexpr std::size_t kPeerMemberIdAt = 8;
+    static constexpr std::size_t kPeerNameAt = 12;
+
     template <typename T>
     [[nodiscard]] static std::byte* at(T* field) noexcept {
         return reinterpret_cast<std::byte*>(field);
@@ -227,6 +231,6 @@ static_assert(offsetof(LogMetadata, tether) == 495);
 static_assert(offsetof(LogMetadata, shared_is_publication_revoked) == 496);
 static_assert(offsetof(LogMetadata, type) == 497);
 static_assert(offsetof(LogMetadata, unaligned_untethered_linger_timeout_ns) == 500);
-static_assert(offsetof(LogMetadata, shared_peer_role) == 512);
+static_assert(offsetof(LogMetadata, unused) == 508);
 
 }  // namespace tern::logbuffer

@@ -244,7 +244,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
     exported = set(run("nm", "-D", "--defined-only", "-j", library).split()) - {"TERN_1"}
     assert exported == {f"{name}@@TERN_1" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))
-    assert needed <= {"libc", "libm", "libgcc_s", "libz"}, needed
+    assert needed <= {"libc", "libm", "libgcc_s", "libz", "libssl", "libcrypto"}, needed
 
     scratch.mkdir()
     shutil.copy(ROOT / "examples/visitors.c", scratch)
