@@ -23,8 +23,8 @@ class Sealing {
     Sealing(Run& run, driver::SecurityMode mode);
 
     void set_mode(const virtual_world::Host& host, driver::SecurityMode mode);
-    /// Of the plain drivers on a host, as in the peers file. By default they are clients to a
-    /// cluster, and operators to each other. With "none" they get no certificate.
+    /// Sets the role that members give to a host's plain drivers; the default is client. With
+    /// "none" they get no certificate. Plain drivers always treat each other as operators.
     void set_role(const virtual_world::Host& host, std::string role);
     /// The three steps that replace the authority.
     void trust_new_authority();

@@ -173,7 +173,7 @@ class ReceiveChannelEndpoint {
     std::vector<ReceiveDestination*> active_;
     DataPacketDispatcher dispatcher_;
     std::vector<PendingSetup> pending_setups_;
-    const PeerIdentity* sender_ = nullptr;  // of the datagram that is being dispatched
+    const PeerIdentity* sender_ = nullptr;  // The sender of the current datagram.
     std::array<platform::Datagram, kReceiveBatch> received_;
 };
 

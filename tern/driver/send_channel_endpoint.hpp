@@ -128,7 +128,7 @@ class SendChannelEndpoint {
     std::unordered_map<std::uint64_t, NetworkPublication*> publications_;  // never iterated
     std::int64_t time_of_last_status_ns_ = 0;
     int last_send_error_ = 0;
-    const PeerIdentity* sender_ = nullptr;  // of the datagram that is being dispatched
+    const PeerIdentity* sender_ = nullptr;  // The sender of the current datagram.
     std::array<platform::Datagram, kControlBatch> received_;
 };
 

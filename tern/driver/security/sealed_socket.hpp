@@ -37,8 +37,8 @@ class SealedSocket final : public platform::WrappedSocket {
   private:
     /// Where a staged train comes from.
     struct Origin {
-        std::int64_t plain_offset;  // in all trains of this send()
-        std::uint32_t overhead;     // of each datagram
+        std::int64_t plain_offset;  // Its offset in the plain bytes of this send().
+        std::uint32_t overhead;     // The bytes that sealing adds to each datagram.
     };
 
     [[nodiscard]] bool goes_clear(const platform::SocketAddress& to,

@@ -83,7 +83,7 @@ class Security {
     std::atomic<std::uint64_t> generation_{1};
     mutable std::mutex mutex_;  // guards the rest
     std::shared_ptr<const SecurityPolicy> policy_;
-    std::map<std::string, std::int64_t> quiet_until_ns_;  // of each warning
+    std::map<std::string, std::int64_t> quiet_until_ns_;  // When each warning may repeat.
 };
 
 }  // namespace tern::driver
