@@ -322,6 +322,90 @@ std::size_t send_to_each(UdpSocket& sender, std::span<const std::unique_ptr<UdpS
     return sockets.size();
 }
 
+TEST(ReadinessRing, ForgetsASocketThatHasAPendingEvent) {
+    const auto ring = ReadinessRing::open();
+    if (!ring) GTEST_SKIP() << "io_uring is not available";
+    PosixNetwork network;
+    const std::array sockets{open_socket(network)};
+    ASSERT_TRUE(ring->watch(dynamic_cast<PosixUdpSocket&>(*sockets[0]).fd(), 1));
+    send_to_each(*sockets[0], sockets);
+    ring->forget(1);
+    ring->ask();
+    while (ring->next()) continue;
+    send_to_each(*sockets[0], sockets);
+    ring->ask();
+    EXPECT_FALSE(ring->next());
+}
+
+/// The first socket has been so busy that its spinning thread no longer watches it.
+class AnUnwatchedSocket : public ::testing::Test {
+  protected:
+    void SetUp() override {
+        if (!ReadinessRing::open()) GTEST_SKIP() << "io_uring is not available";
+        add_sockets(2);
+        keep_busy(0);
+    }
+    void add_sockets(std::size_t count) {
+        for (std::size_t i = 0; i < count; ++i) {
+            sockets_.push_back(open_socket(network_));
+            poller_.add(*sockets_.back(), sockets_.size() - 1);
+        }
+    }
+    void keep_busy(std::size_t index) {
+        for (std::uint64_t i = 0; i < 2 * kEventsBeforeUnwatching; ++i) {
+            WakeSet::of_this_thread().note_spin();
+            send_to_each(*sender_, std::span(sockets_).subspan(index, 1));
+            ASSERT_EQ(read_all_told(poller_, sockets_), 1U);
+        }
+        std::array<std::uint64_t, 4> tokens{};
+        ASSERT_EQ(poller_.poll(tokens), 1U) << "it is read without an event or a spin";
+        ASSERT_EQ(tokens[0], index);
+    }
+    void expect_all_read() {
+        EXPECT_EQ(read_all_told(poller_, sockets_), 0U);
+        const std::size_t sent = send_to_each(*sender_, sockets_);
+        EXPECT_EQ(read_all_told(poller_, sockets_), sent);
+    }
+    void TearDown() override { WakeSet::of_this_thread().park(1); }
+
+    PosixNetwork network_;
+    std::unique_ptr<UdpSocket> sender_ = open_socket(network_);
+    PosixSocketPoller poller_;
+    std::vector<std::unique_ptr<UdpSocket>> sockets_;
+};
+
+TEST_F(AnUnwatchedSocket, EndsParksOnceItsThreadStopsSpinning) {
+    for (int round = 0; round < 3; ++round) {
+        send_to_each(*sender_, std::span(sockets_).first(1));
+        EXPECT_TRUE(WakeSet::of_this_thread().park(kDeadlineNs));
+        EXPECT_EQ(read_all_told(poller_, sockets_), 1U);
+        EXPECT_FALSE(WakeSet::of_this_thread().park(1));
+    }
+}
+
+TEST_F(AnUnwatchedSocket, CostsABusyThreadNoSystemCall) {
+    std::array<std::uint64_t, 4> tokens{};
+    for (std::uint64_t i = 0; i < kBusyPollsBeforeWatching; ++i) read_all_told(poller_, sockets_);
+    EXPECT_EQ(poller_.poll(tokens), 0U);
+    expect_all_read();
+}
+
+TEST_F(AnUnwatchedSocket, IsStillReadWhenAnotherTakesItsPlace) {
+    expect_all_read();
+    keep_busy(1);
+    expect_all_read();
+    sockets_.pop_back();
+    expect_all_read();
+}
+
+TEST_F(AnUnwatchedSocket, IsStillReadAmongManyAndByAnotherThread) {
+    add_sockets(kFewSockets);
+    expect_all_read();
+    sockets_.resize(2);
+    keep_busy(0);
+    std::thread([&] { expect_all_read(); }).join();
+}
+
 /// Whoever makes an embedded driver need not be who drives it.
 TEST_P(SocketPollers, TellOfSocketsThatCameAndWentInAnotherThread) {
     PosixNetwork network;

@@ -119,7 +119,8 @@ bool ReadinessRing::watch(int fd, std::uint64_t id) noexcept {
 
 void ReadinessRing::forget(std::uint64_t id) noexcept {
     io_uring_sqe request{};
-    request.opcode = IORING_OP_POLL_REMOVE;
+    // IORING_OP_POLL_REMOVE fails with EALREADY while an event is pending, and keeps the watch.
+    request.opcode = IORING_OP_ASYNC_CANCEL;
     request.fd = -1;
     request.addr = id;
     static_cast<void>(send(request));  // what the kernel does not take now goes with the next one

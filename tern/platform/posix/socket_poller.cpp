@@ -33,6 +33,7 @@ void PosixSocketPoller::add(UdpSocket& socket, std::uint64_t token) {
     auto& added = dynamic_cast<PosixUdpSocket&>(socket);
     TERN_ASSERT(added.poller_ == nullptr, "a socket is in one poller at most");
     if (entries_.size() == kFewSockets) {
+        watch_again();
         FileDescriptor epoll(::epoll_create1(EPOLL_CLOEXEC));
         if (!epoll.valid()) fail("create a socket poller");
         for (const Entry& entry : entries_) watch(epoll, entry);
@@ -63,6 +64,7 @@ void PosixSocketPoller::remove(UdpSocket& socket) {
     if (std::exchange(removed.is_keeper_, false)) std::erase(keepers_, &removed);
     removed.poller_ = nullptr;
     if (last_told_ == &removed) last_told_ = nullptr;
+    if (unwatched_ == &removed) unwatched_ = nullptr;
     // The last one takes its place.
     entries_.back().socket->place_ = removed.place_;
     entries_[removed.place_] = entries_.back();
@@ -89,6 +91,7 @@ bool PosixSocketPoller::has_ring() noexcept {
 }
 
 void PosixSocketPoller::open_ring() noexcept {
+    watch_again();
     ring_ = ReadinessRing::open();
     last_told_ = nullptr;
     is_guess_ = false;
@@ -133,9 +136,39 @@ bool PosixSocketPoller::guess() noexcept {
 /// spins has time for a system call, so it reads the most recently active socket in every poll.
 void PosixSocketPoller::read_directly_if_spinning() noexcept {
     const std::uint64_t spins = WakeSet::of_this_thread().spins();
-    if (std::exchange(spins_, spins) != spins && last_told_ != nullptr) {
-        last_told_->is_drained_ = false;
+    busy_polls_ = std::exchange(spins_, spins) != spins ? 0 : busy_polls_ + 1;
+    if (busy_polls_ >= kBusyPollsBeforeWatching) {
+        events_in_a_row_ = 0;
+        return watch_again();
     }
+    if (busy_polls_ == 0 && last_told_ != nullptr) {
+        last_told_->is_drained_ = false;
+        if (events_in_a_row_ >= kEventsBeforeUnwatching) unwatch(*last_told_);
+    }
+    if (unwatched_ == nullptr) return;
+    unwatched_->is_drained_ = false;
+    if (unwatched_->filled_slots_ == 0) {
+        unwatched_->wanted_slots_ = 1;  // Looking for a second datagram would delay the first.
+    } else {
+        last_told_ = nullptr;
+    }
+}
+
+/// The kernel calls every watcher of a socket for each datagram that the socket sends or receives.
+void PosixSocketPoller::unwatch(PosixUdpSocket& socket) noexcept {
+    watch_again();
+    if (!ring_) return;
+    ring_->forget(std::exchange(entries_[socket.place_].id, next_id_++));
+    WakeSet::of_this_thread().remove_until_park(socket.fd());
+    unwatched_ = &socket;
+    last_told_ = nullptr;
+}
+
+void PosixSocketPoller::watch_again() noexcept {
+    if (unwatched_ == nullptr) return;
+    const Entry& entry = entries_[std::exchange(unwatched_, nullptr)->place_];
+    wake_this_thread_by(entry);
+    if (has_ring()) watch_in_ring(entry);
 }
 
 /// Returns how many of them were of sockets that are gone.
@@ -149,6 +182,7 @@ std::size_t PosixSocketPoller::take_known_events() noexcept {
         }
         entry->socket->is_drained_ = false;
         is_same_again_ = std::exchange(last_told_, entry->socket) == entry->socket;
+        events_in_a_row_ = is_same_again_ ? events_in_a_row_ + 1 : 1;
         if (event->is_refusal) {
             give_ring_up();
         } else if (event->is_last) {
@@ -161,6 +195,7 @@ std::size_t PosixSocketPoller::take_known_events() noexcept {
 void PosixSocketPoller::wake_this_thread() noexcept {
     WakeSet& set = WakeSet::of_this_thread();
     if (woken_ == set.number()) return;
+    watch_again();
     for (const Entry& entry : entries_) set.add(entry.socket->fd());
     woken_ = set.number();
 }

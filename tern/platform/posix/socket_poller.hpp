@@ -20,6 +20,11 @@ class PosixUdpSocket;
 /// asked with poll(2). More are asked with epoll, a set of few being dearer to ask than its sockets
 /// are (docs/performance.md).
 inline constexpr std::size_t kFewSockets = 16;
+/// A spinning thread stops watching a socket that has had so many events in a row.
+inline constexpr std::uint64_t kEventsBeforeUnwatching = 64;
+/// It watches the socket again after so many polls without a spin, because a busy thread has no
+/// time for a system call in every duty cycle.
+inline constexpr std::uint64_t kBusyPollsBeforeWatching = 16;
 
 /// Level-triggered; a socket may be told twice in one poll, or in vain, and one poll late. A socket
 /// is in one poller at most, and leaves it when it is destroyed. What arrives ends the parks of the
@@ -56,6 +61,8 @@ class PosixSocketPoller final : public SocketPoller {
     std::size_t take_known_events() noexcept;
     [[nodiscard]] bool guess() noexcept;
     void read_directly_if_spinning() noexcept;
+    void unwatch(PosixUdpSocket& socket) noexcept;
+    void watch_again() noexcept;
     std::size_t tell_known(std::span<std::uint64_t> tokens) noexcept;
     std::size_t tell_keepers(std::span<std::uint64_t> tokens) noexcept;
     std::size_t poll_few(std::span<std::uint64_t> tokens) noexcept;
@@ -65,6 +72,9 @@ class PosixSocketPoller final : public SocketPoller {
     std::unique_ptr<ReadinessRing> ring_;  // while there are few
     std::uint64_t next_id_ = 1;
     PosixUdpSocket* last_told_ = nullptr;   // by the ring
+    std::uint64_t events_in_a_row_ = 0;     // for last_told_
+    std::uint64_t busy_polls_ = 0;          // since the last spin
+    PosixUdpSocket* unwatched_ = nullptr;   // It is read in every poll instead.
     bool is_same_again_ = false;            // it was told of twice in a row, or a guess was right
     bool is_guess_ = false;                 // last_told_ is read before the ring is asked
     FileDescriptor epoll_;                  // open while there are more than kFewSockets

@@ -346,6 +346,18 @@ std::size_t PosixUdpSocket::receive(std::span<Datagram> out) noexcept {
     return count;
 }
 
+/// Returns what recvmmsg would. For one slot, recvmsg is faster.
+int PosixUdpSocket::receive_slots() noexcept {
+    mmsghdr& first = in_->messages.front();
+    if (wanted_slots_ > 1) {
+        return ::recvmmsg(fd_.get(), &first, static_cast<unsigned>(wanted_slots_), 0, nullptr);
+    }
+    const ssize_t length = ::recvmsg(fd_.get(), &first.msg_hdr, 0);
+    if (length < 0) return -1;
+    first.msg_len = static_cast<unsigned>(length);
+    return 1;
+}
+
 void PosixUdpSocket::fill_slots() noexcept {
     for (std::size_t i = 0; i < wanted_slots_; ++i) {
         msghdr& header = in_->messages[i].msg_hdr;
@@ -353,8 +365,7 @@ void PosixUdpSocket::fill_slots() noexcept {
         header.msg_namelen = sizeof(SystemAddress);
         header.msg_controllen = kReceiveControlLength;
     }
-    const int received = ::recvmmsg(fd_.get(), in_->messages.data(),
-                                    static_cast<unsigned>(wanted_slots_), 0, nullptr);
+    const int received = receive_slots();
     if (received < 0 && errno == ECONNREFUSED) ++unreachable_count_;
     is_drained_ = received < 0 ? errno == EAGAIN : received < static_cast<int>(wanted_slots_);
     filled_slots_ = received > 0 ? static_cast<std::size_t>(received) : 0;

@@ -5,16 +5,22 @@
 
 #include <atomic>
 #include <ctime>
+#include <utility>
 
 #include "tern/base/duration.hpp"
 #include "tern/platform/posix/thread.hpp"
 
 namespace tern::platform::posix {
+namespace {
 
-WakeSet::WakeSet() noexcept {
+std::uint64_t next_wake_set_number() noexcept {
     static std::atomic<std::uint64_t> last{0};
-    number_ = ++last;
+    return ++last;
 }
+
+}  // namespace
+
+WakeSet::WakeSet() noexcept : number_(next_wake_set_number()) {}
 
 WakeSet& WakeSet::of_this_thread() noexcept {
     thread_local WakeSet set;
@@ -32,7 +38,16 @@ void WakeSet::remove(int fd) noexcept {
     if (epoll_.valid()) ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
 }
 
+void WakeSet::remove_until_park(int fd) noexcept {
+    remove(fd);
+    is_incomplete_ = true;
+}
+
 bool WakeSet::park(std::int64_t duration_ns) noexcept {
+    if (std::exchange(is_incomplete_, false)) {
+        number_ = next_wake_set_number();
+        return true;
+    }
     if (!epoll_.valid()) {
         park_thread(duration_ns);
         return false;

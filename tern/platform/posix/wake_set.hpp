@@ -21,6 +21,9 @@ class WakeSet {
     /// The socket ends parks as long as it has something to receive, until it is closed or removed.
     void add(int fd) noexcept;
     void remove(int fd) noexcept;
+    /// Removes a socket while the thread spins. The next park ends at once and changes number(), so
+    /// that pollers add their sockets again.
+    void remove_until_park(int fd) noexcept;
     /// Whether anything but time can end a park.
     [[nodiscard]] bool has_sockets() const noexcept { return epoll_.valid(); }
     /// For so long at most; whether a socket has ended it. One that had something before does so
@@ -35,6 +38,7 @@ class WakeSet {
 
     std::uint64_t number_;
     std::uint64_t spins_ = 0;
+    bool is_incomplete_ = false;
     FileDescriptor epoll_;  // open from the first socket on
 };
 
