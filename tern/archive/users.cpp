@@ -6,6 +6,7 @@
 #include <map>
 #include <optional>
 
+#include "tern/base/byte_order_mark.hpp"
 #include "tern/wire/archive_messages.hpp"
 
 namespace tern::archive {
@@ -173,6 +174,7 @@ const Users::Vocabulary Users::kArchiveRights{
     "a comma-separated list of permissions: all, read, record, replicate, manage"};
 
 Users Users::parse(std::string_view text, const std::string& source, const Vocabulary& vocabulary) {
+    text = without_byte_order_mark(text);
     Users result;
     std::size_t number = 0;
     while (!text.empty()) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <vector>
 
+#include "tern/base/byte_order_mark.hpp"
 #include "tern/cluster/consensus/callers.hpp"
 #include "tern/driver/security/certificates.hpp"
 #include "tern/platform/property_text.hpp"
@@ -78,7 +79,8 @@ std::vector<std::byte> read_credentials_file(const std::string& path, platform::
         throw ConfigurationError(
             fmt::format("--credentials {}: the first line must be name:secret", path));
     }
-    return line;
+    const ConstBytes credentials = as_bytes(without_byte_order_mark(as_text(line)));
+    return {credentials.begin(), credentials.end()};
 }
 
 void read_credentials(archive::CredentialsSupplier& credentials, const Properties& properties,

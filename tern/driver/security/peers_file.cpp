@@ -7,6 +7,7 @@
 #include <charconv>
 #include <utility>
 
+#include "tern/base/byte_order_mark.hpp"
 #include "tern/base/error.hpp"
 
 namespace tern::driver {
@@ -26,9 +27,7 @@ std::string_view take_peers_line(std::string_view& text) {
 
 std::vector<std::string_view> words_of_peers_line(std::string_view line) {
     constexpr std::string_view kSeparators = " \t\r";
-    constexpr std::string_view kByteOrderMark = "\xef\xbb\xbf";
-    if (line.starts_with(kByteOrderMark)) line.remove_prefix(kByteOrderMark.size());
-    line = line.substr(0, line.find('#'));
+    line = without_byte_order_mark(line.substr(0, line.find('#')));
     std::vector<std::string_view> words;
     for (auto at = line.find_first_not_of(kSeparators); at != std::string_view::npos;
          at = line.find_first_not_of(kSeparators, at + words.back().size())) {
