@@ -23,6 +23,12 @@ constexpr std::size_t kMaxHintsPerPeriod = 64;
 constexpr std::size_t kMaxHeldFrames = 4;
 constexpr std::size_t kMaxHeldFrameLength = 256;
 
+/// A failover creates many links at once, so their random numbers spread the next handshakes. The
+/// responder waits longer, so that both sides rarely start at once.
+double lifetimes_until_rekey(const SealedLink& link) noexcept {
+    return (link.is_initiator ? 1 : 1.5) - link.number * (0.25 / UINT32_MAX);
+}
+
 }  // namespace
 
 LinkTable::LinkTable(platform::UdpSocket& socket, Security& security)
@@ -40,8 +46,7 @@ SealedLink* LinkTable::link_for(const platform::Train& train, const Admission& a
     SealedLink* const link = route.link;
     if (link != nullptr &&
         (admission.admits(link->peer) || planted(Fault::receiver_not_admitted))) {
-        // The responder waits longer, so that both sides rarely start at once.
-        if (has_lasted(*link, link->is_initiator ? 1 : 1.25, now_ns))
+        if (has_lasted(*link, lifetimes_until_rekey(*link), now_ns))
             start_handshake(route, link->address, now_ns);
         return link;
     }

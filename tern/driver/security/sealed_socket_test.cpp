@@ -158,7 +158,29 @@ TEST_F(SealedSockets, LoseNothingThroughAnHourOfRekeying) {
     }
     EXPECT_EQ(alpha_.take().size(), 3'600U);
     EXPECT_EQ(beta_.take().size(), 3'600U);
-    EXPECT_EQ(alpha_.security.counters().handshakes.get(), 6);
+    EXPECT_THAT(alpha_.security.counters().handshakes.get(), ::testing::AnyOf(6, 7, 8));
+}
+
+TEST_F(SealedSockets, SpreadTheRekeyingOfLinksOfEqualAge) {
+    const auto& handshakes = alpha_.security.counters().handshakes;
+    std::set<int> ages_s;
+    for (int link = 0; link < 20; ++link) {
+        alpha_.reopen();
+        beta_.reopen();
+        beta_.take();
+        connect();
+        int age_s = 0;
+        for (const auto before = handshakes.get(); handshakes.get() == before; age_s += 5) {
+            ASSERT_LE(age_s, 600);
+            pass(1, 5 * kNanosPerSecond);
+            alpha_.send(beta_, "ping");
+            beta_.send(alpha_, "pong");
+            pass(10);
+        }
+        ages_s.insert(age_s);
+    }
+    EXPECT_GE(*ages_s.begin(), 450);
+    EXPECT_GT(ages_s.size(), 4U);
 }
 
 TEST_F(SealedSockets, EndALinkThatCannotBeRenewed) {
