@@ -70,7 +70,7 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     work += read_commands();
     work += agents_.sender_commands.flush();
     work += agents_.receiver_commands.flush();
-    work += requests_.handle_next(*this);
+    work += handle_requests();
     work += images_.destroy_released();
     work += network_.destroy_released();
     work += images_.track_rebuild(now_ns_);
@@ -156,6 +156,18 @@ int DriverConductor::read_commands() {
         ++commands;
     }
     return static_cast<int>(commands);
+}
+
+/// The limit grows for the same reason: after a failover, every client needs a new image.
+int DriverConductor::handle_requests() {
+    const std::size_t limit = 1 + (network_.size() + images_.size()) / kStreamsPerCommand;
+    int work = 0;
+    for (std::size_t i = 0; i < limit; ++i) {
+        const int handled = requests_.handle_next(*this);
+        if (handled == 0) break;
+        work += handled;
+    }
+    return work;
 }
 
 /// All commands begin with the id of their client.

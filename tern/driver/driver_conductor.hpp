@@ -49,6 +49,7 @@ class DriverConductor final : public Agent, private RequestHandler {
 
     // Commands of clients.
     int read_commands();
+    int handle_requests();
     void on_command(std::int32_t type_id, ConstBytes record);
     void execute(std::int32_t type_id, ConstBytes record);
     void dispatch(wire::CommandId id, ConstBytes record);

@@ -68,6 +68,7 @@ class ImageStreams {
     int track_rebuild(std::int64_t now_ns);
     /// Once per timer tick; on_time_event() then comes to every stream.
     void begin_round(std::int64_t now_ns) noexcept { round_.begin(streams_.size(), now_ns); }
+    [[nodiscard]] std::size_t size() const noexcept { return streams_.size(); }
     /// Once per duty cycle.
     void on_time_event(std::int64_t now_ns);
     /// As of SendEndpoints.
