@@ -75,7 +75,8 @@ driver::SecurityOptions Sealing::options_for(const virtual_world::Host& host,
         .library = openssl_.library()};
 }
 
-driver::CertificateFiles Sealing::files_of(const std::string& name, HostIndex host, bool is_plain) {
+driver::CertificateFiles Sealing::files_of(std::string name, HostIndex host, bool is_plain) {
+    if (has_renamed_members_ && name.starts_with("member-")) name = "new-" + name;
     if (!issued_.contains(name))
         issued_[name] =
             driver::issue_certificate(authority_, name, kAlwaysValid, openssl_.library());
@@ -85,7 +86,9 @@ driver::CertificateFiles Sealing::files_of(const std::string& name, HostIndex ho
     for (HostIndex i = 0; i < kListedNames; ++i) {
         // An intruder's own file has no reason to agree with the others.
         const bool has_role = !is_plain && roles_.contains(i) && has_certificate(i);
-        peers += fmt::format("peer member-{0} member:{0}\npeer host-{0} {1}\n", i,
+        if (has_renamed_members_) peers += fmt::format("peer new-member-{0} member:{0}\n", i);
+        peers += fmt::format("peer member-{0} {1}\npeer host-{0} {2}\n", i,
+                             has_revoked_old_names_ ? "revoked" : fmt::format("member:{}", i),
                              has_role   ? roles_.at(i)
                              : is_plain ? "operator"
                                         : "client");

@@ -30,6 +30,9 @@ class Sealing {
     void trust_new_authority();
     void reissue_all();
     void drop_old_authority();
+    /// The two steps that replace stolen keys of members.
+    void rename_members() { has_renamed_members_ = true; }
+    void revoke_old_member_names() { has_revoked_old_names_ = true; }
     /// Sets the counter of about one in so many sealed datagrams to a huge value. 0 stops that.
     void forge_counters(std::uint32_t one_in) { forge_one_in_ = one_in; }
 
@@ -44,7 +47,7 @@ class Sealing {
         std::size_t hash = 0;
     };
 
-    [[nodiscard]] driver::CertificateFiles files_of(const std::string& name, HostIndex host,
+    [[nodiscard]] driver::CertificateFiles files_of(std::string name, HostIndex host,
                                                     bool is_plain);
     [[nodiscard]] bool has_certificate(HostIndex host) const;
     void check(HostIndex from, std::uint16_t port, std::span<std::byte> datagram);
@@ -60,6 +63,8 @@ class Sealing {
     std::map<std::string, driver::CertifiedKey> issued_;
     std::int64_t rekey_interval_ns_;
     std::uint32_t forge_one_in_ = 0;
+    bool has_renamed_members_ = false;
+    bool has_revoked_old_names_ = false;
     std::map<std::tuple<HostIndex, std::uint16_t, std::uint32_t>, LastDatagram> last_;
 };
 

@@ -4,7 +4,7 @@
 
 #include "sim/actors/archive_actor.hpp"
 #include "sim/actors/driver_actor.hpp"
-#include "sim/scenarios/scenario.hpp"
+#include "sim/scenarios/members_story.hpp"
 #include "tern/archive/client/async_archive_client.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/client/aeron.hpp"
@@ -55,10 +55,7 @@ TEST(ArchiveClientClose, waits_no_longer_than_a_killed_driver_shows) {
         client.ask_to_end();
         run.await("the client's end", 4 * kNanosPerSecond, [&] { return !client.is_running(); });
     };
-    for (std::uint64_t seed = 1; seed <= 3; ++seed) {
-        const Report report = play({"", "", "", kStory}, {.seed = seed});
-        ASSERT_TRUE(report.is_good()) << describe({"story", "", "", kStory}, report);
-    }
+    expect_to_work(kStory);
 }
 
 }  // namespace

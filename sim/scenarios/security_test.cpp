@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <list>
+#include <ranges>
 #include <set>
 
 #include "sim/actors/hooked_service.hpp"
@@ -115,6 +117,19 @@ TEST(Security, ReplacesTheAuthorityAndRevokesUnderLoad) {
     });
 }
 
+TEST(Security, ReplacesTheMembersNamesUnderLoad) {
+    expect_to_work([](sim::Run& run) {
+        LiveChange live(run, SecurityMode::require);
+        live.expect_undisturbed([&] {
+            live.sealing.rename_members();
+            live.wait(2 * live.sealing.rekey_interval_ns());
+            live.sealing.revoke_old_member_names();
+            live.wait(2 * kNanosPerSecond);
+        });
+        live.trio.end();
+    });
+}
+
 TEST(Security, AServiceKnowsItsCallerAfterASnapshotAndAFailover) {
     expect_to_work([](sim::Run& run) {
         const Sealing sealing(run, SecurityMode::require);
@@ -135,19 +150,74 @@ TEST(Security, AServiceKnowsItsCallerAfterASnapshotAndAFailover) {
     });
 }
 
+cluster::ClusterClientContext patient_client(MembersStage& stage, virtual_world::Host& host) {
+    cluster::ClusterClientContext context;
+    context.ingress_channel = "aeron:udp";
+    for (auto& member : stage.members())
+        context.ingress_endpoints += member.node->layout().ingress_endpoint + ",";
+    context.egress_channel = fmt::format("aeron:udp?endpoint={}:0", ip_of(host));
+    context.new_leader_timeout_ns = kStoryPatienceNs;
+    context.listener.on_message = [](const cluster::EgressMessage&) {};
+    return context;
+}
+
+/// Clients reach a new leader one after another, as they do when they queue for handshakes. They
+/// come 0.7 session timeouts apart, so the ninth is beyond the limit of six timeouts.
+void reconnect_slowly(Run& run) {
+    constexpr int kClients = 9;
+    const std::string directory = "/dev/shm/aeron-crowd";
+    const Sealing sealing(run, SecurityMode::require);
+    MembersStage stage(in_fair_weather(run),
+                       {.clients = 0, .settings = {{"aeron.cluster.session.timeout", "1s"}}});
+    stage.await_all_active();
+    DriverActor driver(run, run.world().add_host("crowd"),
+                       make_driver_context(directory, driver::ThreadingMode::shared));
+    int awake = kClients;
+    int connected = 0;
+    ProgramActor crowd(run, driver.host(), directory,
+                       [&](ProgramActor& self, client::Aeron& aeron) {
+                           auto context = patient_client(stage, self.host());
+                           context.keep_alive_interval_ns = 100 * kNanosPerMilli;
+                           std::list<cluster::AsyncClusterClient> clients;
+                           for (int i = 0; i < kClients; ++i)
+                               clients.emplace_back(context, aeron, self.platform());
+                           while (self.pause()) {
+                               int count = 0;
+                               for (auto& client : clients | std::views::take(awake)) {
+                                   client.do_work();
+                                   count += client.is_connected() ? 1 : 0;
+                               }
+                               connected = count;
+                           }
+                       });
+    driver.start();
+    crowd.start();
+    run.await("the sessions", kStoryPatienceNs, [&] { return connected == kClients; });
+    stage.pass(100 * kNanosPerMilli);
+    awake = 0;
+    stage.lose(stage.await_leader(), true);
+    stage.await_leader();
+    for (; awake < kClients; ++awake) stage.pass(700 * kNanosPerMilli);
+    stage.pass(200 * kNanosPerMilli);
+    if (connected != kClients - 1)
+        run.violation(fmt::format("{} clients have kept their sessions", connected));
+}
+
+TEST(Security, AQueueOfClientsKeepsItsSessionsForABoundedTime) {
+    expect_to_depend_on(Fault::reconnects_not_awaited, reconnect_slowly);
+}
+
 /// A user keeps its session through a failover, while another host tries to close it.
 void contest_a_users_session(Run& run) {
     const std::string directory = "/dev/shm/aeron-user";
     MembersStage stage(in_fair_weather(run),
                        {.clients = 0, .settings = {{"tern.cluster.auth.file", "/users"}}});
-    std::string endpoints;
     for (auto& member : stage.members()) {
         with_storage(member, [](platform::Storage& storage) {
             storage.create("/users", {.visibility = platform::Visibility::owner_only})
                 ->write_at(0, as_bytes("web secret client"));
             return true;
         });
-        endpoints += (endpoints.empty() ? "" : ",") + member.node->layout().ingress_endpoint;
     }
     stage.await_all_active();
     const auto context = make_driver_context(directory, driver::ThreadingMode::shared);
@@ -157,30 +227,26 @@ void contest_a_users_session(Run& run) {
     std::int64_t term_id = -1;
     std::optional<wire::cluster::AdminResponseCode> answer;
     bool is_asking = false;
-    ProgramActor user(
-        run, users_driver.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
-            cluster::ClusterClientContext own;
-            own.ingress_channel = "aeron:udp";
-            own.ingress_endpoints = endpoints;
-            own.egress_channel = fmt::format("aeron:udp?endpoint={}:0", ip_of(self.host()));
-            own.new_leader_timeout_ns = kStoryPatienceNs;
-            own.credentials.encoded_credentials = [text = as_bytes("web:secret")] {
-                return std::vector(text.begin(), text.end());
-            };
-            own.listener.on_message = [](const cluster::EgressMessage&) {};
-            own.listener.on_admin_response = [&](const auto& response) {
-                answer = response.response_code;
-            };
-            cluster::AsyncClusterClient client(own, aeron, self.platform());
-            while (self.pause()) {
-                client.do_work();
-                if (client.is_closed()) run.violation("the user has lost its session");
-                if (!client.is_connected()) continue;
-                session_id = client.cluster_session_id();
-                term_id = client.leadership_term_id();
-                is_asking = is_asking && !client.request_snapshot(1);
-            }
-        });
+    ProgramActor user(run, users_driver.host(), directory,
+                      [&](ProgramActor& self, client::Aeron& aeron) {
+                          auto own = patient_client(stage, self.host());
+                          own.credentials.encoded_credentials = [text = as_bytes("web:secret")] {
+                              return std::vector(text.begin(), text.end());
+                          };
+                          own.listener.on_admin_response = [&](const auto& response) {
+                              answer = response.response_code;
+                          };
+                          cluster::AsyncClusterClient client(own, aeron, self.platform());
+                          while (self.pause()) {
+                              client.do_work();
+                              if (client.is_closed())
+                                  run.violation("the user has lost its session");
+                              if (!client.is_connected()) continue;
+                              session_id = client.cluster_session_id();
+                              term_id = client.leadership_term_id();
+                              is_asking = is_asking && !client.request_snapshot(1);
+                          }
+                      });
     ProgramActor thief(
         run, thiefs_driver.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
             std::vector<std::unique_ptr<client::Publication>> members;

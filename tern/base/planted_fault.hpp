@@ -271,6 +271,7 @@
     X(revoked_link_kept, "driver", "a link outlives its peer's revocation")                        \
     X(member_identity_unchecked, "cluster", "any admitted peer may speak as a member")             \
     X(session_owner_unchecked, "cluster", "the first image to name a session gets it")             \
+    X(reconnects_not_awaited, "cluster", "a session times out in the queue for a handshake")       \
     X(operator_unchecked, "cluster", "a client may do what only operators may")                    \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 

@@ -2,6 +2,7 @@
 
 #include <gmock/gmock.h>
 
+#include <atomic>
 #include <cstring>
 
 #include "tern/client/aeron.hpp"
@@ -196,7 +197,10 @@ TEST_P(ClusterClientTest, snapshot_on_request_if_authorised) {
 /// Lets in who answers "knock" with "who is there".
 class ChallengingAuthenticator final : public archive::Authenticator {
   public:
-    void on_connect_request(std::int64_t, ConstBytes, std::int64_t) override {}
+    explicit ChallengingAuthenticator(std::shared_ptr<std::atomic<int>> sessions)
+        : sessions_(std::move(sessions)) {}
+    void on_connect_request(std::int64_t, ConstBytes, std::int64_t) override { ++*sessions_; }
+    void on_session_end(std::int64_t) override { --*sessions_; }
     void on_challenge_response(std::int64_t, ConstBytes credentials, std::int64_t) override {
         response_ = as_text(credentials);
     }
@@ -214,13 +218,15 @@ class ChallengingAuthenticator final : public archive::Authenticator {
     }
 
   private:
+    std::shared_ptr<std::atomic<int>> sessions_;
     std::string response_;
 };
 
 TEST_P(ClusterClientTest, answers_a_challenge_or_is_rejected) {
-    node_.on_start = [](node::NodeContext& context) {
-        context.module.authenticator_supplier = [] {
-            return std::make_unique<ChallengingAuthenticator>();
+    const auto sessions = std::make_shared<std::atomic<int>>();
+    node_.on_start = [sessions](node::NodeContext& context) {
+        context.module.authenticator_supplier = [sessions] {
+            return std::make_unique<ChallengingAuthenticator>(sessions);
         };
     };
     node_.start();
@@ -243,7 +249,9 @@ TEST_P(ClusterClientTest, answers_a_challenge_or_is_rejected) {
     auto client = connect(with_answer("who is there"));
     send_numbers(*client, 1, 3);
     EXPECT_EQ(to_int(last_), 6);
+    EXPECT_EQ(*sessions, 1);
     client.reset();
+    node_.await([&] { return *sessions == 0; }, "the authenticator to forget both sessions");
     node_.close();
 }
 

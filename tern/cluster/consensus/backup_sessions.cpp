@@ -192,8 +192,7 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
         reject(*request, msg::EventCode::authentication_rejected, std::string(kUnknownUserText));
     } else {
         session.caller = *caller;
-        core_.sessions.authenticator().on_connect_request(session.id, decoded->encoded_credentials,
-                                                          now.epoch_ms);
+        core_.sessions.begin_authentication(session, decoded->encoded_credentials, now.epoch_ms);
     }
     requests_.push_back(std::move(request));
     return true;

@@ -16,6 +16,7 @@
 #include "tern/base/peer.hpp"
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/consensus/authenticator_entry.hpp"
 
 namespace tern::cluster {
 
@@ -39,6 +40,7 @@ struct ClusterSession {
     std::string response_channel;
     std::vector<std::byte> encoded_principal;
     PeerIdentity caller;  ///< Known only to the member that took the connect request.
+    std::optional<AuthenticatorEntry> authenticator_entry;
 
     std::int64_t opened_log_position = INT64_MAX;
     std::optional<CloseReason> close_reason;  ///< while closing

@@ -173,6 +173,8 @@ ClusterSession* Ingress::open_session(std::int64_t term_id, std::int64_t session
         (header.context() == nullptr ||
          may_claim_session(session->response_channel, *header.context()))) {
         session->ingress_image_correlation_id = image;
+        if (header.context() != nullptr && header.context()->peer().is_named())
+            core_.sessions.on_sealed_reconnect(core_.now_ns());
     }
     if (session->ingress_image_correlation_id == image) return session;
     core_.errors.event("ignored an ingress message for a session that another client opened");

@@ -21,6 +21,9 @@ using wire::cluster::EventCode;
 
 namespace {
 
+/// A reconnect restarts other sessions' timeouts only within so many timeouts of the election.
+constexpr std::int64_t kMaxReconnectTimeouts = 5;
+
 std::string counter_label(std::string_view info, std::int32_t cluster_id) {
     auto label = fmt::format("cluster-session: {} - clusterId={}", info, cluster_id);
     // Longer labels would be refused; a client must not be able to cause that (CLF-14.4).
@@ -155,11 +158,17 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
     } else {
         session->caller = *request.caller;
         session->ingress_image_correlation_id = request.image_correlation_id;
-        authenticator_->on_connect_request(session->id, request.encoded_credentials, now.epoch_ms);
+        begin_authentication(*session, request.encoded_credentials, now.epoch_ms);
         pending_.push_back(std::move(session));
         return;
     }
     if (turned_away_.size() < kMaxTurnedAway) turned_away_.push_back(std::move(session));
+}
+
+void SessionManager::begin_authentication(ClusterSession& session, ConstBytes credentials,
+                                          std::int64_t now_ms) {
+    session.authenticator_entry.emplace(*authenticator_, session.id, errors_);
+    authenticator_->on_connect_request(session.id, credentials, now_ms);
 }
 
 void SessionManager::connect_response(ClusterSession& session, std::string_view info) {
@@ -377,6 +386,7 @@ bool SessionManager::try_append_close(ClusterSession& session, const ClusterNow&
     }
     if (*session.close_reason == CloseReason::timeout) ++timed_out_;
     session.disconnect();
+    session.authenticator_entry.reset();
     uncommitted_closes_.push(*position, take(session.id));
     return true;
 }
@@ -419,13 +429,27 @@ void SessionManager::on_ingress_image_unavailable(std::int64_t image_correlation
     }
 }
 
+void SessionManager::on_sealed_reconnect(std::int64_t now_ns) noexcept {
+    if (planted(Fault::reconnects_not_awaited)) return;
+    if ((now_ns - leader_since_ns_) / kMaxReconnectTimeouts < ctx_.session_timeout_ns)
+        last_reconnect_ns_ = now_ns;
+}
+
+bool SessionManager::has_timed_out(const ClusterSession& session,
+                                   std::int64_t now_ns) const noexcept {
+    const bool is_missing = session.ingress_image_correlation_id == -1;
+    const std::int64_t since_ns =
+        std::max(session.time_of_last_activity_ns, is_missing ? last_reconnect_ns_ : INT64_MIN);
+    return now_ns - since_ns > ctx_.session_timeout_ns;
+}
+
 int SessionManager::check_sessions(const ClusterNow& now) {
     int work = 0;
     for (std::size_t i = sessions_.size(); i-- > 0;) {
         auto& session = *sessions_[i];
         if (session.response.is_pending()) poll_response(session, now);
         if (session.is_open() && !planted(Fault::session_never_times_out) &&
-            now.monotonic_ns > session.time_of_last_activity_ns + ctx_.session_timeout_ns) {
+            has_timed_out(session, now.monotonic_ns)) {
             begin_close(session, CloseReason::timeout);
         }
         if (session.state == State::closing) {
@@ -521,6 +545,7 @@ void SessionManager::prepare_for_new_leadership(std::int64_t log_position) {
 }
 
 void SessionManager::on_new_leadership(const ClusterNow& now) {
+    leader_since_ns_ = now.monotonic_ns;
     for (const auto& session : sessions_) {
         session->time_of_last_activity_ns = now.monotonic_ns;
         if (!session->is_open()) continue;

@@ -78,6 +78,9 @@ class SessionManager {
                                const ClusterNow& now);
     /// Null unless it is open.
     [[nodiscard]] ClusterSession* find_open(std::int64_t session_id);
+    /// Sealed clients queue for their handshakes with a new leader. Each one that arrives restarts
+    /// the timeout of those that are still missing, for a bounded time (SEC-8).
+    void on_sealed_reconnect(std::int64_t now_ns) noexcept;
     void on_close_request(ClusterSession& session, const ClusterNow& now);
     /// Reports a message that is too long for the log to the client and to the operator.
     void refuse_long_message(ClusterSession& session, std::size_t length);
@@ -116,6 +119,7 @@ class SessionManager {
 
     /// Also of those who are no clients (backup_sessions.hpp).
     [[nodiscard]] Authenticator& authenticator() noexcept { return *authenticator_; }
+    void begin_authentication(ClusterSession& session, ConstBytes credentials, std::int64_t now_ms);
     [[nodiscard]] std::int64_t next_session_id() const noexcept { return next_session_id_; }
     [[nodiscard]] std::int64_t next_committed_session_id() const noexcept {
         return next_committed_session_id_;
@@ -142,6 +146,8 @@ class SessionManager {
     int process_one_pending(ClusterSession& session, const ClusterNow& now);
     void authenticate(ClusterSession& session, const ClusterNow& now);
     bool try_open(ClusterSession& session, const ClusterNow& now);
+    [[nodiscard]] bool has_timed_out(const ClusterSession& session,
+                                     std::int64_t now_ns) const noexcept;
     bool try_append_close(ClusterSession& session, const ClusterNow& now);
     bool send_event(ClusterSession& session, wire::cluster::EventCode code,
                     std::string_view detail);
@@ -170,6 +176,8 @@ class SessionManager {
     UncommittedQueue<std::int64_t> uncommitted_opens_;  // id + 1
     UncommittedQueue<SessionPtr> uncommitted_closes_;
     std::int64_t timed_out_ = 0;
+    std::int64_t leader_since_ns_ = 0;
+    std::int64_t last_reconnect_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::cluster

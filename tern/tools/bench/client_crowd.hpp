@@ -61,8 +61,6 @@ class ClientCrowd {
         context.ingress_channel = "aeron:udp?control=localhost:0|term-length=64k";
         context.ingress_endpoints = place_.ingress_endpoints;
         context.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=64k";
-        context.message_timeout_ns = kTimeoutNs;
-        context.new_leader_timeout_ns = kTimeoutNs;
         context.listener.on_message = [&client](const cluster::EgressMessage& message) {
             client.echoed_term_id = message.leadership_term_id;
         };

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tern/cluster/client/ingress_members.hpp"
+#include "tern/driver/security/tls.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/authority_directory.hpp"
@@ -69,6 +70,7 @@ class SecurityBench {
         if (options_.clients == 0) return;
         const double failover_ms = measure_failover({});
         add(5, failover_ms, measure_failover(sealed_));
+        add(6, failover_ms, failover_ms + measure_bare_handshakes());
     }
 
     void print() const {
@@ -108,8 +110,6 @@ class SecurityBench {
                            .certs = identities.members};
         setup.settings.push_back(
             fmt::format("aeron.cluster.max.sessions={}", options_.clients + 10));
-        // Otherwise the last clients of a crowd would lose their sessions on a small machine.
-        setup.settings.emplace_back("aeron.cluster.session.timeout=60s");
         return setup;
     }
 
@@ -165,6 +165,24 @@ class SecurityBench {
         return static_cast<double>(platform_.clock.nano_time() - begin_ns) / 1e6;
     }
 
+    /// Returns the milliseconds that TLS alone costs a new leader. It takes each side of a
+    /// handshake once for each client, so this runs both sides in memory.
+    [[nodiscard]] double measure_bare_handshakes() const {
+        const auto files = driver::read_certificate_files(sealed_.client, platform_.storage);
+        const driver::TlsContext context(files, sealed_.client, nullptr);
+        const auto peers = driver::PeersFile::parse(files.peers, sealed_.client);
+        const std::int64_t epoch_s = platform_.clock.epoch_ms() / 1'000;
+        const std::int64_t begin_ns = platform_.clock.nano_time();
+        for (int i = 0; i < options_.clients; ++i) {
+            driver::TlsSession initiator(context, peers, true, epoch_s);
+            driver::TlsSession responder(context, peers, false, epoch_s);
+            (void)responder.advance(initiator.advance(responder.advance(initiator.advance({}))));
+            if (responder.state() != driver::TlsSession::State::finished)
+                throw Error("a bare handshake has failed: " + responder.failure());
+        }
+        return static_cast<double>(platform_.clock.nano_time() - begin_ns) / 1e6;
+    }
+
     const SecurityBenchOptions& options_;
     platform::Platform platform_ = platform::posix::make_platform();
     UpstreamFiles upstream_ = UpstreamFiles::from_environment(platform_);
@@ -175,7 +193,8 @@ class SecurityBench {
                                    {"1 KiB commands/s"},
                                    {"1 KiB stream, MB/s"},
                                    {"the same against Aeron, MB/s"},
-                                   {fmt::format("failover with {} clients, ms", options_.clients)}};
+                                   {fmt::format("failover with {} clients, ms", options_.clients)},
+                                   {"clear plus bare handshakes, ms"}};
 };
 
 }  // namespace
