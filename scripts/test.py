@@ -42,6 +42,7 @@ WITHOUT_SANITIZER = (
     ":AnInstallation.SurvivesAPowerFailure*:Retention.LetsABackupReturn*:AVoter.*:MembersStop.*"
     ":ADamagedEntry.*:ASnapshotOnAFollower.IsNotReportedAsCompared:TheLogReader.*PurgeTheirLogs"
     ":Security.ASealedSeed*:Security.Rolls*:Security.AService*:Security.AUsers*"
+    ":Security.AQueue*:Security.ReplacesTheMembers*"
 )
 
 
@@ -164,7 +165,7 @@ def java(*packages: str) -> dict[str, str]:
 
 
 def lint(tier: Tier) -> None:
-    for check in ["format", "arrows", "python", "tidy"]:
+    for check in ["format", "arrows", "python", "go", "tidy"]:
         tier.step(check, "./dev", "lint", check)
 
 
@@ -205,7 +206,7 @@ def install(tier: Tier) -> None:
 
 def bindings(tier: Tier) -> None:
     subprocess.run(["./dev", "bindings"], cwd=ROOT, check=True)
-    tier.build("debug", "tern", "example_visitors_member")
+    tier.build("debug", "tern", "example_visitors_member", "example_visitors_client")
     tier.build_ahead()
     rust_member = "build/debug/cargo/debug/examples/visitors"
     with tier.step_beside("python lint", "bindings/python/check", "lint"):

@@ -25,6 +25,12 @@ class Security : public support::CertifiedHosts {
     [[nodiscard]] std::string read(const std::string& name) const {
         return platform::read_property_text(path(name), platform_.storage);
     }
+    [[nodiscard]] Child start_driver(int host, const std::string& certs) const {
+        auto driver = spawn_on(host, {"tern", "driver", "--dir", driver_directory(host),
+                                      "-Dtern.driver.certs=" + certs});
+        run({"tern", "health", driver_directory(host), "--wait"});
+        return driver;
+    }
     [[nodiscard]] Child start_backup(const Words& identity) const {
         Words words{
             "tern",
@@ -152,10 +158,11 @@ TEST_F(Security, AnOperatorChangesTheMembersFromAnotherMachine) {
 }
 
 TEST_F(Security, AUsersFileAdmitsOnlyItsUsers) {
-    const auto users =
-        write_secret("users", "web s3cret client\nops t0psecret operator\ncopy c0py backup\n");
+    // Two of these files begin with a byte order mark, as a Windows editor saves them.
+    const auto users = write_secret(
+        "users", "\uFEFFweb s3cret client\nops t0psecret operator\ncopy c0py backup\n");
     const Words client{"--credentials", write_secret("web", "web:s3cret\n")};
-    const Words ops{"--credentials", write_secret("ops", "ops:t0psecret")};
+    const Words ops{"--credentials", write_secret("ops", "\uFEFFops:t0psecret")};
     for (const int id : {0, 1, 2})
         start(id, {"--members", kMembers, "--service", "counter", "--users", users});
     EXPECT_EQ(ask({"counter", "add", "1"}, client), "1\n");
@@ -220,6 +227,69 @@ TEST_F(Security, CertificatesMayComeFromAnotherAuthorityWithAnIntermediate) {
     EXPECT_EQ(ask({"counter", "add", "1"}, {"--certs", path("web")}), "1\n");
     EXPECT_THAT(expect_exit(*spawn({"tern", "certs", "check", path("half")}), 1),
                 HasSubstr("must permit both serverAuth and clientAuth"));
+}
+
+TEST_F(Security, AClientHasOnlyItsArchivePermissions) {
+    const auto store = issue("store", "operator");
+    const auto web = issue("web", "client");
+    certs({"issue", "reports", "client", "--archive", "read"});
+    const std::string control = "aeron:udp?endpoint=10.77.0.1:8010";
+    const auto archive = spawn_on(
+        0, {"tern", "archive", "--certs", store, "-Daeron.dir=" + driver_directory(0),
+            "-Daeron.archive.dir=" + path("archive"), "-Daeron.archive.control.channel=" + control,
+            "-Daeron.archive.replication.channel=aeron:udp?endpoint=10.77.0.1:0"});
+    await_line(*archive, "archive started");
+    const auto recorder =
+        spawn({"tern", "record", "aeron:ipc", "--until-end", "--dir", driver_directory(0)});
+    run({"tern", "publish", "--dir", driver_directory(0), "--channel", "aeron:ipc", "--messages",
+         "1", "--text", "the-figures"});
+    expect_exit(*recorder, 0);
+
+    const std::array drivers{start_driver(1, path("certs/reports")), start_driver(2, web)};
+    const auto use = [&](int host, Words words, int exit_code) {
+        words.insert(words.end(),
+                     {"--dir", driver_directory(host), "--control", control, "--response",
+                      fmt::format("aeron:udp?endpoint=10.77.0.{}:0", host + 1)});
+        return run_on(host, words, exit_code);
+    };
+    EXPECT_THAT(use(1, {"tern", "replay", "0", "--print"}, 0), HasSubstr("the-figures"));
+    EXPECT_THAT(use(1, {"tern", "record", "aeron:ipc"}, 1), HasSubstr("unauthorised"));
+    EXPECT_THAT(use(2, {"tern", "replay", "0", "--print"}, 1), HasSubstr("unauthorised"));
+}
+
+TEST_F(Security, ChannelsThatCannotBeSealedAreRefused) {
+    const std::array drivers{start_driver(0, issue("web", "client")), start_driver(1, "")};
+    for (const char* command : {"publish", "subscribe"}) {
+        const auto refusal = [&](int host, const std::string& endpoint) {
+            return run_on(host,
+                          {"tern", command, "--dir", driver_directory(host), "--channel",
+                           "aeron:udp?endpoint=" + endpoint},
+                          1);
+        };
+        EXPECT_THAT(refusal(0, "239.1.1.1:7000|interface=10.77.0.1"),
+                    HasSubstr("use a multi-destination channel"));
+        EXPECT_THAT(refusal(0, "10.77.0.1:7000|ats=false"), HasSubstr("needs a `clear` network"));
+        EXPECT_THAT(refusal(1, "10.77.0.2:7000|ats=true"), HasSubstr("certs"));
+    }
+}
+
+TEST_F(Security, AChannelCanAskForSealingInModeAccept) {
+    certs({"mode", "accept"});
+    const Words identities{issue("left", "client"), issue("right", "client")};
+    const std::array drivers{start_driver(0, identities[0]), start_driver(1, identities[1])};
+    support::PacketCapture capture(*network_, 4);
+    const auto is_readable = [&](const std::string& channel) {
+        const auto subscriber = spawn({"tern", "subscribe", "--dir", driver_directory(1),
+                                       "--channel", channel, "--print", "--messages", "1"});
+        run({"tern", "publish", "--dir", driver_directory(0), "--channel", channel, "--messages",
+             "1", "--text", "the-payload"});
+        EXPECT_THAT(expect_exit(*subscriber, 0), HasSubstr("the-payload"));
+        return std::ranges::any_of(capture.take(), [](const std::string& payload) {
+            return payload.contains("the-payload");
+        });
+    };
+    EXPECT_FALSE(is_readable("aeron:udp?endpoint=10.77.0.2:7000|ats=true"));
+    EXPECT_TRUE(is_readable("aeron:udp?endpoint=10.77.0.2:7001"));
 }
 
 TEST_F(Security, SealedStreamsBypassTheKernel) {

@@ -92,19 +92,30 @@ def divergence(member: int, summary: str) -> dict[str, object]:
     }
 
 
-def retention(values: str, fires: bool) -> dict[str, object]:
-    """`values` has the retention state of each minute; 2 means that old data cannot be deleted."""
+def one_series(alert: str, metric: str, values: str, fires: bool) -> dict[str, object]:
+    """`values` has the metric's value in each minute."""
     query = {
-        "expr": 'count(ALERTS{alertstate="firing",alertname="AeronRetentionStalled"})',
+        "expr": f'count(ALERTS{{alertstate="firing",alertname="{alert}"}})',
         "eval_time": "20m",
         "exp_samples": [{"labels": "{}", "value": 1}] if fires else [],
     }
     return {
-        "name": f"retention states {values}",
+        "name": f"{metric} {values}",
         "interval": "1m",
-        "input_series": [{"series": "aeron_cluster_retention_state", "values": values}],
+        "input_series": [{"series": metric, "values": values}],
         "promql_expr_test": [query],
     }
+
+
+def retention(values: str, fires: bool) -> dict[str, object]:
+    """State 2 means that old data cannot be deleted."""
+    return one_series("AeronRetentionStalled", "aeron_cluster_retention_state", values, fires)
+
+
+def expiry(days: int, fires: bool) -> dict[str, object]:
+    """The certificate expires so many days after the test begins, which is at time 0."""
+    metric = "aeron_driver_certificate_expiry_timestamp_seconds"
+    return one_series("AeronCertificateExpires", metric, f"{days * 86400}x20", fires)
 
 
 def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: str) -> None:
@@ -139,6 +150,9 @@ def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: st
         divergence(-1, f"the snapshots at position {2**40} differ, and no quorum agrees"),
         retention("2x20", fires=True),
         retention("2x9 1 2x10", fires=False),
+        expiry(22, fires=False),
+        expiry(20, fires=True),
+        expiry(0, fires=True),
     ]
     (directory / "alerts.yml").write_text(rules)
     tests = {"rule_files": ["alerts.yml"], "evaluation_interval": "15s", "tests": scenarios}
