@@ -13,6 +13,8 @@ namespace {
 using support::expect_exit;
 using ::testing::HasSubstr;
 
+constexpr const char* kGoPeer = TERN_SOURCE_DIR "/tests/interop/go/sealed_peer.go";
+
 class SecurityInterop : public support::CertifiedHosts {
   protected:
     static Child spawn_program(Words arguments) {
@@ -66,11 +68,19 @@ TEST_F(SecurityInterop, AGoProgramSendsASealedStream) {
     const auto subscriber =
         spawn({"tern", "subscribe", "--dir", driver_directory(3), "--channel",
                "aeron:udp?endpoint=10.77.0.4:7000", "--stream", "7", "--print", "--messages", "1"});
-    const auto peer = spawn_program(
-        {"go", "run", std::string(TERN_SOURCE_DIR) + "/tests/interop/go/sealed_peer.go", gopher,
-         "10.77.0.4:7000"});
+    const auto peer = spawn_program({"go", "run", kGoPeer, gopher, "10.77.0.4:7000"});
     EXPECT_THAT(expect_exit(*peer, 0), HasSubstr("web has accepted the stream"));
     EXPECT_THAT(expect_exit(*subscriber, 0), HasSubstr("sealed by Go"));
+}
+
+TEST_F(SecurityInterop, AGoProgramReceivesASealedStream) {
+    const auto gopher = issue("gopher", "client");
+    const auto driver = start_driver(issue("web", "client"));
+    const std::string endpoint = support::PrivateNetwork::own_address() + ":7000";
+    const auto peer = spawn_program({"go", "run", kGoPeer, gopher, endpoint, "listen"});
+    run({"tern", "publish", "--dir", driver_directory(3), "--channel",
+         "aeron:udp?endpoint=" + endpoint, "--messages", "1", "--text", "sealed by Tern"});
+    EXPECT_THAT(expect_exit(*peer, 0), HasSubstr("web has sent: sealed by Tern"));
 }
 
 }  // namespace
