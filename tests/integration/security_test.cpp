@@ -252,7 +252,9 @@ TEST_F(Security, AClientHasOnlyItsArchivePermissions) {
                       fmt::format("aeron:udp?endpoint=10.77.0.{}:0", host + 1)});
         return run_on(host, words, exit_code);
     };
-    EXPECT_THAT(use(1, {"tern", "replay", "0", "--print"}, 0), HasSubstr("the-figures"));
+    EXPECT_THAT(
+        use(1, {"tern", "replay", "0", "--print", "--via", "aeron:udp?endpoint=10.77.0.2:0"}, 0),
+        HasSubstr("the-figures"));
     EXPECT_THAT(use(1, {"tern", "record", "aeron:ipc"}, 1), HasSubstr("unauthorised"));
     EXPECT_THAT(use(2, {"tern", "replay", "0", "--print"}, 1), HasSubstr("unauthorised"));
 }
@@ -269,7 +271,7 @@ TEST_F(Security, ChannelsThatCannotBeSealedAreRefused) {
         EXPECT_THAT(refusal(0, "239.1.1.1:7000|interface=10.77.0.1"),
                     HasSubstr("use a multi-destination channel"));
         EXPECT_THAT(refusal(0, "10.77.0.1:7000|ats=false"), HasSubstr("needs a `clear` network"));
-        EXPECT_THAT(refusal(1, "10.77.0.2:7000|ats=true"), HasSubstr("certs"));
+        EXPECT_THAT(refusal(1, "10.77.0.2:7000|ats=true"), HasSubstr("ats=true not allowed"));
     }
 }
 
