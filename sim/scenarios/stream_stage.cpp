@@ -349,6 +349,9 @@ void StreamStage::end_programs() {
 }
 
 bool StreamStage::is_tolerated(std::string_view error) const {
+    // TLS rightly refuses a damaged handshake. The streams must still recover from that.
+    if (run_.world().network().counts().damaged > 0 && error.contains("failed: TLS reports"))
+        return true;
     return std::ranges::any_of(tolerated_errors_,
                                [&](std::string_view text) { return error.contains(text); });
 }
