@@ -34,6 +34,15 @@ if(TERN_C_LIBRARY)
     add_compile_options(-fPIC -fno-semantic-interposition)
 endif()
 
+# GCC spends a sixth of its time collecting garbage. Where memory allows, it does that only above 2 GiB.
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+cmake_host_system_information(RESULT cpus QUERY NUMBER_OF_LOGICAL_CORES)
+math(EXPR ample_mib "${cpus} * 6144")
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_mib GREATER ample_mib)
+    add_compile_options(--param=ggc-min-heapsize=2097152)
+    add_link_options(--param=ggc-min-heapsize=2097152)
+endif()
+
 if(TERN_PLANTED_FAULTS)
     add_compile_definitions(TERN_PLANTED_FAULTS=1)
 endif()

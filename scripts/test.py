@@ -88,7 +88,7 @@ class Tier:
             self.build(*build)
 
     def build_ahead(self) -> None:
-        """From here on tests mostly wait."""
+        """From here on, the late builds get the CPU time that tests leave unused."""
         self._ahead.start([build for name in self.later for build in LATE_BUILDS.get(name, [])])
 
     def run(self, *programs: Program, jobs: int = JOBS) -> None:
@@ -224,6 +224,7 @@ def bindings(tier: Tier) -> None:
 def sim(tier: Tier) -> None:
     models = ["consensus_model", "consensus_model_of_five", "membership_model"]
     tier.build("debug", "sim_tests", "example_ledger_test", *models)
+    tier.build_ahead()
     chosen = WITHOUT_SANITIZER if "sanitizers" in tier.later else "*"  # none runs twice
     transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
     of_five = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/five/*.txt"))
