@@ -14,6 +14,7 @@
 #include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/client_driver.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::capi {
@@ -134,6 +135,7 @@ class Client final : public HandleObject {
             context.credentials.encoded_credentials =
                 [copy = std::vector(credentials.begin(), credentials.end())] { return copy; };
         }
+        node::read_credentials(context.credentials, properties, platform_.storage);
         context.listener.on_message = [this](const cluster::EgressMessage& message) {
             add({.kind = TERN_EVENT_MESSAGE, .bytes = std::string(as_text(message.payload))});
         };
