@@ -154,7 +154,9 @@ def by_suite(
 def room_tests() -> list[str]:
     """The test program of each room that has tests; the largest first, so that it is not left over."""
     files = (path.relative_to(ROOT / "tern").parts[0] for path in ROOT.glob("tern/**/*_test.cpp"))
-    return [f"{room}_tests" for room, _ in Counter(files).most_common()]
+    rooms = [room for room, _ in Counter(files).most_common()]
+    rooms.sort(key=lambda room: room != "testing")  # Its few tests simulate whole clusters.
+    return [f"{room}_tests" for room in rooms]
 
 
 def java(*packages: str) -> dict[str, str]:
