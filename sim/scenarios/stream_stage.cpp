@@ -340,6 +340,9 @@ void StreamStage::end_programs() {
         }
         return left.empty();
     });
+    // TLS rightly refuses a damaged handshake. The streams must still recover from that.
+    if (run_.is_sealed() && run_.world().network().counts().damaged > 0)
+        tolerate("failed: TLS reports");
     for (auto* inspector : inspectors) {
         for (const auto& line : driver_errors(inspector->platform(), kAeronDirectory)) {
             if (!is_tolerated(line)) run_.violation(inspector->host().name() + ": " + line);
@@ -349,9 +352,6 @@ void StreamStage::end_programs() {
 }
 
 bool StreamStage::is_tolerated(std::string_view error) const {
-    // TLS rightly refuses a damaged handshake. The streams must still recover from that.
-    if (run_.world().network().counts().damaged > 0 && error.contains("failed: TLS reports"))
-        return true;
     return std::ranges::any_of(tolerated_errors_,
                                [&](std::string_view text) { return error.contains(text); });
 }
