@@ -36,6 +36,15 @@ endif()
 
 # GCC spends a sixth of its time collecting garbage. Where memory allows, it does that only above 2 GiB.
 cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+foreach(limit_file /sys/fs/cgroup/memory.max /sys/fs/cgroup/memory/memory.limit_in_bytes)  # in a container
+    if(EXISTS ${limit_file})
+        file(STRINGS ${limit_file} limit)
+        math(EXPR memory "${memory_mib} << 20")
+        if(limit LESS memory)
+            math(EXPR memory_mib "${limit} >> 20")
+        endif()
+    endif()
+endforeach()
 cmake_host_system_information(RESULT cpus QUERY NUMBER_OF_LOGICAL_CORES)
 math(EXPR ample_mib "${cpus} * 6144")
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND memory_mib GREATER ample_mib)
