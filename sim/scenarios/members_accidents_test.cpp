@@ -37,6 +37,13 @@ void remove_state(StagedMember& member) {
     });
 }
 
+void bootstrap(StagedMember& member) {
+    on_host(member, [](platform::Platform platform, const std::string& directory) {
+        (void)platform.storage.create(platform::join_path(directory, cluster::kBootstrapFileName),
+                                      {});
+    });
+}
+
 void set_boot_id(StagedMember& member, std::string_view id) {
     on_host(member, [&](platform::Platform platform, const std::string&) {
         const std::string directory = "/proc/sys/kernel/random";
@@ -136,11 +143,30 @@ TEST(ANewCluster, WaitsForAllItsMembersOrForABootstrap) {
         stage.start_all();
         stage.pass(4 * kNanosPerSecond);
         EXPECT_EQ(stage.leader(), nullptr);
-        on_host(stage.members()[2], [](platform::Platform platform, const std::string& directory) {
-            (void)platform.storage.create(
-                platform::join_path(directory, cluster::kBootstrapFileName), {});
-        });
+        bootstrap(stage.members()[2]);
         stage.serve_again("by a majority");
+        stage.bring_back();
+        stage.finish();
+    });
+}
+
+TEST(ANewCluster, ThatTwoMembersFoundAtOnceSurvivesTheLossOfTheThird) {
+    expect_to_depend_on(Fault::rival_founding_ignored, [](sim::Run& run) {
+        MembersStage stage(in_fair_weather(run),
+                           {.settings = {{"tern.cluster.founding.needs.all", "true"}}});
+        auto& members = stage.members();
+        run.world().network().block(members[2].host->index(), members[0].host->index());
+        stage.start_all();
+        stage.pass(2 * kNanosPerSecond);
+        stage.lose(members[0], false);
+        bootstrap(members[0]);
+        bootstrap(members[1]);
+        stage.serve_again("by members 1 and 2");
+        EXPECT_TRUE(members[0].node->identity.is_set());
+        EXPECT_NE(members[0].node->identity, members[1].node->identity);
+        stage.lose(members[2], true);
+        run.world().network().heal();
+        for (int i = 0; i < 10; ++i) stage.serve_again("by members 0 and 1");
         stage.bring_back();
         stage.finish();
     });

@@ -286,13 +286,16 @@ void MembersStage::fail_over(const std::function<Member&()>& whom, bool by_death
     run_.await("all clients to be served and idle", kAllServedWithinNs, [&] {
         start_all();
         // A quorum of voters has to be left. One that was killed as it started stays away for 10 s.
+        // A member that missed the founding has no vote in the leader's cluster (docs/limits.md).
+        const Member* const current = leader();
+        if (current == nullptr) return false;
         const auto running = std::ranges::count_if(members_, [&](const Member& member) {
-            return module_of(member) != nullptr && member.node->is_voter;
+            return module_of(member) != nullptr && member.node->is_voter &&
+                   member.node->identity == current->node->identity;
         });
         if (std::cmp_less_equal(running, cluster::quorum_threshold(members_.size()))) return false;
-        return leader() != nullptr && std::ranges::all_of(clients_, [](const auto& client) {
-                   return client->is_served();
-               });
+        return std::ranges::all_of(clients_,
+                                   [](const auto& client) { return client->is_served(); });
     });
     std::vector<std::int64_t> lost;
     lost.reserve(clients_.size());

@@ -239,6 +239,7 @@
     X(removals_not_spaced, "archive", "a purge on a slow disk stalls all recordings")              \
     X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \
     X(damaged_tag_hides_damage, "cluster", "a flipped tag turns off an entry's checksum")          \
+    X(rival_founding_ignored, "cluster", "an empty founder stays out of a rival's cluster")        \
     X(empty_log_blocks_founding, "cluster", "an empty log counts as data that may have been lost") \
     X(retrying_follower_taken_for_absent, "cluster", "a leader with an unreadable log stays")      \
     X(busy_member_counted_as_spare, "cluster", "a snapshot goes to a follower that is needed")     \

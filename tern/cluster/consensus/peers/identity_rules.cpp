@@ -17,6 +17,12 @@ bool has_lowest_id(const OwnView& own, const PeerTable& peers, auto&& is_present
     });
 }
 
+bool is_in_use(ClusterIdentity identity, const PeerTable& peers) {
+    return peers.count([&](const PeerStatus& status) {
+        return status.identity == identity && holds_data(status);
+    }) > 0;
+}
+
 /// Empty members that have chosen different identities agree on the lowest.
 ClusterIdentity lowest_identity(const OwnView& own, const PeerTable& peers) {
     auto lowest = own.state.identity;
@@ -131,12 +137,22 @@ std::optional<ClusterIdentity> majority_identity(const OwnView& own, const PeerT
     return other == nullptr ? std::nullopt : std::optional(other->identity);
 }
 
+std::optional<ClusterIdentity> rival_to_join(const OwnView& own, const PeerTable& peers) {
+    if (own.has_data || own.state.standing != rules::Standing::voter ||
+        !own.state.identity.is_set() || own.state.configuration.id.is_set() ||
+        is_in_use(own.state.identity, peers) || planted(Fault::rival_founding_ignored)) {
+        return std::nullopt;
+    }
+    const auto* rival = peers.first([&](const PeerStatus& status) {
+        return status.has(status_flags::kFounder) && holds_data(status) &&
+               status.identity != own.state.identity;
+    });
+    return rival == nullptr ? std::nullopt : std::optional(rival->identity);
+}
+
 bool gives_up_identity(const OwnView& own, const PeerTable& peers) {
     const auto identity = own.state.identity;
     if (own.has_data || !identity.is_set()) return false;
-    const bool is_in_use = peers.count([&](const PeerStatus& status) {
-        return status.identity == identity && holds_data(status);
-    }) > 0;
     // A silent peer may hold the data of this member's cluster. Waiting for it is safe unless the
     // empty members could elect a leader in the meantime.
     const auto allies =
@@ -146,7 +162,7 @@ bool gives_up_identity(const OwnView& own, const PeerTable& peers) {
         return has_identity(status) && status.identity != identity &&
                (holds_data(status) ? !can_wait : status.identity < identity);
     }) > 0;
-    return (has_rival && !is_in_use) || majority_identity(own, peers);
+    return (has_rival && !is_in_use(identity, peers)) || majority_identity(own, peers);
 }
 
 }  // namespace tern::cluster

@@ -49,6 +49,10 @@ enum class Founders : std::uint8_t {
 /// Another identity that a quorum of the members shares.
 [[nodiscard]] std::optional<ClusterIdentity> majority_identity(const OwnView& own,
                                                                const PeerTable& peers);
+/// Two members can found a cluster at the same time. For an empty voter of the cluster that has no
+/// data: the identity of the other, if that one counted this process among its founders.
+[[nodiscard]] std::optional<ClusterIdentity> rival_to_join(const OwnView& own,
+                                                           const PeerTable& peers);
 /// A member without data gives up an identity with which no cluster has come about.
 [[nodiscard]] bool gives_up_identity(const OwnView& own, const PeerTable& peers);
 

@@ -54,6 +54,26 @@ TEST(IdentityOfAnEmptyMember, YieldsToTheLowerIdentityOfAnotherEmptyMember) {
     EXPECT_FALSE(gives_up({without_data(kHigher), kSilent}));
 }
 
+TEST(AnEmptyVoter, JoinsARivalClusterOnlyIfItIsAFounderAndItsOwnHasNoData) {
+    const auto joins = [](const PeerStatus& rival, const PeerStatus& third, bool has_data = false,
+                          rules::Standing standing = rules::Standing::voter) {
+        PeerTable peers({1, 2});
+        peers.on_status(1, rival);
+        peers.on_status(2, third);
+        const MemberState state{.member_id = 0, .identity = kOwn, .standing = standing};
+        return rival_to_join(
+                   {.member_id = 0, .state = state, .has_data = has_data, .fresh_since_ns = 0},
+                   peers) == kHigher;
+    };
+    auto founder = with_data(kHigher);
+    founder.flags = status_flags::kFounder;
+    EXPECT_TRUE(joins(founder, without_data(kOwn)));
+    EXPECT_FALSE(joins(with_data(kHigher), without_data(kOwn)));
+    EXPECT_FALSE(joins(founder, with_data(kOwn)));
+    EXPECT_FALSE(joins(founder, without_data(kOwn), true));
+    EXPECT_FALSE(joins(founder, without_data(kOwn), false, rules::Standing::lost));
+}
+
 TEST(AMemberThatGaveUpItsIdentity, FollowsTheWinnerOfTheFirstElectionOnlyIfItsLogIsEmpty) {
     const auto is_admitted = [](std::int64_t winners_position) {
         PeerTable peers({1, 2});
