@@ -247,12 +247,13 @@ void MemberStanding::update(rules::LogEnd log, std::optional<rules::LogEnd> comm
 
 void MemberStanding::check_identity() {
     if (planted(Fault::foreign_message_accepted)) return;
-    if (const auto rival = rival_to_join(view(), peers_)) {
+    const auto own = view();
+    if (const auto rival = rival_to_join(own, peers_)) {
         change([&](MemberState& state) { state.identity = *rival; });
         founder_nonces_.clear();
         throw RestartNeeded("another member founded the cluster at the same time");
     }
-    if (gives_up_identity(view(), peers_)) {
+    if (gives_up_identity(own, peers_)) {
         replica_.files.node_state().set_raised(false);
         change([](MemberState& state) {
             state.identity = {};
