@@ -23,14 +23,20 @@ int PagesAhead::go_on(std::int64_t position) noexcept {
     const std::int64_t wanted = std::min(align_up(seen_ + lead_, kPage), end_);
     const std::int64_t stride = std::min(position - std::exchange(seen_, position), kMaxLead);
     lead_ = std::clamp(kStridesAhead * stride, lead_, kMaxLead);
-    if (position > ready_) ready_ = align_up(position + stride, kPage);  // out of the writer's way
-    if (ready_ >= end_) mapping_ = nullptr;
-    if (mapping_ == nullptr || ready_ >= wanted) return 0;
-    const std::int64_t offset = ready_ % log_length;
-    const std::int64_t length = std::min({wanted - ready_, kMaxStep, log_length - offset});
-    mapping_->bring_in(mapping_->bytes().subspan(static_cast<std::size_t>(offset),
+    ready_ = std::max(ready_, align_up(position, kPage));
+    if (pending_end_ <= ready_) {
+        ready_ = std::max(ready_, batch_end_);
+        if (ready_ >= end_) mapping_ = nullptr;
+        if (ready_ >= wanted) return 0;
+        pending_end_ = batch_end_ = wanted;
+    }
+    // A batch is pre-faulted from its far end. In the other direction, a fast writer would catch
+    // up, and both threads would then contend for every page.
+    const std::int64_t end_offset = (pending_end_ - 1) % log_length + 1;
+    const std::int64_t length = std::min({pending_end_ - ready_, kMaxStep, end_offset});
+    mapping_->bring_in(mapping_->bytes().subspan(static_cast<std::size_t>(end_offset - length),
                                                  static_cast<std::size_t>(length)));
-    ready_ += length;
+    pending_end_ -= length;
     return length > kPage ? 1 : 0;  // a slow stream is no reason to stay awake
 }
 

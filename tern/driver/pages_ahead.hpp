@@ -15,7 +15,7 @@ namespace tern::driver {
 
 class PagesAhead {
   public:
-    static constexpr std::int64_t kMaxLead = 4 << 20;    ///< bytes ahead of the stream
+    static constexpr std::int64_t kMaxLead = 16 << 20;   ///< bytes ahead of the stream
     static constexpr std::int64_t kMaxStep = 256 << 10;  ///< bytes in one duty cycle
 
     /// Of a log that has all its pages.
@@ -37,6 +37,9 @@ class PagesAhead {
     std::int64_t seen_ = -1;  // at the last look
     std::int64_t ready_ = 0;  // pages before it have been seen to
     std::int64_t end_ = 0;    // of the first time round
+    // The current batch is complete from pending_end_ to batch_end_.
+    std::int64_t pending_end_ = 0;
+    std::int64_t batch_end_ = 0;
 };
 
 }  // namespace tern::driver

@@ -12,7 +12,7 @@ namespace {
 class PagesOfALog : public ::testing::Test, public platform::Mapping {
   protected:
     static constexpr std::int64_t kPage = 4096;
-    static constexpr std::int32_t kTerm = 4 << 20;
+    static constexpr std::int32_t kTerm = 8 << 20;
     static constexpr std::int64_t kLog = 3 * std::int64_t{kTerm};
 
     Bytes bytes() noexcept override { return memory_; }
@@ -51,12 +51,35 @@ TEST_F(PagesOfALog, are_there_before_a_slow_stream_one_at_a_time_and_once) {
 }
 
 TEST_F(PagesOfALog, are_a_bounded_way_ahead_of_a_burst) {
-    constexpr std::int64_t kBurst = 1 << 20;
+    constexpr std::int64_t kBurst = 4 << 20;
     ahead_.follow(0);
     for (int i = 0; i < 100; ++i) ahead_.follow(kBurst);
     EXPECT_EQ(longest_, PagesAhead::kMaxStep);
     EXPECT_EQ(page_at(kBurst + PagesAhead::kMaxLead - 1), 1);
     EXPECT_EQ(page_at(kBurst + PagesAhead::kMaxLead), 0);
+}
+
+TEST_F(PagesOfALog, are_not_those_that_a_fast_writer_is_faulting_in) {
+    constexpr std::int64_t kBlock = 1 << 20;
+    std::int64_t contended = 0;
+    for (std::int64_t position = 0; position < kLog; position += kBlock) {
+        const auto block = std::span(&page_at(position), kBlock / kPage);
+        const auto before = std::ranges::count(block, 1);
+        // The conductor is as fast as the writer, which is filling this block.
+        for (int i = 0; i < kBlock / PagesAhead::kMaxStep; ++i) ahead_.follow(position);
+        contended += std::ranges::count(block, 1) - before;
+    }
+    EXPECT_GT(std::ranges::count(pages_, 1), kLog / kPage / 2);
+    EXPECT_LT(contended, kLog / kPage / 10);
+}
+
+TEST_F(PagesOfALog, have_no_gap_after_a_burst_near_the_end_of_the_file) {
+    constexpr std::int64_t kPosition = kLog - 3 * kPage;
+    ahead_.follow(kPosition - kTerm / 2);
+    for (int i = 0; i < 100; ++i) ahead_.follow(kPosition);
+    for (auto at = kPosition; at < kPosition + PagesAhead::kMaxLead; at += kPage) {
+        ASSERT_EQ(page_at(at), 1) << at;
+    }
 }
 
 TEST_F(PagesOfALog, whose_position_is_garbage_are_left_alone) {
