@@ -76,6 +76,9 @@ class ArchiveBench {
           upstream_(UpstreamFiles::from_environment(platform)),
           directory_(options.directory, platform),
           settings_(options.settings) {
+        // By default, Aeron 1.47 allocates a whole log buffer when it is created. That is before
+        // the timing of a recording starts, but within the timing of a replay.
+        settings_.insert(settings_.begin(), "aeron.term.buffer.sparse.file=true");
         const char* mode = options.threading == "shared" ? "SHARED" : "DEDICATED";
         settings_.push_back(fmt::format("aeron.threading.mode={}", mode));
         settings_.push_back(fmt::format("aeron.archive.threading.mode={}", mode));
@@ -228,15 +231,18 @@ class ArchiveBench {
 };
 
 void print_archive_table(const ArchiveFigures& figures) {
-    fmt::print("\n{:<40}{:>12}{:>12}{:>10}{:>12}{:>12}\n", "median of rounds", kColumns[0],
-               kColumns[1], "ratio", kColumns[kDisk], kColumns[kDiskWithLog]);
+    fmt::print("\n{:<40}{:>12}{:>12}{:>10}{:>12}{:>12}{:>10}\n", "median of rounds", kColumns[0],
+               kColumns[1], "ratio", kColumns[kDisk], kColumns[kDiskWithLog], "ratio");
     for (std::size_t row = 0; row < kRowCount; ++row) {
         const double upstream = median(figures[row][0]);
         const double tern = median(figures[row][1]);
         fmt::print("{:<40}{:>12.2f}{:>12.2f}{:>10.2f}{:>12.2f}", kRowNames[row], upstream, tern,
                    tern / upstream, median(figures[row][kDisk]));
         const auto& with_log = figures[row][kDiskWithLog];
-        fmt::print("{}\n", with_log.empty() ? "" : fmt::format("{:>12.2f}", median(with_log)));
+        if (!with_log.empty()) {
+            fmt::print("{:>12.2f}{:>10.2f}", median(with_log), tern / median(with_log));
+        }
+        fmt::print("\n");
     }
 }
 
