@@ -187,7 +187,8 @@ void refuse_unsupported_settings(const Properties& properties) {
     for (const std::string& name : properties.unused()) {
         if (!Properties::fold(name).starts_with(kTransportSecurity)) continue;
         throw ConfigurationError(fmt::format(
-            "{} is not supported: Tern's driver does not implement Aeron Transport Security (ATS)",
+            "{} is not supported: Tern's driver does not implement Aeron Transport Security (ATS). "
+            "To encrypt traffic, use --certs or tern.driver.certs",
             name));
     }
 }
