@@ -72,7 +72,7 @@ constexpr std::string_view kReplayHelp =
     "  tern replay 0 --verify                          # pairs with `tern publish --verify`\n"
     "  tern replay 0 --to aeron:udp?endpoint=localhost:20121 &    # and `tern subscribe`\n"
     "  tern replay 0 --control aeron:udp?endpoint=archive-host:8010 \\\n"
-    "      --response aeron:udp?endpoint=THIS-HOST:0 --via aeron:udp?endpoint=THIS-HOST:0\n"
+    "      --response aeron:udp?endpoint=THIS-HOST:0\n"
     "\n"
     "With --to, the command exits when the replay ends. If the archive uses another driver, the\n"
     "end cannot be detected, so stop the command with SIGINT. Positions and lengths count\n"
@@ -95,7 +95,7 @@ void add_replay_options(Command& command, ReplayCommand& options) {
     command.add_option("-s,--stream", replay.stream, "Stream id of the replay").show_default();
     add_channel_option(command, "--via", replay.via,
                        "Channel on which to receive the replay; default: aeron:ipc if --control is "
-                       "IPC, otherwise aeron:udp?endpoint=localhost:0")
+                       "IPC, otherwise a free port on the host of --response, or on localhost")
         .excludes("--to");
     command.add_flag("--print", replay.print, "Print each message").excludes("--to");
     command

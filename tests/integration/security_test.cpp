@@ -255,6 +255,7 @@ TEST_F(Security, AClientHasOnlyItsArchivePermissions) {
     EXPECT_THAT(
         use(1, {"tern", "replay", "0", "--print", "--via", "aeron:udp?endpoint=10.77.0.2:0"}, 0),
         HasSubstr("the-figures"));
+    EXPECT_THAT(use(1, {"tern", "replay", "0", "--print"}, 0), HasSubstr("the-figures"));
     EXPECT_THAT(use(1, {"tern", "record", "aeron:ipc"}, 1), HasSubstr("unauthorised"));
     EXPECT_THAT(use(2, {"tern", "replay", "0", "--print"}, 1), HasSubstr("unauthorised"));
 }

@@ -10,6 +10,7 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/random.hpp"
+#include "tern/platform/socket_address.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -49,6 +50,21 @@ std::string bound_channel(const Subscriber& subscriber, SampleSession& sample) {
         }
         sample.idle(0);
     }
+}
+
+/// By default, a replay arrives at the address of the archive's responses, on a port of its own.
+std::string receiving_channel(const ReplayOptions& options, const ArchiveSession& session) {
+    if (!options.via.empty()) return options.via;
+    if (session.is_ipc()) return "aeron:ipc";
+    std::optional<std::string> endpoint;
+    if (!options.archive.response_channel.empty()) {
+        const auto response = wire::ChannelUri::parse(options.archive.response_channel);
+        endpoint = response.get("endpoint").and_then(wire::replace_port_with_wildcard);
+    }
+    // A multicast group says nothing about this machine's address.
+    const auto address = platform::SocketAddress::parse(endpoint.value_or(""));
+    if (address && address->is_multicast()) endpoint.reset();
+    return "aeron:udp?endpoint=" + endpoint.value_or("localhost:0");
 }
 
 /// Where a replay of a recording that does not grow ends; nullopt for one that does.
@@ -146,10 +162,7 @@ void replay_here(const ReplayOptions& options, ArchiveSession& session) {
     subscribe.until_end = true;
     subscribe.print = options.print;
     subscribe.verify = options.verify;
-    subscribe.channel = options.via;
-    if (subscribe.channel.empty()) {
-        subscribe.channel = session.is_ipc() ? "aeron:ipc" : "aeron:udp?endpoint=localhost:0";
-    }
+    subscribe.channel = receiving_channel(options, session);
     // A session of its own, so that nothing else on the channel is taken for the replay.
     const auto session_id = static_cast<std::int32_t>(platform::posix::PosixRandom{}.next_u64());
     subscribe.channel = wire::add_session_id(subscribe.channel, session_id);
