@@ -162,7 +162,7 @@ TEST(ANewCluster, ThatTwoMembersFoundAtOnceSurvivesTheLossOfTheThird) {
         bootstrap(members[0]);
         bootstrap(members[1]);
         stage.serve_again("by members 1 and 2");
-        EXPECT_TRUE(members[0].node->identity.is_set());
+        EXPECT_TRUE(state_of(members[0]).identity.is_set());
         EXPECT_NE(members[0].node->identity, members[1].node->identity);
         stage.lose(members[2], true);
         run.world().network().heal();

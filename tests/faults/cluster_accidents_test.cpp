@@ -153,7 +153,7 @@ TEST_F(ClusterAccidents, TwoMembersThatFoundAClusterAtOnceServeWithoutTheThird) 
     rig_.start(2);
     await_line(2, "No reply from member 0.");
     tool(1, {"bootstrap"}, 0);
-    rig_.await_all_in_office();
+    for (const int id : {1, 2}) await_line(id, ": ready");
     rig_.terminate(2);
     rig_.signal(0, SIGCONT);
     rig_.await_all_in_office();
