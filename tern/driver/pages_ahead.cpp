@@ -26,8 +26,10 @@ int PagesAhead::go_on(std::int64_t position) noexcept {
     ready_ = std::max(ready_, align_up(position, kPage));
     if (pending_end_ <= ready_) {
         ready_ = std::max(ready_, batch_end_);
-        if (ready_ >= end_) mapping_ = nullptr;
-        if (ready_ >= wanted) return 0;
+        if (ready_ >= wanted) {
+            if (ready_ >= end_) mapping_ = nullptr;
+            return 0;
+        }
         pending_end_ = batch_end_ = wanted;
     }
     // A batch is pre-faulted from its far end. In the other direction, a fast writer would catch
