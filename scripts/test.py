@@ -319,6 +319,10 @@ def main(names: Sequence[str]) -> int:
         print(f"{tier.name:<12} {tier.build_s:7.0f} s {tier.run_s:7.0f} s  {tier.counts}")
     if total.failures:
         print("\n== failed\n" + "\n".join(f"  {failure}" for failure in total.failures))
+        # The names again, without details, so that the end of a truncated log has all of them.
+        print("\n== names of the failed tests")
+        for failure in total.failures:
+            print(" ", failure.splitlines()[0])
     print(f"\n{total}")
     return 1 if total.failed else 0
 
