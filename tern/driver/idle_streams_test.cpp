@@ -5,13 +5,12 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
-#include <array>
 #include <string>
 
 #include "tern/driver/stream_round.hpp"
 #include "tern/driver/testing/driver_world.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
-#include "tern/platform/testing/cpu_time.hpp"
+#include "tern/platform/testing/instruction_count.hpp"
 
 namespace tern::driver::testing {
 namespace {
@@ -24,9 +23,7 @@ struct IdleKind {
 
 class IdleStreams : public ::testing::TestWithParam<IdleKind> {
   protected:
-    static constexpr std::size_t kStreams = 300;
-    static constexpr std::size_t kCyclesOfRound = kStreams / StreamRound::kStreamsPerCycle + 1;
-    static constexpr int kRounds = 50;
+    static constexpr std::size_t kStreams = StreamRound::kStreamsPerCycle / 2;
 
     static DriverContext context() {
         DriverContext context = DriverWorld::small_context();
@@ -50,19 +47,16 @@ class IdleStreams : public ::testing::TestWithParam<IdleKind> {
         world_.pass(kSecond);
     }
 
-    /// CPU time of the first duty cycles after a timer tick, the cheapest of some rounds each: all
-    /// streams are looked at in them, but for the last one, which has nothing to do.
-    std::array<std::int64_t, kCyclesOfRound + 1> cost_of_cycles() {
-        std::array<std::int64_t, kCyclesOfRound + 1> least_ns;
-        least_ns.fill(INT64_MAX);
-        for (int round = 0; round < kRounds; ++round) {
-            std::int64_t step_ns = kMs;
-            for (std::int64_t& each : least_ns) {
-                each = std::min(each, platform::cpu_time_ns([&] { world_.cycle(step_ns); }));
-                step_ns = 0;
-            }
+    /// Returns the instructions of a duty cycle that follows an idle one after `step_ns`. It is the
+    /// lower of two counts, because some cycles also send heartbeats or poll control sockets.
+    std::int64_t cost_of_cycle(std::int64_t step_ns) {
+        std::int64_t least = INT64_MAX;
+        for (int round = 0; round < 2; ++round) {
+            for (int i = 0; i < 4; ++i) world_.cycle(0);
+            const auto count = platform::count_instructions([&] { world_.cycle(step_ns); });
+            least = std::min(least, count.value_or(0));
         }
-        return least_ns;
+        return least;
     }
 
     DriverWorld world_;
@@ -71,13 +65,13 @@ class IdleStreams : public ::testing::TestWithParam<IdleKind> {
 
 /// The timer tick does look at every stream.
 TEST_P(IdleStreams, CostATickButNoCycle) {
-    const std::int64_t empty_driver_ns = cost_of_cycles().back();
+    const std::int64_t empty_cycle = cost_of_cycle(0);
+    if (empty_cycle == 0) GTEST_SKIP() << "this processor cannot count instructions";
+    const std::int64_t empty_tick = cost_of_cycle(2 * kMs);
     open_streams();
-    const auto cycles_ns = cost_of_cycles();
-    const std::int64_t idle_ns = cycles_ns.back();
-    std::int64_t looks_ns = 0;
-    for (const std::int64_t each : cycles_ns) looks_ns += each - idle_ns;
-    EXPECT_LT(idle_ns - empty_driver_ns, looks_ns);
+    const std::int64_t cycle = cost_of_cycle(0) - empty_cycle;
+    const std::int64_t tick = cost_of_cycle(2 * kMs) - empty_tick;
+    EXPECT_LT(3 * cycle, tick);
 }
 
 std::string shared_endpoint(std::int32_t) { return kUdp; }
