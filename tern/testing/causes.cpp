@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <charconv>
 #include <chrono>
 #include <string>
@@ -14,8 +15,8 @@ namespace tern::testkit {
 namespace {
 
 constexpr std::string_view kClockCause =
-    "The service reads the wall clock or another clock of the machine: the bytes that differ hold "
-    "the current time. Use cluster().time().";
+    "The service reads the wall clock: the bytes that differ hold the current time. Use "
+    "cluster().time().";
 constexpr std::string_view kOrderCause =
     "The same bytes come in a different order, so the service probably iterates over a container "
     "that is ordered by address or by hash. Order it by a key from the log.";
@@ -33,29 +34,27 @@ std::string bytes_of_outputs(const Outcome& outcome) {
     return bytes;
 }
 
-template <typename Clock>
-bool is_reading_of(std::int64_t value, std::int64_t unit_ns) {
-    const std::int64_t now_ns = std::chrono::nanoseconds(Clock::now().time_since_epoch()).count();
-    return now_ns > 2 * kMaxReadingAgeNs && value >= (now_ns - kMaxReadingAgeNs) / unit_ns &&
-           value <= (now_ns + kMaxReadingAgeNs) / unit_ns;
-}
-
+/// The monotonic clock is left out, because its readings are small enough to be ordinary numbers.
 bool is_current_time(std::int64_t value) {
-    for (const std::int64_t unit_ns : {1, 1'000, 1'000'000}) {
-        if (is_reading_of<std::chrono::system_clock>(value, unit_ns)) return true;
-        if (is_reading_of<std::chrono::steady_clock>(value, unit_ns)) return true;
-    }
-    return is_reading_of<std::chrono::system_clock>(value, kNanosPerSecond);
+    const std::int64_t now_ns =
+        std::chrono::nanoseconds(std::chrono::system_clock::now().time_since_epoch()).count();
+    constexpr std::array kUnitsNs{1, 1'000, 1'000'000, 1'000'000'000};
+    return std::ranges::any_of(kUnitsNs, [&](std::int64_t unit_ns) {
+        return value >= (now_ns - kMaxReadingAgeNs) / unit_ns &&
+               value <= (now_ns + kMaxReadingAgeNs) / unit_ns;
+    });
 }
 
-/// Looks for a decimal or a 64-bit number that begins shortly before `offset`.
+/// Looks for a decimal or a 64-bit number that includes the byte at `offset`.
 bool has_current_time(std::string_view bytes, std::size_t offset) {
     for (std::size_t at = offset - std::min(offset, kMaxReadingLength); at <= offset; ++at) {
         const std::string_view rest = bytes.substr(at);
         std::int64_t decimal = 0;
         std::from_chars(rest.data(), rest.data() + rest.size(), decimal);
-        if (is_current_time(decimal)) return true;
-        if (rest.size() >= sizeof(std::int64_t) &&
+        // The difference may be in the fraction of a second.
+        const auto number_end = bytes.find_first_not_of(".0123456789", at);
+        if (number_end > offset && is_current_time(decimal)) return true;
+        if (rest.size() >= sizeof(std::int64_t) && at + sizeof(std::int64_t) > offset &&
             is_current_time(load<std::int64_t>(as_bytes(rest).data()))) {
             return true;
         }

@@ -16,7 +16,7 @@ inline constexpr std::string_view kExceptionCause =
     "See the exception. A member would log it and continue, perhaps with a half-applied change. "
     "Reply with an error instead of throwing.";
 
-/// Recognises reordered bytes and readings of this machine's clocks. Otherwise returns `fallback`.
+/// Recognises reordered bytes and readings of the wall clock. Otherwise returns `fallback`.
 [[nodiscard]] std::string_view guess_cause(const Outcome& first, const Outcome& second,
                                            std::string_view fallback);
 
