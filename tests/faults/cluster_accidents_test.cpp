@@ -3,7 +3,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include <csignal>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -138,28 +137,6 @@ TEST_F(ClusterAccidents, BootstrapFoundsAClusterWithAMajorityOnce) {
     rig_.start(0);
     rig_.await_all_in_office();
     EXPECT_EQ(state(0)["identity"], state(2)["identity"]);
-}
-
-TEST_F(ClusterAccidents, TwoMembersThatFoundAClusterAtOnceServeWithoutTheThird) {
-    rig_.set("tern.cluster.founding.needs.all", "true");
-    rig_.set("aeron.cluster.leader.heartbeat.timeout", "3s");
-    rig_.set("aeron.cluster.startup.canvass.timeout", "6s");
-    for (const int id : {0, 1}) rig_.start(id);
-    for (const int id : {0, 1}) await_line(id, "No reply from member 2.");
-    rig_.signal(1, SIGSTOP);
-    tool(0, {"bootstrap"}, 0);
-    rig_.signal(0, SIGSTOP);
-    rig_.signal(1, SIGCONT);
-    rig_.start(2);
-    await_line(2, "No reply from member 0.");
-    tool(1, {"bootstrap"}, 0);
-    for (const int id : {1, 2}) await_line(id, ": ready");
-    rig_.terminate(2);
-    rig_.signal(0, SIGCONT);
-    rig_.await_all_in_office();
-    EXPECT_THAT(output(0), HasSubstr("founded the cluster at the same time"));
-    rig_.user().open();
-    rig_.count(100);
 }
 
 }  // namespace

@@ -117,5 +117,31 @@ TEST_F(ClusterPartition, a_log_over_multicast_reaches_all) {
     expect_recovery();
 }
 
+TEST_F(ClusterPartition, two_members_that_found_a_cluster_at_once_serve_without_the_third) {
+    rig_->set("tern.cluster.founding.needs.all", "true");
+    // Member 0 counts member 1 as present for this long after the link is cut.
+    rig_->set("aeron.cluster.leader.heartbeat.timeout", "5s");
+    rig_->set("aeron.cluster.startup.canvass.timeout", "10s");
+    const auto bootstrap = [&](std::int32_t id) {
+        const auto directory = rig_->member(id).files.cluster_directory();
+        expect_exit(*start_tern({"cluster-tool", directory, "bootstrap"}), 0);
+    };
+    network_->cut(0, 2);
+    for (const int id : {0, 1}) rig_->start(id);
+    for (const int id : {0, 1}) rig_->await_output(id, "No reply from member 2.");
+    network_->cut(0, 1);
+    bootstrap(0);
+    rig_->start(2);
+    rig_->await_output(2, "No reply from member 0.");
+    bootstrap(1);
+    rig_->await("members 1 and 2", [&] { return rig_->is_in_office(1) && rig_->is_in_office(2); });
+    rig_->terminate(2);
+    network_->heal();
+    rig_->await_all_in_office();
+    rig_->await_output(0, "founded the cluster at the same time");
+    rig_->user().open();
+    rig_->count(100);
+}
+
 }  // namespace
 }  // namespace tern::support
