@@ -200,7 +200,8 @@ void ServiceContainer::Impl::on_session_message(const message::SessionMessageHea
         const auto found = sessions_.find(from.cluster_session_id);
         last_speaker_ = found == sessions_.end() ? nullptr : found->second.get();
     }
-    const std::string_view subject = from.cluster_session_id >= 0 ? "session" : "";
+    constexpr std::string_view kSession = "session";  // avoids a strlen for every message
+    const auto subject = from.cluster_session_id >= 0 ? kSession : std::string_view();
     call_service({"on_session_message", subject, from.cluster_session_id}, [&] {
         context_.service->on_session_message(last_speaker_, from.timestamp,
                                              bytes.subspan(kSessionHeaderLength), header);
