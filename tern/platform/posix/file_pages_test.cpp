@@ -116,6 +116,7 @@ TEST_F(FilePagesTest, AMissingPageElsewhereEndsTheProcess) {
     }
     const auto mapping = storage_.open_mapped(path_, Access::read_write);
     writer->truncate(0);
+    storage_.remove_all(root_);  // The child process has its own, and dies before TearDown.
     const volatile std::byte* const gone = mapping->bytes().data();
     EXPECT_DEATH(static_cast<void>(*gone), "");
 }
