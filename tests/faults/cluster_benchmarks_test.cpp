@@ -46,6 +46,18 @@ TEST_F(ClusterBenchmarks, ChecksumsReportsARatioWithItsIntervalForEachMessageLen
     }
 }
 
+TEST_F(ClusterBenchmarks, ChecksumsRunsTheBaselineProgramAndChecksItsDefault) {
+    const auto failure_with = [](const std::string& program) {
+        return expect_exit(*start_tern({"bench", "checksums", "--only", "unsynced", "--rounds", "2",
+                                        "--pairs", "1", "--warm-up", "0", "--baseline", program}),
+                           1);
+    };
+    const auto missing = failure_with(scratch_.path() + "/no-such-tern");
+    EXPECT_TRUE(missing.contains("no-such-tern")) << missing;
+    const auto same = failure_with("/proc/self/exe");
+    EXPECT_TRUE(same.contains("a program without default checksums")) << same;
+}
+
 TEST_F(ClusterBenchmarks, JoinComparesAnInstallationWithACopyAndALoad) {
     const auto result = run({"bench", "join", "--state", "2m", "--rounds", "1"});
     const auto value = [&](const char* name) { return result.at(name).at(0).get<double>(); };

@@ -29,6 +29,7 @@ namespace {
 struct ChecksumsOptions {
     std::string directory = "/var/tmp";
     std::string only;
+    std::string baseline;
     int rounds = 12;
     int pairs = 8;
     double seconds = 0.2;
@@ -59,18 +60,20 @@ struct ChecksumsCase {
 class ChecksumsSide {
   public:
     ChecksumsSide(bool has_checksums, int sync_level, const std::string& parent,
-                  const platform::Platform& platform)
+                  const std::string& baseline, const platform::Platform& platform)
         : platform_(platform),
           directory_(parent, platform),
-          cluster_(setup(has_checksums, sync_level), platform) {
+          cluster_(setup(has_checksums, sync_level, baseline), platform) {
         // The default is part of what is measured, so it is checked and not set.
         const auto file =
             platform::join_path(cluster_.archive_directory(0), archive::kChecksumFileName);
         if (platform.storage.exists(file) != has_checksums) {
             throw Error(fmt::format(
                 "the cluster should run {} checksums, but does not; remove the checksum settings "
-                "from the environment",
-                has_checksums ? "with" : "without"));
+                "from the environment{}",
+                has_checksums ? "with" : "without",
+                baseline.empty() ? ""
+                                 : ", and give --baseline a program without default checksums"));
         }
     }
 
@@ -105,10 +108,16 @@ class ChecksumsSide {
     }
 
   private:
-    [[nodiscard]] ClusterSetup setup(bool has_checksums, int sync_level) const {
+    [[nodiscard]] ClusterSetup setup(bool has_checksums, int sync_level,
+                                     const std::string& baseline) const {
         ClusterSetup setup{.settings = production_settings(sync_level),
                            .data_directory = directory_.path()};
-        if (!has_checksums) setup.settings.emplace_back("tern.archive.frame.checksums=false");
+        if (has_checksums) return setup;
+        if (baseline.empty()) {
+            setup.settings.emplace_back("tern.archive.frame.checksums=false");
+        } else {
+            setup.program = baseline;  // An earlier release would refuse the setting.
+        }
         return setup;
     }
 
@@ -129,8 +138,8 @@ void measure_checksums_round(const ChecksumsOptions& options, int round,
     const auto slice_ns = static_cast<std::int64_t>(options.seconds * 1e9);
     // The clusters take turns at being started, warmed up and measured first.
     const bool is_with_first = round % 2 == 0;
-    ChecksumsSide first(is_with_first, sync_level, parent, platform);
-    ChecksumsSide second(!is_with_first, sync_level, parent, platform);
+    ChecksumsSide first(is_with_first, sync_level, parent, options.baseline, platform);
+    ChecksumsSide second(!is_with_first, sync_level, parent, options.baseline, platform);
     first.connect();
     second.connect();
     first.warm_up(second, options.warm_up_messages, slice_ns);
@@ -232,6 +241,9 @@ void add_checksums_bench(Command& bench) {
                     "Warm-up messages of 1 KiB, which are not measured")
         .not_negative()
         .show_default();
+    command.add_option(
+        "--baseline", options->baseline,
+        "Compare with this tern program, such as a release without default checksums");
     command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer("Example: ./dev bench checksums --dir /data --only synced");
     command.run([options] { measure_checksums(*options); });
