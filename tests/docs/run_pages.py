@@ -60,7 +60,7 @@ done
 cat >bin/ssh <<EOF
 #!/bin/sh
 host=\\$1; shift
-exec nsenter --mount --uts --target \\$(cat $PWD/\\$host.pid) sh -c "cd $PWD/\\$host; \\$*"
+exec nsenter --mount --root --uts -t \\$(cat $PWD/\\$host.pid) sh -c "cd $PWD/\\$host || exit; \\$*"
 EOF
 chmod +x bin/ssh
 PATH=$PWD/bin:$PATH

@@ -99,7 +99,8 @@ class Pod:
         return self._log.read_text()
 
     def passes(self, probe: str) -> bool:
-        inside = ["nsenter", "--net", "--uts", "--mount", f"--target={self._process.pid}"]
+        target = f"--target={self._process.pid}"
+        inside = ["nsenter", "--net", "--uts", "--mount", "--root", "--wd", target]
         command = [*inside, *as_pod_user(CONTAINER[probe]["exec"]["command"])]
         timeout = CONTAINER[probe]["timeoutSeconds"]
         try:
