@@ -4,6 +4,8 @@ import asyncio
 import concurrent.futures
 import contextlib
 import signal
+import subprocess
+import sys
 
 import pytest
 import tern_cluster as tern
@@ -32,6 +34,27 @@ def interrupted_after(seconds):
     finally:
         signal.setitimer(signal.ITIMER_REAL, 0)
         signal.signal(signal.SIGALRM, previous)
+
+
+FORKING_PROGRAM = """
+import multiprocessing, sys, tern_cluster as tern
+def work(name):
+    with tern.Client(sys.argv[1]) as client:
+        reply = client.call("echo " + name)
+        if name != "parent":
+            all_answered.wait(60)
+        return reply.decode()
+work("parent")
+forking = multiprocessing.get_context("fork")
+all_answered = forking.Barrier(3)
+with forking.Pool(3) as pool:
+    print(*pool.map(work, "abc", 1))
+"""
+
+
+def test_forked_workers_get_their_own_replies(switchboard):
+    command = [sys.executable, "-c", FORKING_PROGRAM, switchboard]
+    assert subprocess.check_output(command, timeout=PATIENCE_SECONDS) == b"a b c\n"
 
 
 def test_replies_are_any_bytes(client):

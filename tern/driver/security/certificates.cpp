@@ -39,6 +39,7 @@ std::uint64_t random_serial_number(OSSL_LIB_CTX* library) {
 
 CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer issuer,
                              Extensions extensions, OSSL_LIB_CTX* library) {
+    openssl::reseed(library);
     const openssl::Key key(EVP_PKEY_Q_keygen(library, nullptr, "EC", "P-256"));
     const openssl::Certificate owned(X509_new_ex(library, nullptr));
     openssl::check(key && owned, "generate a key");
@@ -73,6 +74,8 @@ CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer is
             })};
 }
 
+}  // namespace
+
 std::string read_certificate_file(const std::string& directory, std::string_view name,
                                   platform::Storage& storage) {
     const std::string path = platform::join_path(directory, name);
@@ -97,8 +100,6 @@ std::string read_certificate_file(const std::string& directory, std::string_view
     text.resize(file->read_at(0, std::as_writable_bytes(std::span(text))));
     return text;
 }
-
-}  // namespace
 
 CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library) {
     // Distinct names let a refusal say "unknown authority" instead of "bad signature".

@@ -32,7 +32,9 @@ struct Validity {
 [[nodiscard]] CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
                                              Validity validity, ossl_lib_ctx_st* library = nullptr);
 
-/// Refuses a key that other users have access to.
+/// These refuse a key that other users have access to.
+[[nodiscard]] std::string read_certificate_file(const std::string& directory, std::string_view name,
+                                                platform::Storage& storage);
 [[nodiscard]] CertificateFiles read_certificate_files(const std::string& directory,
                                                       platform::Storage& storage);
 

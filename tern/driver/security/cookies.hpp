@@ -16,6 +16,7 @@ class Cookies {
   public:
     /// Functions throw Error if OpenSSL fails.
     explicit Cookies(OSSL_LIB_CTX* library) : library_(library) {
+        openssl::reseed(library);
         openssl::check(RAND_priv_bytes_ex(library, secret_.data(), secret_.size(), 0) == 1,
                        "generate a secret");
     }

@@ -107,6 +107,7 @@ void LinkTable::send_hint(EnvelopeKind kind, std::uint32_t number,
 void LinkTable::start_handshake(Route& route, const platform::SocketAddress& address,
                                 std::int64_t now_ns) {
     if (route.handshake != 0) return;
+    openssl::reseed(security_.options().library);
     std::uint32_t number = 0;
     while (number == 0 || links_.contains(number) || handshakes_.contains(number)) {
         openssl::check(

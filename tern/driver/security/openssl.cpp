@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/rand.h>
 
 #include "tern/base/error.hpp"
 #include "tern/base/peer.hpp"
@@ -27,6 +28,14 @@ std::string take_error() {
     const char* const reason = ERR_reason_error_string(ERR_get_error());
     ERR_clear_error();
     return reason != nullptr ? reason : "no reason given";
+}
+
+void reseed(OSSL_LIB_CTX* library) {
+    for (auto* const generator : {RAND_get0_public(library), RAND_get0_private(library)}) {
+        check(generator != nullptr && EVP_RAND_reseed(generator, /*prediction_resistance=*/1,
+                                                      nullptr, 0, nullptr, 0) == 1,
+              "reseed the random number generator");
+    }
 }
 
 void check(bool has_succeeded, std::string_view action) {

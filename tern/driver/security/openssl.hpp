@@ -29,6 +29,9 @@ using Key = Owned<EVP_PKEY, EVP_PKEY_free>;
 [[nodiscard]] std::string take_error();
 /// Throws Error unless a call of OpenSSL has succeeded.
 void check(bool has_succeeded, std::string_view action);
+/// Gives this thread's generators fresh entropy from the kernel. Call it before anything secret or
+/// unique is generated. OpenSSL notices a new process id, but a cloned process image keeps its id.
+void reseed(OSSL_LIB_CTX* library);
 
 // These throw ConfigurationError that names `source`.
 

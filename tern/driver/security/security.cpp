@@ -69,10 +69,27 @@ void Security::poll(std::int64_t now_ns) {
     if (now_ns < next_read_ns_) return;
     next_read_ns_ = now_ns + kCertificateReadIntervalNs;
     try {
-        reload(read_files());
+        reload(reread_files());
     } catch (const Error& error) {
         warn(fmt::format("keeping the previous certificates and peers: {}", error.what()));
     }
+}
+
+/// A file that cannot be read counts as unchanged, so that it does not hold back the others.
+CertificateFiles Security::reread_files() {
+    if (options_.read_files) return options_.read_files();
+    const auto read = [&](std::string_view name, const std::string& previous) {
+        try {
+            return read_certificate_file(options_.directory, name, storage_);
+        } catch (const Error& error) {
+            warn(fmt::format("keeping the previous {}: {}", name, error.what()));
+            return previous;
+        }
+    };
+    return {.authority = read(kAuthorityFileName, files_.authority),
+            .certificate = read(kCertificateFileName, files_.certificate),
+            .key = read(kKeyFileName, files_.key),
+            .peers = read(kPeersFileName, files_.peers)};
 }
 
 /// The two parts are independent, so that a broken certificate cannot delay a revocation.

@@ -69,6 +69,7 @@ class Security {
 
   private:
     [[nodiscard]] CertificateFiles read_files() const;
+    [[nodiscard]] CertificateFiles reread_files();
     void reload(const CertificateFiles& files);
     void publish();
 

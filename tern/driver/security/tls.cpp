@@ -147,6 +147,7 @@ std::string TlsContext::problem(const PeersFile& peers, std::int64_t epoch_s) co
 TlsSession::TlsSession(const TlsContext& context, const PeersFile& peers, bool is_initiator,
                        std::int64_t epoch_s)
     : peers_(peers), ssl_(SSL_new(context.context_.get())) {
+    openssl::reseed(context.library_);
     openssl::Bio input(BIO_new(BIO_s_mem()));
     openssl::Bio output(BIO_new(BIO_s_mem()));
     openssl::check(ssl_ && input && output && SSL_set_app_data(ssl_.get(), this) == 1,
