@@ -33,6 +33,12 @@ std::optional<Number> split(std::string_view text) {
 constexpr std::array<std::pair<std::string_view, std::int64_t>, 4> kTimeUnits{
     {{"s", kNanosPerSecond}, {"ms", kNanosPerMilli}, {"us", kNanosPerMicro}, {"ns", 1}}};
 
+/// These are read but never written, because Aeron does not know them.
+constexpr std::array<std::pair<std::string_view, std::int64_t>, 3> kLongTimeUnits{
+    {{"d", 86'400 * kNanosPerSecond},
+     {"h", 3'600 * kNanosPerSecond},
+     {"min", 60 * kNanosPerSecond}}};
+
 constexpr std::array<std::pair<std::string_view, std::int64_t>, 3> kSizeUnits{
     {{"g", 1 << 30}, {"m", 1 << 20}, {"k", 1 << 10}}};
 
@@ -51,6 +57,9 @@ std::optional<std::int64_t> parse_duration_ns(std::string_view text) {
     if (!number) return std::nullopt;
     std::int64_t unit = number->suffix.empty() ? 1 : 0;
     for (const auto& [suffix, nanos] : kTimeUnits) {
+        if (number->suffix == suffix) unit = nanos;
+    }
+    for (const auto& [suffix, nanos] : kLongTimeUnits) {
         if (number->suffix == suffix) unit = nanos;
     }
     if (unit == 0) return std::nullopt;

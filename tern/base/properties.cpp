@@ -132,6 +132,9 @@ bool Properties::get_bool(std::string_view name, bool fallback) const {
     // Upstream's Java reads anything but "true" as false: what means no is to be no here, too.
     const std::string folded = fold(*value);
     if (folded == "FALSE" || folded == "0" || folded == "OFF" || folded == "NO") return false;
+    if (name.starts_with("tern.") && (folded == "TRUE" || folded == "ON" || folded == "YES"))
+        return true;
+    if (name.starts_with("tern.cluster.")) refuse(name, *value, "true or false");
     warn(fmt::format("{}={}: expected true or false; using {}", name, *value, fallback));
     return fallback;
 }
@@ -172,6 +175,12 @@ std::int64_t Properties::get_duration_ns(std::string_view name, std::int64_t fal
     if (!value) return fallback_ns;
     const auto duration = parse_duration_ns(*value);
     if (!duration) refuse(name, *value, "a duration such as 10s, 200ms, 50us or 1000ns");
+    const bool has_unit = std::isdigit(static_cast<unsigned char>(value->back())) == 0;
+    if (name.starts_with("tern.") && !has_unit && *duration > 0 && *duration < kNanosPerSecond) {
+        warn(fmt::format(
+            "{0}={1} has no unit, so it means {1} nanoseconds; add a unit such as ms, s, h or d",
+            name, *value));
+    }
     return in_range(name, *value, *duration, min_ns, max_ns);
 }
 

@@ -53,6 +53,8 @@ class Properties {
     [[nodiscard]] std::optional<std::string> find_word(std::string_view name) const;
     [[nodiscard]] std::string get(std::string_view name, std::string_view fallback) const;
     /// true/1/on; false/0/off/no in any case. Anything else: the fallback, with a warning.
+    /// A `tern.*` setting also takes true/on/yes in any case. A `tern.cluster.*` setting may guard
+    /// data, so it is refused if it is unreadable.
     [[nodiscard]] bool get_bool(std::string_view name, bool fallback) const;
     /// Decimal, 0x.., within [min, max].
     [[nodiscard]] std::int64_t get_int(
@@ -63,7 +65,7 @@ class Properties {
     [[nodiscard]] std::int64_t get_size(
         std::string_view name, std::int64_t fallback, std::int64_t min = 0,
         std::int64_t max = std::numeric_limits<std::int64_t>::max()) const;
-    /// Nanoseconds, with s/ms/us/ns suffix.
+    /// Nanoseconds, with d/h/min/s/ms/us/ns suffix.
     [[nodiscard]] std::int64_t get_duration_ns(
         std::string_view name, std::int64_t fallback_ns, std::int64_t min_ns = 0,
         std::int64_t max_ns = std::numeric_limits<std::int64_t>::max()) const;

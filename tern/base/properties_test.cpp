@@ -186,5 +186,31 @@ TEST(Properties, TellsWhatWasAskedForAndWhatWasTakenWithoutIt) {
                                                 is("aeron.timeout", "time", "1500ms")));
 }
 
+TEST(TernSettings, ASafeguardIsReadAsMeantOrRefused) {
+    Properties properties;
+    for (const char* yes : {"True", "TRUE", "yes", "On"}) {
+        properties.set("tern.cluster.join", yes);
+        EXPECT_TRUE(properties.get_bool("tern.cluster.join", false)) << yes;
+    }
+    for (const char* unreadable : {"ture", "\"true\"", "true # always"}) {
+        properties.set("tern.cluster.join", unreadable);
+        EXPECT_THROW((void)properties.get_bool("tern.cluster.join", false), ConfigurationError);
+    }
+}
+
+TEST(TernSettings, ADurationTakesLongUnitsAndWarnsWithoutOne) {
+    Properties properties;
+    const auto seconds = [&](const char* text) {
+        properties.set("tern.interval", text);
+        return properties.get_duration_ns("tern.interval", 0) / 1'000'000'000;
+    };
+    EXPECT_EQ(seconds("5min"), 300);
+    EXPECT_EQ(seconds("2h"), 7'200);
+    EXPECT_EQ(seconds("1d"), 86'400);
+    EXPECT_TRUE(properties.warnings().empty());
+    EXPECT_EQ(seconds("3600"), 0);
+    EXPECT_EQ(properties.warnings().size(), 1U);
+}
+
 }  // namespace
 }  // namespace tern
