@@ -110,6 +110,19 @@ class TicketService final : public cluster::StateMachine {
     std::int64_t tickets_ = 0;
 };
 
+/// Its first number is the same in every process, as if they were clones of one image.
+class ClonedRandom final : public platform::Random {
+  public:
+    explicit ClonedRandom(platform::Random& own) : own_(own) {}
+    std::uint64_t next_u64() noexcept override {
+        return std::exchange(is_first_, false) ? 1 : own_.next_u64();
+    }
+
+  private:
+    platform::Random& own_;
+    bool is_first_ = true;
+};
+
 /// Makes calls until it is asked to end, and then waits for their results.
 class CallerActor final : public Actor {
   public:
@@ -143,8 +156,12 @@ class CallerActor final : public Actor {
             if (is_alive())
                 history_.finished({client, static_cast<std::int64_t>(result.id)}, result);
         };
-        cluster::ExactlyOnceClient caller(context_, options_, *aeron, platform,
-                                          [this](int work) { idle(work); });
+        ClonedRandom cloned(platform.random);
+        auto& random = the_run().seed() % 3 == 0 ? cloned : platform.random;
+        cluster::ExactlyOnceClient caller(
+            context_, options_, *aeron,
+            {platform.clock, platform.network, platform.storage, random, platform.system},
+            [this](int work) { idle(work); });
         std::int64_t next_ns = 0;
         while (is_alive() && (!should_end() || caller.pending() > 0)) {
             if (!should_end() && the_run().now_ns() >= next_ns &&

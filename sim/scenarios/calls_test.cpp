@@ -24,7 +24,8 @@ TEST_P(PlantedInCalls, IsFound) {
 
 INSTANTIATE_TEST_SUITE_P(Quickly, PlantedInCalls,
                          ::testing::Values(Fault::repeated_call_applied,
-                                           Fault::replies_not_in_snapshot, Fault::calls_not_resent),
+                                           Fault::replies_not_in_snapshot, Fault::calls_not_resent,
+                                           Fault::client_id_shared),
                          [](const auto& each) { return std::string(to_string(each.param)); });
 #endif
 

@@ -239,6 +239,15 @@
     X(removals_not_spaced, "archive", "a purge on a slow disk stalls all recordings")              \
     X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \
     X(damaged_tag_hides_damage, "cluster", "a flipped tag turns off an entry's checksum")          \
+    X(client_id_shared, "cluster", "two clients with one id get each other's replies")             \
+    X(failed_allocation_skipped, "cluster", "one member skips a command after std::bad_alloc")     \
+    X(replay_before_term_stored, "cluster", "services apply entries that can be truncated")        \
+    X(lost_terms_unnoticed, "cluster", "a member whose recording.log lost terms votes")            \
+    X(restored_copy_votes, "cluster", "a member that was restored from a copy votes")              \
+    X(forked_history_accepted, "cluster", "a copy that ran elsewhere joins the cluster")           \
+    X(founder_does_not_listen, "cluster", "an empty member founds a second cluster")               \
+    X(diverged_member_trusted, "cluster", "an outvoted member leads and gives its snapshot")       \
+    X(backup_source_unchecked, "cluster", "a backup appends another cluster's log")                \
     X(rival_founding_ignored, "cluster", "an empty founder stays out of a rival's cluster")        \
     X(empty_log_blocks_founding, "cluster", "an empty log counts as data that may have been lost") \
     X(retrying_follower_taken_for_absent, "cluster", "a leader with an unreadable log stays")      \

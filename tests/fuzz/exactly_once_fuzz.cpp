@@ -29,7 +29,8 @@ Records save(const cluster::ReplyTable& table) {
 
 void serve(cluster::ReplyTable& table, ConstBytes message, std::int64_t now_ns) {
     const auto request = cluster::CallEnvelope::read(message);
-    if (request && table.decide(*request, now_ns).is_new_command) table.store(message);
+    if (request && table.decide(*request, request->registration % 2, now_ns).is_new_command)
+        table.store(message);
 }
 
 }  // namespace

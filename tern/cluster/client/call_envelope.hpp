@@ -12,6 +12,8 @@ namespace tern::cluster {
 struct CallEnvelope {
     static constexpr std::size_t kLength = 32;
     static constexpr std::uint8_t kVersion = 1;
+    /// The `sequence` of a `table_full` response that refuses only this id.
+    static constexpr std::uint64_t kIdInUse = 1;
 
     enum class Kind : std::uint8_t {
         // From the client.

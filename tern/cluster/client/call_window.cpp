@@ -160,6 +160,7 @@ void CallWindow::on_handshake(const CallEnvelope& response) {
             fmt::format("the service does not accept exactly-once calls: {}", kNotEnabledAdvice));
     } else if (response.kind == Kind::table_full) {
         renew_client();
+        if (response.sequence == CallEnvelope::kIdInUse) return;
         fail_all(
             "the service has as many exactly-once clients as it allows: close some, or wait until "
             "it evicts idle ones");

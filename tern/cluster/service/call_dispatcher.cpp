@@ -12,7 +12,7 @@ std::int64_t CallDispatcher::now_ns() const {
 }
 
 bool CallDispatcher::begin_call(ClientSession& sender, const CallEnvelope& request) {
-    const auto decision = table_.decide(request, now_ns());
+    const auto decision = table_.decide(request, sender.id(), now_ns());
     if (decision.is_new_command) {
         caller_ = &sender;
         has_reply_ = false;

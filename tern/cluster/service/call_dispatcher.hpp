@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "tern/base/error.hpp"
+#include "tern/base/resource_failure.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/reply_table.hpp"
 
@@ -38,6 +39,10 @@ class CallDispatcher {
             caller_ = nullptr;  // Only this member stops. The others finish the command.
             throw;
         } catch (...) {
+            if (is_resource_failure(std::current_exception())) {  // It stops this member, too.
+                caller_ = nullptr;
+                throw;
+            }
             response_.resize(CallEnvelope::kLength);
             end_call(request->response(CallEnvelope::Kind::failed));
             throw;

@@ -25,6 +25,14 @@ Error locate_error(const std::exception& error, const CallbackSite& site,
     return with_prefix(prefix, error);
 }
 
+AgentTermination resource_termination(const std::exception& error) {
+    return {
+        fmt::format("{}. This member lacks memory or another resource, and stops so that its state "
+                    "cannot diverge. Free the resource or raise its limit, and restart the member",
+                    error.what()),
+        false};
+}
+
 Error recurring_error(const std::exception& error, const CallbackSite& site) {
     return with_prefix(
         fmt::format("the service threw again in {} (this log lists only the first {} positions)",

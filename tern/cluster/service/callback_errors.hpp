@@ -25,6 +25,9 @@ struct CallbackSite {
 [[nodiscard]] Error locate_error(const std::exception& error, const CallbackSite& site,
                                  std::int64_t log_position);
 
+/// Ends the container after a failure that the other members do not share.
+[[nodiscard]] AgentTermination resource_termination(const std::exception& error);
+
 /// The error log stores each distinct text once, and every log position makes a new text. This
 /// keeps one recurring exception from filling the error log and displacing later errors.
 class CallbackErrorBudget {

@@ -40,7 +40,7 @@ class ExactlyOnceRules : public ::testing::Test {
         Texts responses;
         for (const std::string& message : messages) {
             const CallEnvelope request = CallEnvelope::read(as_bytes(message)).value();
-            const auto decision = table_->decide(request, now_ns_);
+            const auto decision = table_->decide(request, session_id_, now_ns_);
             if (!decision.response.empty()) responses.emplace_back(as_text(decision.response));
             if (!decision.is_new_command) continue;
             applied_.push_back(message.substr(CallEnvelope::kLength));
@@ -84,6 +84,7 @@ class ExactlyOnceRules : public ::testing::Test {
     }
 
     std::int64_t now_ns_ = kNanosPerSecond;
+    std::int64_t session_id_ = 1;
     Texts applied_;
     Statuses statuses_;
     Texts texts_;  // replies and errors
@@ -103,6 +104,31 @@ class ExactlyOnceRules : public ::testing::Test {
          .max_bytes = 1000},
         random_};
 };
+
+TEST_F(ExactlyOnceRules, ANewClientWithTheIdOfAnOldOneGetsItsOwnReply) {
+    const auto registered =
+        serve({encode({.kind = Kind::register_client, .client = random_.last})});
+    const auto registration = CallEnvelope::read(as_bytes(registered.at(0))).value().registration;
+    serve({encode({.sequence = 1,
+                   .kind = Kind::command,
+                   .client = random_.last,
+                   .registration = registration}) +
+           "old"});
+    call("new");
+    settle();
+    EXPECT_EQ(applied_, (Texts{"old", "new"}));
+    EXPECT_EQ(texts_, Texts{"new2"});
+}
+
+TEST_F(ExactlyOnceRules, OnlyTheSessionThatRegisteredAnIdMayRepeatTheRegistration) {
+    const CallEnvelope request{.kind = Kind::register_client, .client = 7};
+    EXPECT_EQ(response_to(request), Kind::registered);
+    EXPECT_EQ(response_to(request), Kind::registered);
+    ++session_id_;
+    EXPECT_EQ(response_to(request), Kind::table_full);
+    load(save());
+    EXPECT_EQ(response_to(request), Kind::table_full);
+}
 
 TEST_F(ExactlyOnceRules, TheEnvelopeHasTheDocumentedBytes) {
     using namespace std::string_literals;

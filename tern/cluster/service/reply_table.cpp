@@ -50,7 +50,8 @@ void ReplyTable::evict_idle(std::int64_t now_ns) {
     }
 }
 
-ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_t now_ns) {
+ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_t session_id,
+                                        std::int64_t now_ns) {
     evict_idle(now_ns);
     if (request.version == CallEnvelope::kVersion) {
         switch (request.kind) {
@@ -62,7 +63,7 @@ ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_
             case Kind::probe:
                 return respond(request.response(Kind::supported));
             case Kind::register_client:
-                return register_client(request, now_ns);
+                return register_client(request, session_id, now_ns);
             case Kind::unregister:
                 if (const auto client = find(request); client != clients_.end()) erase(client);
                 return {};
@@ -80,7 +81,8 @@ ReplyTable::Decision ReplyTable::respond(const CallEnvelope& response) {
 
 /// A delayed copy of a registration can arrive after the eviction. Its entry then has another
 /// registration number, so the client's commands still find none.
-ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request, std::int64_t now_ns) {
+ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request,
+                                                 std::int64_t session_id, std::int64_t now_ns) {
     const auto known = index_.find(request.client);
     if (known == index_.end() && client_count() >= limits_.max_clients) {
         return respond(request.response(Kind::table_full));
@@ -90,6 +92,12 @@ ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request, st
             ? known->second
             : add(request.client, static_cast<std::uint32_t>(now_ns / kNanosPerMilli));
     touch(client, now_ns);
+    if (known == index_.end()) client->session_id = session_id;
+    const bool may_be_other = client->session_id != session_id || client->next_sequence > 1;
+    if (may_be_other && !planted(Fault::client_id_shared)) {
+        return respond(
+            {.sequence = CallEnvelope::kIdInUse, .kind = Kind::table_full, .client = client->id});
+    }
     return respond(
         {.sequence = static_cast<std::uint64_t>(limits_.client_timeout_ns / kNanosPerMilli),
          .kind = Kind::registered,

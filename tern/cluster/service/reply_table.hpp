@@ -10,6 +10,7 @@
 #include <functional>
 #include <list>
 #include <map>
+#include <optional>
 
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/message_queue.hpp"
@@ -33,7 +34,8 @@ class ReplyTable {
     [[nodiscard]] std::size_t stored_bytes() const noexcept { return stored_bytes_; }
 
     void evict_idle(std::int64_t now_ns);
-    [[nodiscard]] Decision decide(const CallEnvelope& request, std::int64_t now_ns);
+    [[nodiscard]] Decision decide(const CallEnvelope& request, std::int64_t session_id,
+                                  std::int64_t now_ns);
     /// Stores the whole response to the command that decide() has just admitted.
     void store(ConstBytes response);
 
@@ -50,6 +52,8 @@ class ReplyTable {
         std::int64_t active_ns = 0;
         std::uint64_t next_sequence = 1;
         MessageQueue responses{};  // to the commands just before next_sequence
+        /// The session that registered it. It affects only a response, so snapshots omit it.
+        std::optional<std::int64_t> session_id{};
 
         [[nodiscard]] std::uint64_t first_stored() const noexcept {
             return next_sequence - responses.size();
@@ -59,7 +63,8 @@ class ReplyTable {
     using Kind = CallEnvelope::Kind;
 
     [[nodiscard]] Decision respond(const CallEnvelope& response);
-    [[nodiscard]] Decision register_client(const CallEnvelope& request, std::int64_t now_ns);
+    [[nodiscard]] Decision register_client(const CallEnvelope& request, std::int64_t session_id,
+                                           std::int64_t now_ns);
     [[nodiscard]] Decision admit(const CallEnvelope& request, std::int64_t now_ns);
     [[nodiscard]] Clients::iterator find(const CallEnvelope& request);
     Clients::iterator add(std::uint64_t id, std::uint32_t registration);

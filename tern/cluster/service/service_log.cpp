@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/base/resource_failure.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/cluster/session_message.hpp"
@@ -34,6 +35,10 @@ void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action
     } catch (const AgentTermination&) {
         throw;
     } catch (const std::exception& error) {
+        if (is_resource_failure(std::current_exception()) &&
+            !planted(Fault::failed_allocation_skipped)) {
+            throw resource_termination(locate_error(error, site, log_position_));
+        }
         report_callback_error(site, error);
     }
 }
