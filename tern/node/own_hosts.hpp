@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include <cstdint>
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -14,6 +15,7 @@
 #include "tern/archive/archive_context.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/properties.hpp"
+#include "tern/client/aeron.hpp"
 #include "tern/cluster/backup/backup_context.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
@@ -45,6 +47,10 @@ class OwnHosts {
         add_endpoint(driver.name_resolution.interface);
         uses_system_resolver_ =
             !driver.name_resolution.uses_table() && !driver.name_resolution.uses_drivers();
+    }
+    /// The driver is another process, whose settings may give it names that the system lacks.
+    void use_separate_driver(std::string aeron_directory) {
+        separate_driver_ = std::move(aeron_directory);
     }
     void add(const archive::ArchiveContext& archive) {
         if (archive.control_channel_enabled) add_channel(archive.control_channel);
@@ -82,6 +88,7 @@ class OwnHosts {
   private:
     static constexpr std::int64_t kPollNs = 2 * kNanosPerMilli;
     static constexpr std::int64_t kRetryNs = 500 * kNanosPerMilli;
+    static constexpr std::int64_t kDriverTimeoutNs = 2 * kNanosPerSecond;
 
     void add_channel(std::string_view channel) {
         if (!uses_system_resolver_) return;
@@ -90,6 +97,25 @@ class OwnHosts {
             add_endpoint(uri.get(wire::uri_key::kEndpoint).value_or(""));
         } catch (const wire::ChannelUriError&) {  // its owner reports it, with the setting's name
             return;
+        }
+    }
+
+    /// A driver resolves the endpoint of a subscription before it opens the socket.
+    [[nodiscard]] bool is_known_to_driver(const std::string& host,
+                                          const platform::Platform& platform) const {
+        if (!separate_driver_) return false;
+        client::Context context;
+        context.aeron_directory = *separate_driver_;
+        context.driver_timeout_ns = kDriverTimeoutNs;
+        context.client_name = "host-name-check";
+        context.error_handler = [](const std::exception&) {};
+        try {
+            const auto aeron = client::Aeron::connect(std::move(context), platform);
+            return aeron->add_subscription(fmt::format("aeron:udp?endpoint={}:0", host), 1) !=
+                   nullptr;
+        } catch (
+            const Error&) {  // The driver does not know the name either, or is not running yet.
+            return false;
         }
     }
 
@@ -106,7 +132,7 @@ class OwnHosts {
             }
             const auto* answer = look_up->answer();
             if (answer == nullptr) break;
-            if (answer->has_value()) {
+            if (answer->has_value() || is_known_to_driver(host, platform)) {
                 if (!is_first) log.info(fmt::format("host name {} resolves now", host));
                 return true;
             }
@@ -124,6 +150,7 @@ class OwnHosts {
 
     std::int64_t timeout_ns_;
     bool uses_system_resolver_ = true;
+    std::optional<std::string> separate_driver_;
     std::set<std::string> hosts_;
 };
 

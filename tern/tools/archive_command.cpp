@@ -108,6 +108,7 @@ void run(const ArchiveCommandOptions& options) {
 
     const platform::Platform drivers = network.start(platform);
     hosts.add(context.driver);
+    if (options.is_driver_elsewhere) hosts.use_separate_driver(context.driver.aeron_directory);
     hosts.add(context.archive);
     hosts.add_endpoint(own_metrics.listen());
     if (!hosts.await(platform, stop)) return;

@@ -112,6 +112,7 @@ void run_module(const PartOptions& options) {
     context.termination_hook = process.termination_hook();
     log_elections(context);
     parts.hosts.add(parts.driver);
+    parts.hosts.use_separate_driver(parts.driver.aeron_directory);
     parts.hosts.add(context);
     if (!parts.hosts.await(platform, process.stop())) return;
     const node::OwnEventLog event_log(context.event_log, "CLUSTER", parts.driver.event_log,
