@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
+#include "tern/cluster/tool/snapshot_fallback.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/tools/cluster_mark_text.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
@@ -302,6 +303,16 @@ int ClusterTool::invalidate_latest_snapshot() {
     if (!platform_.storage.exists(path)) throw Error(path + " does not exist");
     RecordingLog log(platform_.storage, directory_.path(), RecordingLog::Open::create_or_read_write,
                      1);
+    const auto need =
+        cluster::why_latest_snapshot_is_needed(log, platform_.storage, directory_.path(),
+                                               options_.properties.get("aeron.archive.dir", ""));
+    if (!need.empty()) {
+        json_["invalidated"] = false;
+        return fail(fmt::format(
+            "Nothing was changed. The latest snapshot is the last one that this member can start "
+            "from: {}. If it is damaged, restore the member from its peers or from a backup.",
+            need));
+    }
     const bool is_done = log.invalidate_latest_snapshot();
     print(fmt::format(" invalidate latest snapshot: {}", is_done));
     json_["invalidated"] = is_done;
