@@ -111,6 +111,9 @@ class Storage {
     [[nodiscard]] virtual std::int64_t allocated_size(const std::string& path) {
         return file_size(path);
     }
+    /// A number that survives writes, renames and reboots, but differs for a copy of the file. It
+    /// is 0 if the storage has none.
+    [[nodiscard]] virtual std::uint64_t file_identity(const std::string& /*path*/) { return 0; }
     virtual void create_directories(const std::string& path, Visibility visibility) = 0;
     /// Removes a file; returns false when there was none.
     virtual bool remove(const std::string& path) = 0;

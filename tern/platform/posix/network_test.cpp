@@ -623,7 +623,7 @@ TEST(UdpSocket, SpeaksIpv6) {
     UdpSocketOptions options;
     options.bind_address = *SocketAddress::parse("[::1]:0");
     auto opened = network.open(options);
-    if (!opened) GTEST_SKIP() << opened.error().text;
+    if (!opened) GTEST_SKIP() << "no IPv6 loopback: " << opened.error().text;
     auto receiver = open_socket(network, options);
     const SocketAddress to = receiver->local_address();
     EXPECT_EQ(to.host(), "::1");

@@ -22,11 +22,13 @@
 #include <tuple>
 #include <vector>
 
+#include "tern/base/duration.hpp"
 #include "tern/platform/posix/block_reservation.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/file_pages.hpp"
 #include "tern/platform/posix/system.hpp"
 #include "tern/platform/posix/thread_worker.hpp"
+#include "tern/platform/split_mix.hpp"
 
 namespace tern::platform::posix {
 
@@ -354,6 +356,19 @@ std::int64_t PosixStorage::allocated_size(const std::string& path) {
     struct stat info {};
     if (::stat(path.c_str(), &info) != 0) fail("stat", path, errno);
     return info.st_blocks * kStatBlockLength;
+}
+
+/// Inode numbers are reused, so the birth time counts too. Device numbers can change at a reboot.
+std::uint64_t PosixStorage::file_identity(const std::string& path) {
+    struct statx info {};
+    if (::statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &info) != 0) {
+        if (errno == EPERM || errno == ENOSYS) return 0;  // A seccomp filter forbids the call.
+        fail("stat", path, errno);
+    }
+    if ((info.stx_mask & STATX_BTIME) == 0) info.stx_btime = {};
+    return split_mix(info.stx_ino) +
+           static_cast<std::uint64_t>(info.stx_btime.tv_sec) * kNanosPerSecond +
+           info.stx_btime.tv_nsec;
 }
 
 void PosixStorage::create_directories(const std::string& path, Visibility visibility) {

@@ -19,6 +19,7 @@ class PosixStorage final : public Storage {
     [[nodiscard]] bool is_directory(const std::string& path) override;
     [[nodiscard]] std::int64_t file_size(const std::string& path) override;
     [[nodiscard]] std::int64_t allocated_size(const std::string& path) override;
+    [[nodiscard]] std::uint64_t file_identity(const std::string& path) override;
     void create_directories(const std::string& path, Visibility visibility) override;
     bool remove(const std::string& path) override;
     bool remove_directory(const std::string& path) override;

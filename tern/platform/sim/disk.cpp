@@ -189,7 +189,13 @@ void Disk::save(const std::string& directory) const {
     }
 }
 
-void Disk::bring_back(const std::string& given, const DiskCopy& copy) {
+void Disk::bring_back(const std::string& path, const DiskCopy& copy) {
+    roll_back(path, copy);
+    for (const auto& [rest, inode] : copy.entries_)
+        require(normalise(path) + rest)->set_number(++last_inode_number_);
+}
+
+void Disk::roll_back(const std::string& given, const DiskCopy& copy) {
     const std::string path = normalise(given);
     require_parent(path);
     remove_all(path);
@@ -232,6 +238,7 @@ void Disk::require_parent(const std::string& path) const {
 Disk::Change Disk::edit(const std::string& path, InodePtr after) {
     Change change{{path, find(path)}};
     if (after) {
+        if (after->number() == 0) after->set_number(++last_inode_number_);
         entries_[path] = std::move(after);
     } else {
         entries_.erase(path);

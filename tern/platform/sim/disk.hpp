@@ -72,6 +72,8 @@ class Disk {
     /// any host, any number of times, in directories that exist. All directory changes up to now
     /// become durable, and so does the copy. Files still open have lost their names.
     void bring_back(const std::string& path, const DiskCopy& copy);
+    /// The same, but as a block device returns to its snapshot: the files keep their identities.
+    void roll_back(const std::string& path, const DiskCopy& copy);
 
     /// Writes what processes see, but for shared memory, below a directory of the real machine.
     void save(const std::string& directory) const;
@@ -134,6 +136,7 @@ class Disk {
     Timeline& timeline_;
     Prng prng_;
     std::map<std::string, InodePtr> entries_;
+    std::uint64_t last_inode_number_ = 0;
     bool has_power_ = true;
     std::deque<Change> changes_;  // since the last sync of a directory, oldest first
     std::vector<InjectedFault> faults_;

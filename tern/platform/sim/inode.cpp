@@ -200,6 +200,7 @@ void Inode::flip_bit(std::int64_t offset, int bit) {
 
 std::shared_ptr<Inode> Inode::copy(Kind kind) const {
     auto other = std::make_shared<Inode>(kind);
+    other->number_ = number_;
     if (kind == Kind::directory) return other;
     other->resize(size_);
     for (const std::int64_t number : pages_with_content()) {

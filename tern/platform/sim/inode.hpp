@@ -27,6 +27,9 @@ class Inode {
     explicit Inode(Kind kind);
 
     [[nodiscard]] Kind kind() const noexcept { return kind_; }
+    /// It is 0 until the file gets its first name on a disk.
+    [[nodiscard]] std::uint64_t number() const noexcept { return number_; }
+    void set_number(std::uint64_t number) noexcept { number_ = number; }
     [[nodiscard]] int fd() const noexcept { return fd_.get(); }
     [[nodiscard]] std::int64_t size() const noexcept { return size_; }
     /// Bytes that count against the capacity of the disk.
@@ -59,6 +62,7 @@ class Inode {
     void revert(std::int64_t page, const Page& before, bool torn, Prng& prng);
 
     Kind kind_;
+    std::uint64_t number_ = 0;
     posix::FileDescriptor fd_;
     std::int64_t size_ = 0;
     std::int64_t reserved_ = 0;

@@ -189,6 +189,12 @@ std::int64_t ProcessStorage::allocated_size(const std::string& path) {
     return inode->reserved();
 }
 
+std::uint64_t ProcessStorage::file_identity(const std::string& path) {
+    const auto inode = disk_.find(Disk::normalise(path));
+    if (!inode) throw StorageError("stat " + path + ": No such file or directory", ENOENT);
+    return inode->number();
+}
+
 void ProcessStorage::create_directories(const std::string& path, Visibility /*visibility*/) {
     require_alive(path);
     disk_.make_directories(Disk::normalise(path));
