@@ -1,4 +1,5 @@
 # A cluster of three with a key-value store: kubectl apply --filename packaging/kubernetes.yaml
+# Then found it, once: kubectl exec tern-0 -- tern cluster-tool /var/lib/tern bootstrap
 #
 # Build the image from packaging/Dockerfile, push it to your registry, and put its name below.
 # This manifest has not been run on real Kubernetes. See docs/operations.md.
@@ -60,6 +61,7 @@ spec:
             - --data=/var/lib/tern
             - --members=tern-0.tern.$(NAMESPACE).svc:9000,tern-1.tern.$(NAMESPACE).svc:9000,tern-2.tern.$(NAMESPACE).svc:9000
             - --service=kv
+            - --join
           env:
             - name: NAMESPACE
               valueFrom:

@@ -36,7 +36,7 @@ void BackupActor::live(platform::Platform platform) {
 }
 
 void BackupActor::on_error(const std::exception& error) {
-    if (is_alive()) tell(fmt::format("error: {}", error.what()));
+    if (is_alive()) tell("error: " + errors_.emplace_back(error.what()));
 }
 
 }  // namespace tern::sim

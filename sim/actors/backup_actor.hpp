@@ -24,6 +24,8 @@ class BackupActor final : public Actor {
     /// How far the log is copied, and recording.log knows of it; -1 while the copy is interrupted.
     [[nodiscard]] std::int64_t position() const;
     [[nodiscard]] const NodeLayout& layout() const noexcept { return options_.layout; }
+    /// The errors of all its runs.
+    [[nodiscard]] const std::vector<std::string>& errors() const noexcept { return errors_; }
 
   private:
     void live(platform::Platform platform) override;
@@ -31,6 +33,7 @@ class BackupActor final : public Actor {
     void on_error(const std::exception& error) override;
 
     BackupActorOptions options_;
+    std::vector<std::string> errors_;
     node::BackupNode* node_ = nullptr;
 };
 

@@ -15,9 +15,11 @@ class HookedService final : public cluster::ClusteredService {
     struct Hooks {
         std::function<void(cluster::Cluster&)> before_snapshot{};
         std::function<void(client::ExclusivePublication&)> after_snapshot{};
+        std::function<void()> before_command{};
         std::function<void(cluster::Cluster&, cluster::ClientSession&)> after_command{};
         /// The argument is the number of bytes between the term's base and its first entry.
         std::function<void(std::int64_t)> on_entries_before_term{};
+        bool has_canonical_snapshots = false;
     };
 
     HookedService(std::shared_ptr<ClusteredService> kv, Hooks hooks)
@@ -37,6 +39,7 @@ class HookedService final : public cluster::ClusteredService {
     }
     void on_session_message(cluster::ClientSession* session, std::int64_t timestamp,
                             ConstBytes message, const client::Header& header) override {
+        if (hooks_.before_command) hooks_.before_command();
         kv_->on_session_message(session, timestamp, message, header);
         if (session != nullptr && hooks_.after_command) hooks_.after_command(*cluster_, *session);
     }
@@ -47,6 +50,9 @@ class HookedService final : public cluster::ClusteredService {
         if (hooks_.before_snapshot) hooks_.before_snapshot(*cluster_);
         kv_->on_take_snapshot(snapshot);
         if (hooks_.after_snapshot) hooks_.after_snapshot(snapshot);
+    }
+    [[nodiscard]] bool canonical_snapshots() const override {
+        return hooks_.has_canonical_snapshots;
     }
     void on_role_change(cluster::Role role) override { kv_->on_role_change(role); }
     void on_new_leadership_term_event(std::int64_t term_id, std::int64_t position,

@@ -84,6 +84,7 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
 
 void NodeActor::live(platform::Platform platform) {
     findings_.clear();
+    if (may_fail_until_ns_ != INT64_MAX) options_.may_fail = false;
     has_stood_still_ = false;
     term_while_closing_ = -1;
     const auto node =
@@ -154,7 +155,7 @@ void NodeActor::find(std::string what) {
 
 void NodeActor::fail(const std::string& what) {
     find(what);
-    const bool is_expected = options_.may_fail ||
+    const bool is_expected = (options_.may_fail && the_run().now_ns() < may_fail_until_ns_) ||
                              (has_stood_still_ && what.contains("unexpected Aeron close")) ||
                              (options_.is_expected && options_.is_expected(what));
     if (!is_expected && is_alive()) the_run().violation(what);

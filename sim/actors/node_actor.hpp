@@ -62,6 +62,10 @@ class NodeActor final : public Actor {
         options_.settings.emplace_back(std::move(name), std::move(value));
     }
     void set_may_fail(bool may_fail) noexcept { options_.may_fail = may_fail; }
+    /// Ends `may_fail` for the running process after this time, and for every later one.
+    void forbid_failures_after(std::int64_t duration_ns) {
+        may_fail_until_ns_ = the_run().now_ns() + duration_ns;
+    }
     /// Whether it was a voter in its module's last duty cycle, in this or an earlier run.
     bool is_voter = false;
     std::array<std::uint64_t, 2> identity{};  ///< as of the same duty cycle
@@ -86,6 +90,7 @@ class NodeActor final : public Actor {
     void fail(const std::string& what);
 
     NodeActorOptions options_;
+    std::int64_t may_fail_until_ns_ = INT64_MAX;
     node::ClusteredNode* node_ = nullptr;
     const Agent* module_turn_ = nullptr;
     const Agent* container_turn_ = nullptr;

@@ -116,9 +116,7 @@ class ObservedKvService final : public ClusteredService {
         while (is_retryable(snapshot.offer(ConstBytes(events)))) cluster_->idle();
         kv_->on_take_snapshot(snapshot);
     }
-    void on_role_change(cluster::Role role) override {
-        if (is_alive_()) observer_.leads(member_, role == cluster::Role::leader);
-    }
+    void on_role_change(cluster::Role) override {}
     void on_terminate(Cluster&) override {}
     void on_new_leadership_term_event(std::int64_t term_id, std::int64_t log_position,
                                       std::int64_t timestamp, std::int64_t, std::int32_t,

@@ -60,8 +60,6 @@ class ServiceObserver {
     virtual ~ServiceObserver() = default;
     virtual void restored(std::int32_t member, std::int64_t log_position, std::uint64_t hash,
                           const std::vector<std::int64_t>& sessions) = 0;
-    /// It works for the leader, or does not any more.
-    virtual void leads(std::int32_t member, bool does_lead) = 0;
     /// Before the service does what follows from it.
     virtual void applied(std::int32_t member, const ServiceEvent& event) = 0;
     virtual void expects_timer(std::int32_t member, std::int64_t id) = 0;

@@ -225,14 +225,27 @@ void Steps::leader(int self) {
     for (int other = 0; other < kMembers; ++other) {
         if (other == self || member(other).leader != self) continue;
         play("tells its commit position to", self, other, [&](Turn& turn, Member&) {
-            const int position =
-                own.state == State::leader ? int{own.applied} : quorum_position(own, self);
+            const int position = announced_commit_position(options_, own, self);
             if (position == 0) return;
             turn.send(self, other,
                       {.kind = Kind::commit_position, .term = own.term(), .committed = position});
         });
     }
-    if (own.state == State::leader_replication && quorum_position(own, self) >= own.length) {
+    bool may_replay =
+        own.state == State::leader_replication && quorum_position(own, self) >= own.length;
+    if (may_replay && must_store_term_first(options_, own)) {
+        const auto protects = [&](const auto& progress) {
+            return progress.protects(Position(own.length));
+        };
+        may_replay = std::ranges::count_if(own.others.progress, protects) >= kOthersNeeded;
+        if (may_replay && own.last_row < own.term() && !options_.own_term_late) {
+            may_replay = false;
+            play("writes the row of its term", self, kNone, [](Turn&, Member& changed) {
+                write_row(changed, changed.term(), changed.length, kNone);
+            });
+        }
+    }
+    if (may_replay) {
         play("has a quorum at its log end, applies its whole log", self, kNone,
              [&](Turn&, Member& changed) {
                  changed.applied = changed.length;
@@ -304,14 +317,14 @@ void Steps::follower(int self) {
 
 void Steps::reports(int self) {
     const Member& own = member(self);
-    const bool is_replaying = own.state == State::follower_replay && own.notified() != 0;
-    if (own.state == State::catchup_await || own.state == State::live_await || is_replaying) return;
+    if (own.state == State::catchup_await || own.state == State::live_await) return;
     play("reports its append position to", self, own.leader, [&](Turn& turn, Member&) {
         Message report{.kind = Kind::append_position, .term = own.term(), .position = own.length};
         if (own.state == State::catchup) {
             report.term = own.applied == 0 ? Small(0) : nth(own.log, own.applied - 1);
             report.is_from_catchup = 1;
         }
+        report.has_stored_term = own.last_row == own.term() ? 1 : 0;
         report.is_joined = own.state == State::live ? 1 : 0;
         turn.send(self, own.leader, report);
     });
@@ -335,7 +348,7 @@ void Steps::copies(int self) {
         });
     }
     if (own.state == State::follower_replication && own.length >= own.replication_stop &&
-        own.notified() >= own.length) {
+        (!options_.followers_replay_first || own.notified() >= own.length)) {
         play("has replicated, writes that term's row", self, kNone, [](Turn&, Member& changed) {
             write_row(changed, changed.replicated_term, changed.replication_base,
                       changed.replication_stop);

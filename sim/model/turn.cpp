@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/cluster/consensus/rules/announcement.hpp"
+#include "tern/cluster/consensus/rules/ballot.hpp"
 
 namespace tern::model {
 namespace {
@@ -48,11 +49,7 @@ void cut(Member& member, int length) {
 
 /// CON-6.12. At once: being killed before is as if the leader had not been heard.
 void replay_log(Member& member) {
-    if (member.applied == member.length || member.notified() == 0) return;
-    if (member.applied < member.notified()) {
-        apply_up_to(member, std::min<int>(member.length, member.notified()));
-    }
-    if (member.applied < member.length) begin_canvass(member);
+    apply_up_to(member, std::min<int>(member.length, member.notified()));
 }
 
 void hear_commit_position(Member& member, int position) {
@@ -63,7 +60,7 @@ void hear_commit_position(Member& member, int position) {
 }
 
 /// What a leader tells a member whose log ends in `log_term` (CON-6.16).
-Message announcement(const Member& leader, int self, int log_term) {
+Message announcement(const Options& options, const Member& leader, int self, int log_term) {
     const bool is_in_office = leader.state == State::leader;
     const int base = is_in_office ? nth(leader.base, leader.term()) : leader.length;
     std::optional<rules::TermSpan> next;
@@ -81,7 +78,7 @@ Message announcement(const Member& leader, int self, int log_term) {
             .next_base = next ? number(next->base) : kNone,
             .next_end = next && next->end ? number(*next->end) : kNone,
             .term_base = base,
-            .committed = is_in_office ? int{leader.applied} : quorum_position(leader, self)};
+            .committed = announced_commit_position(options, leader, self)};
 }
 
 rules::Announcement read_announcement(const Message& message) {
@@ -173,6 +170,18 @@ int quorum_position(const Member& leader, int self) {
     return std::min<int>(number(rules::quorum_match(matches)), leader.length);
 }
 
+bool must_store_term_first(const Options& options, const Member& leader) {
+    return leader.state == State::leader_replication && leader.applied < leader.length &&
+           !options.leader_replays_first;
+}
+
+int announced_commit_position(const Options& options, const Member& leader, int self) {
+    if (leader.state == State::leader) return leader.applied;
+    return must_store_term_first(options, leader) && !options.tail_announced
+               ? 0
+               : quorum_position(leader, self);
+}
+
 // --- messages
 
 void Turn::tell(int from, int to, const Message& message, const char* fate) {
@@ -247,7 +256,7 @@ void Turn::on_canvass_position(int self, int from, const Message& message) {
                             match_limit(member, message.log_term));
     }
     // Aeron announces the end of its own term, too, during its election.
-    auto answer = announcement(member, self, message.log_term);
+    auto answer = announcement(options_, member, self, message.log_term);
     if (options_.leaders_term_cut && member.state != State::leader && answer.next_term == kNone) {
         answer.next_term = member.term();
         answer.next_base = member.length;
@@ -287,10 +296,13 @@ void Turn::on_yes_vote(int self, int from, const Message& vote) {
                                                  ? Position(kMostEntries)
                                                  : match_limit(member, vote.log_term));
     member.others.voters |= bit(from);
-    // A recovering candidate does not count its own vote.
-    const auto votes =
-        std::popcount(static_cast<unsigned>(member.others.voters)) + (member.is_voter() ? 1 : 0);
-    if (std::cmp_less(votes, rules::quorum_of(kMembers))) return;
+    cluster::Ballot ballot(member.terms.candidate_term(), kMembers, static_cast<std::size_t>(self),
+                           member.is_voter());
+    for (int voter = 0; voter < kMembers; ++voter) {
+        if ((member.others.voters & bit(voter)) != 0)
+            ballot.on_vote(static_cast<std::size_t>(voter), true);
+    }
+    if (!ballot.is_won()) return;
     member.others.voters = 0;
     member.state = State::leader_replication;
     member.terms.lead();
@@ -342,6 +354,8 @@ void Turn::begin_following(Member& member, int from, const Message& message) con
     member.is_behind = member.length < message.position ? 1 : 0;
     if (step.kind == replay) {
         member.state = State::follower_replay;
+        if (member.length > 0 && !options_.followers_replay_first)
+            write_row(member, message.term, member.length, kNone);
         return replay_log(member);
     }
     member.state = State::follower_replication;
@@ -361,7 +375,9 @@ void Turn::on_append_position(int self, int from, const Message& message) {
     progress.on_report({.position = Position(message.position),
                         .is_of_leaders_term = is_of_term,
                         .is_from_catchup = message.is_from_catchup != 0,
-                        .has_term_entry = message.is_joined != 0});
+                        .has_term_entry = message.is_joined != 0,
+                        .has_stored_term = message.has_stored_term != 0 &&
+                                           must_store_term_first(options_, member)});
     if (options_.any_term_counts) {
         progress.on_log_end(Position(message.position), Position(kMostEntries));
     }
@@ -376,7 +392,8 @@ void Turn::on_commit_position(int self, int from, const Message& message) const 
     if ((member.leads() || member.state == State::live) && message.term > member.term()) {
         return begin_canvass(member);
     }
-    const bool is_old = member.state == State::live && message.term != member.term();
+    const bool is_old = (member.state == State::live || !options_.commit_of_any_term) &&
+                        message.term != member.term();
     if (member.leader != from || is_old) return;
     hear_commit_position(member, message.committed);
     if (member.state == State::follower_replay) replay_log(member);

@@ -69,6 +69,9 @@ void write_row(Member& member, int term, int base, int end);
 void apply_up_to(Member& member, int position);
 /// What enough of the others have, and not more than the leader has itself.
 [[nodiscard]] int quorum_position(const Member& leader, int self);
+/// The leader has entries that are committed only once a quorum has stored its term (CON-6.20).
+[[nodiscard]] bool must_store_term_first(const Options& options, const Member& leader);
+[[nodiscard]] int announced_commit_position(const Options& options, const Member& leader, int self);
 
 void remove_late(World& world, int index);
 /// Only the order on one link matters: the same messages give the same bytes.

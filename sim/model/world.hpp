@@ -152,7 +152,9 @@ struct Message {
     Small term_base = 0;
     Small committed = 0;
     Small is_from_catchup = 0;  ///< append_position: read from the catch-up stream
-    Small is_joined = 0;        ///< append_position: the term's row is written
+    Small has_stored_term =
+        0;                ///< append_position: the row is written, perhaps before it has joined
+    Small is_joined = 0;  ///< append_position: the term's row is written
 };
 
 struct LateMessage {
@@ -168,7 +170,7 @@ enum Violation : int {
     kOtherEntryCommitted = 2,
     kAcknowledgedNotOnQuorum = 4,
     kFollowerHasOtherLog = 8,
-    kAppliedIsCut = 16,   ///< allowed (CON-6.12): the member ends itself, and is right again
+    kAppliedIsCut = 16,   ///< possible only in a mixed cluster (CON-6.20)
     kSnapshotIsCut = 32,  ///< the member ends itself, at every start
 };
 
@@ -205,6 +207,11 @@ struct Options {
     bool admitted_term_not_stored = false;
     bool standing_forgotten = false;
     bool wait_skipped = false;
+    bool leader_replays_first = false;    ///< as in a cluster with a voter that runs Aeron
+    bool followers_replay_first = false;  ///< as under a leader that runs Aeron
+    bool own_term_late = false;
+    bool tail_announced = false;
+    bool commit_of_any_term = false;
 
     // Bounds.
     int start = 2;  ///< see initial_world()
@@ -215,8 +222,8 @@ struct Options {
     int snapshots = 0;
     int late = 0;   ///< messages under way at a time; the others are read at once, or lost
     int steps = 0;  ///< 0: any number
-    int violations =
-        kLeaderLacksAcknowledged | kOtherEntryCommitted | kFollowerHasOtherLog | kSnapshotIsCut;
+    int violations = kLeaderLacksAcknowledged | kOtherEntryCommitted | kFollowerHasOtherLog |
+                     kAppliedIsCut | kSnapshotIsCut;
 };
 
 }  // namespace tern::model

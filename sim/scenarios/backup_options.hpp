@@ -9,11 +9,7 @@
 
 namespace tern::sim {
 
-inline BackupActorOptions backup_options(MembersStage& stage, virtual_world::Host& host) {
-    std::string consensus;
-    for (const auto& member : stage.members()) {
-        consensus += (consensus.empty() ? "" : ",") + member.node->layout().host + ":9003";
-    }
+inline BackupActorOptions backup_options(const std::string& consensus, virtual_world::Host& host) {
     const std::string ip = ip_of(host);
     return {.layout = member_layout(ip),
             .settings = {{"aeron.cluster.members", ""},
@@ -25,6 +21,14 @@ inline BackupActorOptions backup_options(MembersStage& stage, virtual_world::Hos
                          {"aeron.cluster.backup.response.timeout", "500ms"},
                          {"aeron.archive.segment.file.length", "64k"},
                          {"aeron.dir.delete.on.shutdown", "true"}}};
+}
+
+inline BackupActorOptions backup_options(MembersStage& stage, virtual_world::Host& host) {
+    std::string consensus;
+    for (const auto& member : stage.members()) {
+        consensus += (consensus.empty() ? "" : ",") + member.node->layout().host + ":9003";
+    }
+    return backup_options(consensus, host);
 }
 
 }  // namespace tern::sim

@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "sim/scenarios/test_runs.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace tern::sim {
 namespace {
@@ -17,8 +16,7 @@ TEST_P(BackupSeeds, AreGood) { kBackupRuns.expect_good(GetParam()); }
 INSTANTIATE_TEST_SUITE_P(Some, BackupSeeds, ::testing::Range<std::uint64_t>(1, 7));
 
 TEST(BackupOfFreshSeeds, IsGood) {
-    const platform::Platform machine = platform::posix::make_platform();
-    for (int i = 0; i < 2; ++i) kBackupRuns.expect_good(machine.random.next_u64() >> 1);
+    for (int i = 0; i < 2; ++i) kBackupRuns.expect_good(further_seed(i));
 }
 
 }  // namespace

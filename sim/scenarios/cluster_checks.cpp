@@ -29,10 +29,7 @@ void ClusterChecks::check_log(platform::Storage& storage, std::int32_t member,
     }
 }
 
-void ClusterChecks::ends(std::int32_t member) {
-    settle(member);
-    report(exactly_once_.finish(member));
-}
+void ClusterChecks::ends(std::int32_t member) { report(exactly_once_.finish(member)); }
 
 void ClusterChecks::finish() {
     ObservedState model;
@@ -54,60 +51,28 @@ void ClusterChecks::restored(std::int32_t member, std::int64_t log_position, std
                              const std::vector<std::int64_t>& sessions) {
     run_.tell(fmt::format("member {}: the service begins at {} with {} sessions", member,
                           log_position, sessions.size()));
-    // What the snapshot has in it stays.
-    std::erase_if(unsettled_[member],
-                  [&](const Told& told) { return told.log_position > log_position; });
-    is_leader_[member] = false;
-    position_[member] = log_position;
-    tell(member, log_position, [this, member, log_position, hash, sessions] {
-        exactly_once_.restored(member, log_position);
-        report(history_.restored(member, log_position, sessions));
-        report(states_.state(member, log_position, hash));
-    });
-}
-
-void ClusterChecks::settle(std::int32_t member) {
-    for (const auto& told : std::exchange(unsettled_[member], {})) told.check();
-}
-
-void ClusterChecks::tell(std::int32_t member, std::int64_t log_position,
-                         std::function<void()> what) {
-    if (!is_leader_[member]) {
-        unsettled_[member].push_back({log_position, std::move(what)});
-    } else {
-        settle(member);
-        what();
-    }
+    exactly_once_.restored(member, log_position);
+    report(history_.restored(member, log_position, sessions));
+    report(states_.state(member, log_position, hash));
 }
 
 void ClusterChecks::applied(std::int32_t member, const ServiceEvent& event) {
-    if (event.kind == ServiceEvent::Kind::term) settle(member);
-    position_[member] = event.log_position;
-    tell(member, event.log_position, [this, member, event, payload = std::string(event.payload)] {
-        ServiceEvent told = event;
-        told.payload = payload;
-        check(member, told);
-    });
-}
-
-void ClusterChecks::check(std::int32_t member, const ServiceEvent& event) {
     report(history_.applied(member, event));
     if (event.kind != ServiceEvent::Kind::command) return;
     const auto command = decode_command(as_bytes(event.payload));
     report(exactly_once_.applied(member, event.log_position, command->id));
 }
 
-void ClusterChecks::expects_timer(std::int32_t member, std::int64_t id) {
-    tell(member, position_[member], [this, id] { history_.expects_timer(id); });
+void ClusterChecks::expects_timer(std::int32_t /*member*/, std::int64_t id) {
+    history_.expects_timer(id);
 }
 
-void ClusterChecks::expects_message(std::int32_t member, std::int64_t id) {
-    tell(member, position_[member], [this, id] { history_.expects_message(id); });
+void ClusterChecks::expects_message(std::int32_t /*member*/, std::int64_t id) {
+    history_.expects_message(id);
 }
 
 void ClusterChecks::has_state(std::int32_t member, std::int64_t log_position, std::uint64_t hash) {
-    tell(member, log_position,
-         [this, member, log_position, hash] { report(states_.state(member, log_position, hash)); });
+    report(states_.state(member, log_position, hash));
 }
 
 void ClusterChecks::is_wrong(std::int32_t member, std::string what) {

@@ -2,7 +2,6 @@
 // All checkers of the cluster scenario behind what its actors tell.
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -21,9 +20,8 @@
 
 namespace tern::sim {
 
-/// What a member applies in an election may still be cut: it is safe once the first entry of the
-/// new term is committed (CON-6.12). Until then what it tells is kept, and it is forgotten with its
-/// end.
+/// Whatever any service applies becomes part of the history at once, so it is a violation if an
+/// applied entry is ever replaced (CON-6.20).
 class ClusterChecks final : public ServiceObserver, public ClientObserver {
   public:
     explicit ClusterChecks(Run& run) : run_(run) {}
@@ -47,7 +45,6 @@ class ClusterChecks final : public ServiceObserver, public ClientObserver {
 
     void restored(std::int32_t member, std::int64_t log_position, std::uint64_t hash,
                   const std::vector<std::int64_t>& sessions) override;
-    void leads(std::int32_t member, bool does_lead) override { is_leader_[member] = does_lead; }
     void applied(std::int32_t member, const ServiceEvent& event) override;
     void expects_timer(std::int32_t member, std::int64_t id) override;
     void expects_message(std::int32_t member, std::int64_t id) override;
@@ -63,18 +60,7 @@ class ClusterChecks final : public ServiceObserver, public ClientObserver {
         if (found) run_.violation(*found);
     }
 
-    void settle(std::int32_t member);
-    void tell(std::int32_t member, std::int64_t log_position, std::function<void()> what);
-    void check(std::int32_t member, const ServiceEvent& event);
-
     Run& run_;
-    std::map<std::int32_t, bool> is_leader_;  // whose log only grows
-    struct Told {
-        std::int64_t log_position;
-        std::function<void()> check;
-    };
-    std::map<std::int32_t, std::vector<Told>> unsettled_;
-    std::map<std::int32_t, std::int64_t> position_;  // of the latest event
     KvHistory kv_;
     std::map<CommandId, KvHistory::CallId> open_calls_;
     ExactlyOnceChecker exactly_once_;

@@ -7,7 +7,6 @@
 #include "sim/scenarios/scenario.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace tern::sim {
 namespace {
@@ -21,8 +20,7 @@ TEST_P(ClusterSeeds, AreGood) { kClusterRuns.expect_good(GetParam()); }
 INSTANTIATE_TEST_SUITE_P(Some, ClusterSeeds, ::testing::Range<std::uint64_t>(1, 3));
 
 TEST(ClusterOfFreshSeeds, IsGood) {
-    const platform::Platform machine = platform::posix::make_platform();
-    for (int i = 0; i < 1; ++i) kClusterRuns.expect_good(machine.random.next_u64() >> 1);
+    for (int i = 0; i < 1; ++i) kClusterRuns.expect_good(further_seed(i));
 }
 
 TEST(ClusterRun, IsTheSameForTheSameSeedAndAnotherForAnother) {

@@ -23,7 +23,6 @@ inline constexpr std::int64_t kElectionsHeartbeatNs = kNanosPerSecond;
 struct StoryOptions {
     int members = 3;
     std::int64_t heartbeat_timeout_ns = kElectionsHeartbeatNs;
-    bool may_cut_applied = true;
 };
 
 /// The leader and its followers, whose logs are the same at first, and what happens between them.
@@ -38,8 +37,7 @@ class ElectionStory {
           stage_(run, {.members = options.members,
                        .clients = 3,
                        .heartbeat_timeout_ns = options.heartbeat_timeout_ns,
-                       .max_unanswered = kUnanswered,
-                       .may_cut_applied = options.may_cut_applied}) {
+                       .max_unanswered = kUnanswered}) {
         stage_.start_all();
         stage_.serve_again("after the start");
         stage_.await_leader();

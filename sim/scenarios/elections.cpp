@@ -213,7 +213,7 @@ void leader_dies_before_its_log_is_fetched(Run& run) {
 
 /// The tail of a leader that nobody has joined is cut later: its services must not have it.
 void tail_of_a_leader_is_cut(Run& run) {
-    ElectionStory story(run, {.may_cut_applied = false});
+    ElectionStory story(run);
     auto& leader = story.leader();
     story.part(story.candidate(), story.voter());
     story.grow_tail();
@@ -294,7 +294,7 @@ void vote_comes_late(Run& run) {
 
 /// Two of five have a tail, and one of them leads the other: before a third has it, it may be cut.
 void tail_of_two_is_cut(Run& run) {
-    ElectionStory story(run, {.members = 5, .may_cut_applied = false});
+    ElectionStory story(run, {.members = 5});
     auto* leading = &story.leader();
     auto* following = &story.candidate();
     auto& voter = story.voter();

@@ -80,6 +80,7 @@ INSTANTIATE_TEST_SUITE_P(
         {Fault::older_leader_followed, "older leader answers"},
         {Fault::older_terms_counted, "uncommitted tail is reported"},
         {Fault::own_term_forgotten, "voter restarts"},
+        {Fault::replay_before_term_stored, "snapshot of an uncommitted tail"},
         {Fault::replay_beyond_commit, "uncommitted tail of two members is truncated"},
         {Fault::snapshot_listed_at_once, "snapshot of an uncommitted tail"},
         {Fault::tail_told_as_committed, "uncommitted tail of the leader is truncated"},

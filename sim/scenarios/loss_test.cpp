@@ -2,8 +2,6 @@
 
 #include <gtest/gtest.h>
 
-#include <random>
-
 #include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -13,8 +11,7 @@ namespace {
 constexpr TestRuns kLossRuns{"loss", 20'000'000'000};
 
 TEST(Loss, costs_nothing_but_what_was_lost_in_runs_that_nobody_has_seen) {
-    std::random_device device;
-    for (int i = 0; i < 5; ++i) kLossRuns.expect_good(device());
+    for (int i = 0; i < 5; ++i) kLossRuns.expect_good(further_seed(i));
 }
 
 #ifdef TERN_PLANTED_FAULTS

@@ -13,6 +13,7 @@
 #include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
 #include "sim/scenarios/membership_operator.hpp"
+#include "tern/node/member_settings.hpp"
 
 namespace tern::sim {
 namespace {
@@ -34,10 +35,27 @@ constexpr std::uint32_t kFinalShutdownPpm = 500'000;
 constexpr std::uint32_t kQuickLossPpm = 400'000;
 constexpr std::int64_t kQuickLossNs = 600 * kNanosPerMilli;
 
+/// A fault can end a process this much later, when a timeout expires.
+constexpr std::int64_t kFaultsLingerNs = 10 * kNanosPerSecond;
+
 constexpr int kMembershipHosts = 6;
 
 constexpr FaultSet kPossibleForMembers =
     FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files});
+
+/// Buffer lengths and timeouts keep the simulator's small values.
+NodeSettings data_directory_defaults() {
+    Properties properties;
+    node::derive_member_properties(
+        {.members = node::parse_member_list(node::kSingleMemberList), .service = "kv"}, properties);
+    NodeSettings settings;
+    for (const auto& setting : properties.asked()) {
+        if (setting.name.starts_with("tern.cluster.") || setting.name.ends_with("sync.level")) {
+            settings.emplace_back(setting.name, properties.get(setting.name, ""));
+        }
+    }
+    return settings;
+}
 
 class MembersScenario {
   public:
@@ -60,6 +78,7 @@ class MembersScenario {
     void choose_log_window();
     void operate();
     void replace_machine();
+    void expect_no_more_failures();
     void fail_over();
     void add_backup();
     void start_on_copy();
@@ -93,6 +112,11 @@ MembersSpec MembersScenario::draw_spec(int members, int spares) {
     spec.sync_level = on.has(FaultKind::host_crash) ? 1 : prng.between({0, 1});
     spec.may_fail = on.has(FaultKind::disk_errors) || on.has(FaultKind::full_disk) ||
                     on.has(FaultKind::clock_jump);
+    if (run_.seed() % 5 < 2) {
+        run_.note_option("the defaults of --data");
+        spec.sync_level = 1;
+        spec.settings = data_directory_defaults();
+    }
     run_.note_option(fmt::format("{} members, heartbeat timeout {} ms, sync level {}{}",
                                  spec.members, heartbeat_ms, spec.sync_level,
                                  election_nemesis_ ? ", faults during elections" : ""));
@@ -137,6 +161,7 @@ void MembersScenario::play(bool with_backup) {
     if (operator_) operator_->settle();
     if (has_operations) resume_and_restart(run_, stage_);
     stage_.serve_again("after the faults");
+    expect_no_more_failures();
     fail_over();
     if (run_.prng().chance(kLargeDatagramsLostPpm)) drop_large_datagrams_of_leader(run_, stage_);
     if (run_.prng().chance(kFinalShutdownPpm)) shut_down_with_lagging_members(run_, stage_);
@@ -209,6 +234,12 @@ void MembersScenario::replace_machine() {
     if (operator_ ? operator_->can_spare(member) : stage_.can_spare(member)) stage_.wipe(member);
 }
 
+/// A process that lived through the faults may still fail because of them, but none that starts
+/// now.
+void MembersScenario::expect_no_more_failures() {
+    for (auto& member : stage_.members()) member.node->forbid_failures_after(kFaultsLingerNs);
+}
+
 /// In good weather, most often of the leader.
 void MembersScenario::fail_over() {
     auto& prng = run_.prng();
@@ -227,7 +258,6 @@ void MembersScenario::fail_over() {
 void MembersScenario::add_backup() {
     auto& prng = run_.prng();
     auto& host = world_.add_host("backup");
-    host.disk().options().crash.tear_page_ppm = 0;  // there are no checksums
     const std::string sync_level = run_.faults().on.has(FaultKind::host_crash) ? "1" : "0";
     auto options = backup_options(stage_, host);
     options.settings.insert(

@@ -181,7 +181,7 @@ TEST(APowerFailureWithoutFsync, MakesTheMemberCatchUpBeforeItVotes) {
         trio.leave_second_behind();
         trio.lose(*trio.leader, true);
         trio.first->node->kill();
-        trio.first->host->disk().bring_back("/tern", on_disk);
+        trio.first->host->disk().roll_back("/tern", on_disk);
         set_boot_id(*trio.first, "the next boot");
         trio.expect_no_leader("without the acknowledged entries");
         trio.end();
@@ -211,7 +211,7 @@ TEST(AnOldCopy, ThatNobodyMarksCannotMakeAMemberTruncateCommittedEntries) {
         for (auto& client : trio.clients()) client->kill();
         trio.stop(*trio.leader);
         trio.stop(*trio.first);
-        trio.first->host->disk().bring_back("/tern", copy);
+        trio.first->host->disk().roll_back("/tern", copy);
         trio.first->node->start();
         trio.second->node->start();
         // One of the two wins a ballot. The other then stops, so that nothing is committed.

@@ -32,7 +32,7 @@ MembersStage::Member& kill_when_one_has_the_term(Run& run, MembersStage::Member&
     return joined;
 }
 
-TEST(MembersRecovery, of_a_snapshot_of_what_is_cut_later) {
+TEST(MembersRecovery, of_a_snapshot_that_was_replayed_in_an_unfinished_election) {
     expect_to_work([](sim::Run& run) {
         ServingCluster cluster(run);
         // A leader that nobody hears any more appends a snapshot's action.
@@ -64,11 +64,10 @@ TEST(MembersRecovery, of_a_snapshot_of_what_is_cut_later) {
                   [&] { return status_of(author).election_state == ElectionState::leader_init; });
         author.node->kill();
         voter.node->kill();
-        // The later term outranks the longer log.
+        // A quorum stored the author's term before the replay, so the term in between cannot win.
         cluster.bring_back();
-        run.await("the one that has the later term to lead", kStoryPatienceNs,
-                  [&] { return joined.node->is_serving(); });
-        cluster.serve_again("without what was cut");
+        EXPECT_NE(&cluster.await_leader(), &joined);
+        cluster.serve_again("with what was applied");
         cluster.finish();
     });
 }

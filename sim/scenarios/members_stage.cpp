@@ -44,7 +44,6 @@ void MembersStage::add_members(const MembersSpec& spec) {
 void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
                               const std::vector<std::string>& ips) {
     auto& member = members_[static_cast<std::size_t>(id)];
-    member.host->disk().options().crash.tear_page_ppm = 0;  // there are no checksums
     const auto heartbeat_ms = spec.heartbeat_timeout_ns / kNanosPerMilli;
     auto options = member_options(ips, static_cast<std::size_t>(id));
     auto listed = cluster::parse_cluster_members(options.settings.front().second);
@@ -60,6 +59,7 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
         {"aeron.cluster.startup.canvass.timeout", fmt::format("{}ms", 3 * heartbeat_ms)},
         {"aeron.cluster.election.timeout", fmt::format("{}ms", heartbeat_ms / 2)},
         {"aeron.cluster.election.status.interval", fmt::format("{}ms", heartbeat_ms / 10)},
+        {"tern.cluster.founding.delay", fmt::format("{}ms", 200 + heartbeat_ms / 4)},
         {"aeron.cluster.session.timeout", "5s"},
         {"aeron.cluster.snapshot.channel", "aeron:ipc?alias=snapshot|term-length=1m"}};
     options.settings.insert(options.settings.end(), common.begin(), common.end());
@@ -74,10 +74,8 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
         checks_.leads({id, std::ranges::find(members_, id, &Member::id)->node->lives()}, term_id);
     };
     options.may_fail = spec.may_fail;
-    // It has applied what no quorum had, in an election that came to nothing.
-    options.is_expected = [may_cut = spec.may_cut_applied](std::string_view failure) {
-        return (may_cut && failure.contains("which this member has applied")) ||
-               failure.contains("the member must restart") ||
+    options.is_expected = [](std::string_view failure) {
+        return failure.contains("the member must restart") ||
                failure.contains("has been removed from the cluster");
     };
     member.node = std::make_unique<NodeActor>(run_, *member.host, std::move(options));

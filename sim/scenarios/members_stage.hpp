@@ -34,9 +34,7 @@ struct MembersSpec {
     std::int64_t sync_level = 0;     ///< of the archives' files
     std::size_t max_unanswered = 0;  ///< of a client's commands; 0: drawn
     bool may_fail = false;           ///< whether disks or clocks may end a member
-    /// Whether a member may have to cut what its services have applied, and ends itself.
-    bool may_cut_applied = true;
-    NodeSettings settings{};  ///< of each member, on top
+    NodeSettings settings{};         ///< of each member, on top
     /// Puts a service of the test's own in front of a member's kv service. Empty: there is none.
     std::function<std::shared_ptr<cluster::ClusteredService>(
         std::int32_t member_id, std::shared_ptr<cluster::ClusteredService> kv)>

@@ -11,7 +11,6 @@
 #include "sim/scenarios/scenario.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace tern::sim {
 namespace {
@@ -33,8 +32,7 @@ TEST(MembersRegressions, OfShortRunsAreGood) {
 }
 
 TEST(MembersOfFreshSeeds, AreGood) {
-    const platform::Platform machine = platform::posix::make_platform();
-    for (int i = 0; i < 3; ++i) kMembersRuns.expect_good(machine.random.next_u64() >> 1);
+    for (int i = 0; i < 3; ++i) kMembersRuns.expect_good(further_seed(i));
 }
 
 TEST(AccidentsOfOneMember, AreRepaired) {

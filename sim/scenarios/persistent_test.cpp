@@ -6,7 +6,6 @@
 
 #include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/platform/posix/platform.hpp"
 
 namespace tern::sim {
 namespace {
@@ -20,8 +19,7 @@ TEST_P(PersistentSeeds, AreGood) { kPersistentRuns.expect_good(GetParam()); }
 INSTANTIATE_TEST_SUITE_P(Some, PersistentSeeds, ::testing::Values(1, 2));
 
 TEST(PersistentOfFreshSeeds, IsGood) {
-    const platform::Platform machine = platform::posix::make_platform();
-    for (int i = 0; i < 2; ++i) kPersistentRuns.expect_good(machine.random.next_u64() >> 1);
+    for (int i = 0; i < 2; ++i) kPersistentRuns.expect_good(further_seed(i));
 }
 
 #ifdef TERN_PLANTED_FAULTS

@@ -7,6 +7,7 @@
 
 #include "sim/harness/node_and_client.hpp"
 #include "sim/scenarios/scenario.hpp"
+#include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/platform/posix/platform.hpp"
 
@@ -40,7 +41,7 @@ INSTANTIATE_TEST_SUITE_P(Seeds, ShutdownCycles, ::testing::Range<std::uint64_t>(
 TEST(ShutdownCyclesOfFreshSeeds, EndCleanAndRecoverWhatWasAcknowledged) {
     const platform::Platform machine = platform::posix::make_platform();
     const int count = std::stoi(machine.system.environment("TERN_SIM_SEEDS").value_or("5"));
-    for (int i = 0; i < count; ++i) expect_clean_cycles(machine.random.next_u64() >> 1);
+    for (int i = 0; i < count; ++i) expect_clean_cycles(further_seed(i));
 }
 
 // No moment is left out: closed after one step, after two, and so on, until it is all over.

@@ -7,8 +7,14 @@
 #include <string_view>
 
 #include "sim/scenarios/scenario.hpp"
+#include "tests/support/soak_number.hpp"
 
 namespace tern::sim {
+
+/// These seeds are fixed in `./dev test`, and fresh in `./dev release-check`.
+inline std::uint64_t further_seed(int index) {
+    return support::soak_number("TERN_FIRST_SEED", 1'000) + static_cast<std::uint64_t>(index);
+}
 
 struct TestRuns {
     std::string_view scenario;

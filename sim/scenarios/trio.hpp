@@ -38,6 +38,22 @@ struct Trio : ServingCluster {
                 run.violation(fmt::format("a leader {}", when));
         }
     }
+    /// If the running members can elect a leader, they do, and serve the clients.
+    void give_time_to_elect() {
+        for (int i = 0; i < 12 && ServingCluster::leader() == nullptr; ++i) {
+            start_all();
+            pass(500 * kNanosPerMilli);
+        }
+        pass(200 * kNanosPerMilli);
+    }
+    void hand_over_to(StagedMember& successor) {
+        run.await("the leadership transfer", kStoryPatienceNs, [&] {
+            auto* current = ServingCluster::leader();
+            if (current != nullptr && current != &successor)
+                request_transfer(*current, successor.id);
+            return current == &successor && are_all_active();
+        });
+    }
     void stop(StagedMember& member) {
         member.node->ask_to_end();
         run.await("it to stop", kStoryPatienceNs, [&] { return !member.node->is_running(); });

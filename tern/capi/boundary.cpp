@@ -63,15 +63,17 @@ void refuse_argument(std::string_view name, std::string_view problem) {
     throw StatusError(TERN_ERROR_ARGUMENT, fmt::format("`{}` {}", name, problem));
 }
 
-void check_structure(const void* structure, std::size_t known_size, std::string_view name) {
+void check_structure(const void* structure, std::size_t first_size, std::size_t known_size,
+                     std::string_view name) {
     const auto* bytes = &required(static_cast<const std::byte*>(structure), name);
     const auto size = load<std::size_t>(bytes);
-    if (size < known_size || size > kMaxStructureSize) {
+    if (size < first_size || size > kMaxStructureSize) {
         refuse_argument(name, fmt::format("has size {}, but {} is expected: set its `size` field "
                                           "to the sizeof the structure",
                                           size, known_size));
     }
-    if (std::any_of(bytes + known_size, bytes + size, [](auto b) { return b != std::byte{}; })) {
+    if (std::any_of(bytes + std::min(size, known_size), bytes + size,
+                    [](auto b) { return b != std::byte{}; })) {
         refuse_argument(name, "sets a field that this libtern.so does not know: use a newer one");
     }
 }

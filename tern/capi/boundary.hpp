@@ -2,8 +2,10 @@
 // What every function of the C ABI does at its edge: it checks its arguments, and turns exceptions
 // into a status and the thread's last error.
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
 #include <string>
 #include <string_view>
 #include <type_traits>
@@ -72,12 +74,18 @@ inline tern_bytes output_bytes(std::string_view bytes) noexcept {
 
 /// Checks the `size` with which an input structure begins. One from a later header is accepted if
 /// the fields that this library does not know are zero.
-void check_structure(const void* structure, std::size_t known_size, std::string_view name);
+void check_structure(const void* structure, std::size_t first_size, std::size_t known_size,
+                     std::string_view name);
 
+/// `first_size` is the structure's size in its first release. Fields that the caller lacks are
+/// zero.
 template <typename Structure>
-Structure input_structure(const Structure* structure, std::string_view name) {
-    check_structure(structure, sizeof(Structure), name);
-    return *structure;
+Structure input_structure(const Structure* structure, std::string_view name,
+                          std::size_t first_size = sizeof(Structure)) {
+    check_structure(structure, first_size, sizeof(Structure), name);
+    Structure copy{};
+    std::memcpy(&copy, structure, std::min(structure->size, sizeof copy));
+    return copy;
 }
 
 /// A field of an input structure is zero for its default.

@@ -30,7 +30,8 @@ std::int64_t to_cluster_time(std::int64_t time_ns, cluster::TimeUnit unit) {
 }  // namespace
 
 tern_service checked_service(const tern_service* service) {
-    const tern_service table = input_structure(service, "service");
+    const tern_service table =
+        input_structure(service, "service", offsetof(tern_service, canonical_snapshots));
     required(table.create, "service->create");
     required(table.on_message, "service->on_message");
     required(table.save, "service->save");

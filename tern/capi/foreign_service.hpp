@@ -65,6 +65,9 @@ class ForeignService final : public cluster::StateMachine {
     void on_service_version_change(std::int32_t previous_version) override;
     void on_role_change(cluster::Role role) override;
     [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override;
+    [[nodiscard]] bool canonical_snapshots() const override {
+        return table_.canonical_snapshots != 0;
+    }
 
   private:
     struct QueuedRequest {

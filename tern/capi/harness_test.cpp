@@ -164,6 +164,10 @@ TEST_F(CHarness, RefusesTablesThatAreShortIncompleteOrTooNew) {
                 }),
                 FailsWith(TERN_ERROR_CALLBACK, "in create: no licence"));
     EXPECT_EQ(open_with([](auto& copy) { copy.table.size = sizeof(copy); }), TERN_OK);
+    EXPECT_EQ(open_with([](auto& copy) {
+                  copy.table.size = offsetof(tern_service, canonical_snapshots);
+              }),
+              TERN_OK);
     EXPECT_THAT(open_with([](auto& copy) {
                     copy.table.size = sizeof(copy);
                     copy.later_field = 1;

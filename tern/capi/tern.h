@@ -145,6 +145,10 @@ typedef struct tern_service {
     uint64_t max_clients;           ///< default: 65,536
     uint64_t max_bytes_per_client;  ///< default: 8 MiB
     uint64_t max_bytes;             ///< default: 256 MiB
+
+    /// Not 0: equal states always give byte-identical snapshots, so a member whose snapshot differs
+    /// from a quorum's restarts from theirs.
+    int64_t canonical_snapshots;
 } tern_service;
 
 typedef struct tern_cluster_info {

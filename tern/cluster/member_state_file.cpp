@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <cstddef>
 #include <cstring>
 #include <utility>
 
 #include "tern/archive/checksum.hpp"
 #include "tern/base/assert.hpp"
 #include "tern/base/error.hpp"
+#include "tern/cluster/checked_record.hpp"
 #include "tern/cluster/whole_file.hpp"
 
 namespace tern::cluster {
@@ -17,6 +19,9 @@ namespace {
 constexpr std::uint32_t kMemberStateVersion = 1;
 /// The file has a configuration. It is written only at level 1.
 constexpr std::uint32_t kVersionWithConfiguration = 2;
+/// The version of the fields that a release without them ignores, and erases when it writes the
+/// file.
+constexpr std::uint32_t kStateExtensionVersion = 1;
 constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
 
 /// The first page of the file (CLF-22.1).
@@ -34,7 +39,11 @@ struct StatePage {
     std::uint32_t recording_count;
     std::array<char, MemberState::kMaxBootIdLength> boot_id;
     std::array<std::int64_t, MemberState::kMaxDisposableRecordings> recordings;
-    std::array<std::byte, 784> reserved;
+    std::uint32_t extension_version;
+    std::uint32_t is_diverged;
+    std::uint64_t origin;
+    std::int64_t installed_position;
+    std::array<std::byte, 760> reserved;
 };
 static_assert(sizeof(StatePage) == 4096);
 
@@ -46,9 +55,16 @@ struct CommittedSlot {
     std::int64_t position;
 };
 
+struct TermsSlot {
+    std::int32_t checksum;  // of the rest of the slot
+    std::uint32_t extension_version;
+    StoredTerms terms;
+};
+
 struct StateFileImage {
     StatePage page;
     CommittedSlot slot;
+    TermsSlot terms;
 };
 
 /// It has a page of its own too, and the member list follows it.
@@ -93,17 +109,13 @@ std::optional<Configuration> read_configuration(ConstBytes file) {
     return configuration.problem().empty() ? std::optional(configuration) : std::nullopt;
 }
 
-template <typename Record>
-std::int32_t record_checksum(const Record& record) {
-    const auto bytes = std::as_bytes(std::span(&record, 1));
-    return archive::compute_checksum(archive::Checksum::crc32c,
-                                     bytes.subspan(sizeof record.checksum));
+CommittedSlot committed_slot(CommittedLog committed) {
+    return with_checksum(
+        CommittedSlot{0, committed.start_time, committed.recording_id, committed.position});
 }
 
-CommittedSlot committed_slot(CommittedLog committed) {
-    CommittedSlot slot{0, committed.start_time, committed.recording_id, committed.position};
-    slot.checksum = record_checksum(slot);
-    return slot;
+TermsSlot terms_slot(StoredTerms terms) {
+    return with_checksum(TermsSlot{0, kStateExtensionVersion, terms});
 }
 
 std::optional<MemberState> read_state_page(const StatePage& page) {
@@ -121,7 +133,10 @@ std::optional<MemberState> read_state_page(const StatePage& page) {
                        .accepts_loss = page.accepts_loss != 0,
                        .boot_id = {page.boot_id.data(), page.boot_id_length},
                        .disposable_recordings = {page.recordings.begin(),
-                                                 page.recordings.begin() + page.recording_count}};
+                                                 page.recordings.begin() + page.recording_count},
+                       .origin = page.origin,
+                       .installed_position = page.installed_position,
+                       .is_diverged = page.is_diverged != 0};
 }
 
 StatePage state_page(const MemberState& state) {
@@ -142,8 +157,11 @@ StatePage state_page(const MemberState& state) {
     page.recording_count = static_cast<std::uint32_t>(state.disposable_recordings.size());
     std::ranges::copy(state.boot_id, page.boot_id.begin());
     std::ranges::copy(state.disposable_recordings, page.recordings.begin());
-    page.checksum = record_checksum(page);
-    return page;
+    page.extension_version = kStateExtensionVersion;
+    page.is_diverged = state.is_diverged ? 1 : 0;
+    page.origin = state.origin;
+    page.installed_position = state.installed_position;
+    return with_checksum(page);
 }
 
 }  // namespace
@@ -189,11 +207,12 @@ MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directo
     if (state_ && image.slot.checksum == record_checksum(image.slot)) {
         committed_ = {image.slot.recording_id, image.slot.position, image.slot.start_time};
     }
+    if (state_ && image.terms.checksum == record_checksum(image.terms)) terms_ = image.terms.terms;
 }
 
 void MemberStateFile::save(const MemberState& state) {
     if (state == state_) return;
-    const StateFileImage image{state_page(state), committed_slot(committed_)};
+    const StateFileImage image{state_page(state), committed_slot(committed_), terms_slot(terms_)};
     std::vector<std::byte> bytes(sizeof image);
     store(bytes.data(), image);
     if (state.configuration.id.is_set()) append_configuration(bytes, state.configuration);
@@ -208,6 +227,13 @@ void MemberStateFile::save(CommittedLog committed) {
     const auto slot = committed_slot(committed);
     storage_.open(path_, platform::Access::read_write)
         ->write_at(sizeof(StatePage), std::as_bytes(std::span(&slot, 1)));
+}
+
+void MemberStateFile::save(StoredTerms terms) {
+    if (terms == terms_) return;
+    storage_.open(path_, platform::Access::read_write)
+        ->write_at(offsetof(StateFileImage, terms), record_bytes(terms_slot(terms)));
+    terms_ = terms;
 }
 
 void MemberStateFile::sync() { storage_.open(path_, platform::Access::read_write)->sync(false); }

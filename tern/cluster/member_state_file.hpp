@@ -60,6 +60,12 @@ struct MemberState {
     std::vector<std::int64_t> disposable_recordings{};
     /// Set at level 1, where it takes the place of aeron.cluster.members.
     Configuration configuration{};
+    /// The file identity of node-state.dat when the member last started, or 0. A copy has another.
+    std::uint64_t origin = 0;
+    /// The position of the last snapshot that it installed from another member, or 0.
+    std::int64_t installed_position = 0;
+    /// A quorum agreed on a snapshot that differs from this member's.
+    bool is_diverged = false;
 
     bool operator==(const MemberState&) const = default;
 };
@@ -75,6 +81,15 @@ struct CommittedLog {
     bool operator==(const CommittedLog&) const = default;
 };
 
+/// What recording.log held when the member last stored its leader's term. A file that loses entries
+/// still looks valid, so only this record shows the loss.
+struct StoredTerms {
+    std::int64_t count = 0;
+    std::int64_t last_id = -1;
+
+    bool operator==(const StoredTerms&) const = default;
+};
+
 class MemberStateFile {
   public:
     /// Reads the file in `directory`, if there is one. Throws Error if a later release wrote it.
@@ -85,11 +100,13 @@ class MemberStateFile {
     [[nodiscard]] const std::optional<MemberState>& state() const { return state_; }
     [[nodiscard]] bool is_damaged() const { return is_damaged_; }
     [[nodiscard]] CommittedLog committed() const { return committed_; }
+    [[nodiscard]] StoredTerms terms() const { return terms_; }
 
     /// Returns when the state is durable, at every sync level.
     void save(const MemberState& state);
-    /// Does not sync, because an older value is still true. There must be a state.
+    /// These do not sync, because an older value is still true. There must be a state.
     void save(CommittedLog committed);
+    void save(StoredTerms terms);
     void sync();
 
   private:
@@ -98,6 +115,7 @@ class MemberStateFile {
     std::string path_;
     std::optional<MemberState> state_;
     CommittedLog committed_;
+    StoredTerms terms_;
     bool is_damaged_ = false;
 };
 

@@ -234,6 +234,7 @@ void ClusteredNode::share_directories() {
     }
     context_.archive.aeron_directory = context_.driver.aeron_directory;
     context_.module.aeron_directory = context_.driver.aeron_directory;
+    context_.module.archive_directory = context_.archive.archive_directory;
     const auto add_handler = [&](ErrorHandler& handler) {
         if (!handler) handler = context_.error_handler;
     };

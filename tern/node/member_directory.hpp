@@ -17,6 +17,7 @@ namespace tern::node {
 inline constexpr cluster::SettingFlag kDataFlag{"--data", cluster::kDataDirectorySetting};
 inline constexpr cluster::SettingFlag kIdFlag{"--id", "tern.node.id"};
 inline constexpr cluster::SettingFlag kMembersFlag{"--members", "tern.node.members"};
+inline constexpr cluster::SettingFlag kJoinFlag{"--join", "tern.cluster.join", true};
 
 class MemberDirectory {
   public:

@@ -27,7 +27,8 @@
 namespace tern::node {
 namespace {
 
-constexpr std::array kMemberFlags{kDataFlag, kIdFlag, kMembersFlag, kCertsFlag, kUsersFlag};
+constexpr std::array kMemberFlags{kDataFlag,  kIdFlag,    kMembersFlag,
+                                  kCertsFlag, kUsersFlag, kJoinFlag};
 constexpr std::int64_t kServiceSilentAfterMs = 10'000;
 
 constexpr std::string_view kMemberUsage =
@@ -37,6 +38,8 @@ constexpr std::string_view kMemberUsage =
     "                   or starts a single-member cluster at localhost:9000.\n"
     "  --members LIST   All members, such as alpha:9000,beta:9000,gamma:9000\n"
     "  --id N           This member's position in the list, from 0; default: this machine's entry\n"
+    "  --join           Never found a cluster, unless `tern cluster-tool DIR bootstrap` asks for "
+    "it\n"
     "  --certs DIR      This member's certificate directory, from `tern certs issue`\n"
     "  --users FILE     Names, secrets and roles of clients that have no certificate\n"
     "  -Dname=value     Set one property; may be repeated\n"

@@ -51,7 +51,7 @@ std::string recall_security_settings(const std::string& data_directory, Properti
         apply_security_file(stored, path, properties);
     }
     std::string text(kSecurityFileHeader);
-    for (const auto& [flag, setting] : kRememberedFlags) {
+    for (const auto& [flag, setting, is_switch] : kRememberedFlags) {
         const auto given = properties.find(setting);
         if (!given) continue;
         const std::string absolute = storage.absolute(".") + "/" + *given;

@@ -3,8 +3,7 @@
 // for the same log position. Different entries are a fault in Tern; different outcomes of the same
 // entry are a fault in the service. Only the first failure is kept.
 //
-// During an election a service may apply entries that are later truncated (decision 47). Unless a
-// member leads, its reports therefore wait until it applies the start of a later term.
+// Unless a member leads, its reports wait until it applies the start of a later term.
 
 #include <cstdint>
 #include <map>

@@ -80,7 +80,6 @@ class SimulatedCluster {
   private:
     void add_member(platform::sim::Host& host, sim::NodeActorOptions node,
                     const SimulationOptions& options) {
-        host.disk().options().crash.tear_page_ppm = 0;  // the archive has no checksums here
         node.settings.insert(node.settings.end(),
                              {{"aeron.archive.file.sync.level", "1"},
                               {"aeron.archive.catalog.file.sync.level", "1"},
@@ -90,6 +89,7 @@ class SimulatedCluster {
                               {"aeron.cluster.startup.canvass.timeout", "1500ms"},
                               {"aeron.cluster.election.timeout", "250ms"},
                               {"aeron.cluster.election.status.interval", "50ms"},
+                              {"tern.cluster.founding.delay", "150ms"},
                               {"aeron.cluster.session.timeout", "5s"}});
         node.make_service = [this, &options,
                              id = static_cast<std::int32_t>(members_.size())](const auto& process) {
@@ -97,8 +97,7 @@ class SimulatedCluster {
         };
         // A member may exit in order to recover, and a supervisor then restarts it.
         node.is_expected = [](std::string_view failure) {
-            return failure.contains("which this member has applied") ||
-                   failure.contains("the member must restart");
+            return failure.contains("the member must restart");
         };
         members_.emplace_back(run_, host, std::move(node));
         nemesis_.add_host(host, /*may_crash=*/true);

@@ -55,7 +55,12 @@ int ClusterTool::bootstrap() {
     auto& storage = platform_.storage;
     const auto is_founded = [&] {
         const cluster::MemberStateFile file(storage, directory_.path());
-        return !file.state() || file.state()->identity.is_set() ||
+        // A single member has no such file, and its first term shows that it has founded a cluster.
+        if (!file.state()) {
+            return storage.file_size(
+                       platform::join_path(directory_.path(), cluster::kRecordingLogFileName)) > 0;
+        }
+        return file.state()->identity.is_set() ||
                file.state()->standing != cluster::rules::Standing::lost;
     };
     json_["founded"] = false;

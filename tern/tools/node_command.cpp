@@ -34,6 +34,7 @@ struct NodeOptions {
     ConfigurationArguments configuration;
     std::optional<std::string> id;
     std::optional<std::string> members;
+    bool only_joins = false;
     std::optional<std::string> service;
 };
 
@@ -41,6 +42,7 @@ Properties read_node_configuration(const NodeOptions& options, const platform::P
     Properties properties = read_configuration(options.configuration, platform);
     if (options.id) cluster::set_from_flag(properties, node::kIdFlag, *options.id);
     if (options.members) cluster::set_from_flag(properties, node::kMembersFlag, *options.members);
+    if (options.only_joins) cluster::set_from_flag(properties, node::kJoinFlag, "true");
     return properties;
 }
 
@@ -216,6 +218,8 @@ void add_node_command(Command& tern) {
                     "Built-in service to run; none waits for an external service container. "
                     "Default: the one that DIR remembers, or none")
         .one_of({"none", "echo", "counter", "kv"});
+    command.add_flag("--join", options->only_joins,
+                     "Never found a cluster, unless `tern cluster-tool DIR bootstrap` asks for it");
     add_certs_option(command, options->configuration.certs);
     command
         .add_option("--users", options->configuration.users,

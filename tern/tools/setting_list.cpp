@@ -192,10 +192,13 @@ tern settings heartbeat                                                        #
   underscores, so `aeron.dir` becomes `AERON_DIR`.
 - **Precedence.** Property files override `-D` options, which override the environment. Among several files or options,
   the last one wins. An empty value unsets a setting.
-- **Units.** Sizes take the suffixes `k`, `m` and `g`, which are powers of 1,024. Times take `ns`, `us`, `ms` and `s`, and
+- **Units.** Sizes take the suffixes `k`, `m` and `g`, which are powers of 1,024. Times take `ns`, `us`, `ms`, `s`, `min`, `h` and `d`, and
   are in nanoseconds without a suffix.
 - **Invalid values.** If Tern replaces a value, it logs a warning with the value that it uses instead. If no safe
-  replacement exists, it exits with code 2.
+  replacement exists, it exits with code 2. That includes every unreadable `tern.cluster.*` setting, and a data directory that
+  does not exist and contains quotes, a comment or a shell variable.
+- **Defaults.** The tables give the defaults without `--data`. A member that is started with `--data` has
+  [other defaults](cluster.md#defaults-with---data): it syncs its log, takes snapshots, and **deletes old snapshots and log**.
 - **Unknown names.** An unknown `aeron.*` setting logs a warning, and an unknown `tern.*` setting prevents startup.
 - **Aeron's bundled property files**, such as `low-latency.properties`, are built in and can be given by name.
 

@@ -570,6 +570,16 @@ constexpr SettingMeaning kCluster[] = {
      "If true, a follower starts an election as soon as the leader's host reports that its "
      "consensus port is closed (ICMP port unreachable). Otherwise it waits for the heartbeat "
      "timeout."},
+    {"tern.cluster.founding.delay",
+     "Sets how long an empty member listens for a running cluster that lists it, before it may "
+     "found a new one. Keep it above twice the leader heartbeat interval."},
+    {"tern.cluster.join",
+     "If true, an empty member never founds a cluster, unless `cluster-tool bootstrap` asks for "
+     "it. `--join` sets it."},
+    {"tern.cluster.restart.needs.admission",
+     "If true, a member does not vote after any start until the others have admitted it. This "
+     "protects against a rollback of its disk that cannot be detected. With one of three members "
+     "down, restarting another then stops the cluster until the first returns."},
     {"tern.cluster.founding.needs.all",
      "If true, a new cluster is founded only when all its members are present, or by `cluster-tool "
      "bootstrap`. Otherwise a majority of empty members founds one after the startup canvass "
@@ -589,7 +599,7 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.retention.snapshots",
      "Sets how many snapshots a member or backup keeps. It deletes older ones, and the log before "
      "the oldest "
-     "that it keeps. 0 keeps everything."},
+     "that it keeps. 0 keeps everything. With `--data`, the default is 3."},
     {"tern.cluster.scrub.interval",
      "Sets how often a member reads its whole log and all its snapshots to look for damage. The "
      "first pass begins an hour after the start, unless this is shorter."},

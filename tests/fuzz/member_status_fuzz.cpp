@@ -1,10 +1,12 @@
 // Tern's own additions between members: the stamp, status replies, configurations, requests for a
-// membership change, and tern-state.dat.
+// membership change, tern-state.dat, tern-history.dat and tern-backup.dat.
 
 #include "tern/archive/checksum.hpp"
+#include "tern/cluster/backup/backup_origin.hpp"
 #include "tern/cluster/consensus/install/snapshot_sources.hpp"
 #include "tern/cluster/consensus/membership/change_plan.hpp"
 #include "tern/cluster/consensus/peers/identity_rules.hpp"
+#include "tern/cluster/consensus/peers/term_history.hpp"
 #include "tern/cluster/tool/status_poll.hpp"
 #include "tests/fuzz/scratch_file.hpp"
 
@@ -70,11 +72,36 @@ void read_state(ConstBytes input) {
     });
 }
 
+/// Both files hold records of 40 bytes. The first checksum is made right here, too.
+void read_history_and_origin(ConstBytes input) {
+    constexpr std::size_t kRecordLength = 40;
+    static fuzz::ScratchFile file{std::string(cluster::kHistoryFileName)};
+    auto& storage = file.platform().storage;
+    std::vector<std::byte> bytes(input.begin(), input.end());
+    bytes.resize(std::max(bytes.size(), kRecordLength));
+    store(bytes.data(), archive::compute_checksum(archive::Checksum::crc32c,
+                                                  ConstBytes(bytes).subspan(4, kRecordLength - 4)));
+    for (const auto name : {cluster::kHistoryFileName, cluster::BackupOriginFile::kName}) {
+        cluster::replace_whole_file(storage, file.directory(),
+                                    platform::join_path(file.directory(), name), bytes);
+    }
+    fuzz::allow_errors(
+        [&] { static_cast<void>(cluster::BackupOriginFile(storage, file.directory())); });
+    cluster::RecordingLog terms(storage, file.directory(),
+                                cluster::RecordingLog::Open::create_or_read_write, 0);
+    if (terms.entries().empty()) terms.append_term(0, 0, 0, 0);
+    const cluster::rules::Position log_end(4096);
+    cluster::TermHistory history(storage, file.directory());
+    history.load(terms, log_end);
+    fuzz::require(history.latest().end <= log_end);
+}
+
 }  // namespace
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     read_reply(fuzz::input(data, size));
     read_membership(fuzz::input(data, size));
     read_state(fuzz::input(data, size));
+    read_history_and_origin(fuzz::input(data, size));
     return 0;
 }

@@ -86,6 +86,7 @@ start tern-node
 node=$!
 tern health /dev/shm/aeron-tern --wait --timeout 60
 start tern-service@ counter
+for _ in $(seq 100); do tern cluster-tool /var/lib/tern bootstrap && break; sleep 0.1; done
 tern health /var/lib/tern --wait --timeout 60
 as_ada tern cluster-tool /var/lib/tern shutdown --wait
 wait

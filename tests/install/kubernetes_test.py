@@ -99,10 +99,12 @@ class Pod:
         return self._log.read_text()
 
     def passes(self, probe: str) -> bool:
+        return self.succeeds(CONTAINER[probe]["exec"]["command"], CONTAINER[probe]["timeoutSeconds"])
+
+    def succeeds(self, words: list[str], timeout: int) -> bool:
         target = f"--target={self._process.pid}"
         inside = ["nsenter", "--net", "--uts", "--mount", "--root", "--wd", target]
-        command = [*inside, *as_pod_user(CONTAINER[probe]["exec"]["command"])]
-        timeout = CONTAINER[probe]["timeoutSeconds"]
+        command = [*inside, *as_pod_user(words)]
         try:
             return subprocess.run(command, check=False, timeout=timeout).returncode == 0
         except subprocess.TimeoutExpired:
@@ -163,6 +165,9 @@ def main(tern: str) -> None:
 
     pods += [Pod(ordinal) for ordinal in range(1, STATEFUL_SET["replicas"])]
     publish(pods)
+    for pod in pods:
+        pod.await_probe("startupProbe")
+    assert pods[0].succeeds(["tern", "cluster-tool", "/var/lib/tern", "bootstrap"], 60)
     for pod in pods:
         pod.await_probe("readinessProbe")
     endpoints = ",".join(f"{pod.dns_name}:9000" for pod in pods)

@@ -9,7 +9,7 @@ import sys
 
 import tern_cluster as tern
 import visitors
-from members import PATIENCE_SECONDS, TERN, running_cluster
+from members import PATIENCE_SECONDS, TERN, running_cluster, wait_for
 
 CALLS = 6000
 
@@ -20,6 +20,19 @@ def test_the_wheel_is_complete():
     files = importlib.resources.files(tern)
     assert files.joinpath("py.typed").is_file()
     assert str(files / "libtern.so.1") in pathlib.Path("/proc/self/maps").read_text()
+
+
+def test_a_diverged_member_repairs_itself():
+    account = str(pathlib.Path(__file__).with_name("account.py"))
+    commands = (["env", f"RATE={rate}", sys.executable, account] for rate in (1, 1, 9))
+    with running_cluster(*commands) as cluster, tern.Client(cluster.endpoints) as client:
+        odd = cluster.members[2]
+        client.call("100")
+        assert cluster.leader().tool("snapshot")
+        odd.await_output("copied the snapshot on which a quorum agrees")
+        wait_for("the transfer", lambda: cluster.leader().tool("transfer-leadership", "2"))
+        assert cluster.leader() is odd
+        assert client.call("0") == b"100"
 
 
 def test_each_call_is_applied_once_when_the_leader_is_killed():

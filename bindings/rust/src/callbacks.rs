@@ -135,6 +135,7 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         on_role_change: Some(on_role_change::<S>),
         oldest_version: (*S::VERSIONS.start()).into(),
         newest_version: (*S::VERSIONS.end()).into(),
+        canonical_snapshots: S::CANONICAL_SNAPSHOTS.into(),
         ..Zeroed::zeroed()
     };
     if S::EXACTLY_ONCE {

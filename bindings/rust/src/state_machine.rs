@@ -26,6 +26,10 @@ pub trait StateMachine: 'static {
     /// The limits for exactly-once clients. Every member must have the same value.
     const EXACTLY_ONCE_LIMITS: ExactlyOnceLimits = ExactlyOnceLimits::DEFAULT;
 
+    /// Whether equal states always give byte-identical snapshots. A member whose snapshot differs
+    /// from a quorum's then restarts from theirs.
+    const CANONICAL_SNAPSHOTS: bool = false;
+
     /// Applies a command, or a message from [`Context::offer`].
     fn on_message(&mut self, cx: &mut Context, message: &[u8]);
 

@@ -143,6 +143,7 @@ pub struct tern_service {
     pub max_clients: u64,
     pub max_bytes_per_client: u64,
     pub max_bytes: u64,
+    pub canonical_snapshots: i64,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -17,6 +17,7 @@
 #include "tern/cluster/backup/live_log_copy.hpp"
 #include "tern/cluster/backup/member_query.hpp"
 #include "tern/cluster/backup/snapshot_retrieval.hpp"
+#include "tern/cluster/backup/source_check.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/module_errors.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -97,13 +98,18 @@ class ClusterBackup::Impl {
     void set_state(BackupState next);
     int query();
     void adopt(BackupAnswer answer);
+    int check_source();
+    void begin_copying(const ClusterMember& member);
     void connect_member_archive(const ClusterMember& member);
     [[nodiscard]] std::vector<RecordingLogEntry> missing_snapshots() const;
     int retrieve_snapshots();
     int record_live_log();
     int replay_live_log();
     [[nodiscard]] bool can_continue_copy();
-    [[nodiscard]] bool is_copy_listed() const;
+    [[nodiscard]] std::int64_t listed_copy_id() const;
+    [[nodiscard]] bool is_copy_listed() const {
+        return copy_id_ != -1 && copy_id_ == listed_copy_id();
+    }
     [[nodiscard]] bool is_new_copy_usable();
     [[nodiscard]] std::int64_t first_position() const;
     int update_recording_log();
@@ -121,6 +127,7 @@ class ClusterBackup::Impl {
     platform::Platform platform_;
     ModuleErrors errors_;
     BackupFiles files_;
+    BackupOriginFile origin_{platform_.storage, ctx_.cluster_directory};
     std::optional<client::AsyncConnect> connecting_;
     std::shared_ptr<client::Aeron> aeron_;
     BackupCounters counters_;
@@ -132,6 +139,7 @@ class ClusterBackup::Impl {
     Phase phase_ = Phase::connect_client;
     BackupState state_ = BackupState::backup_query;
     std::optional<BackupAnswer> answer_;  // of the member that is copied from
+    std::optional<SourceCheck> check_;    // of that member, until its log is being copied
     std::optional<SnapshotRetrieval> snapshots_;
     std::optional<LiveLogCopy> live_log_;
     BackupRetention retention_{std::max(0, ctx_.retained_snapshots)};
@@ -307,10 +315,10 @@ int ClusterBackup::Impl::run() {
         mark_file_deadline_ns_ = now_ns + kBackupMarkUpdateIntervalNs;
     }
     if (is_live_) follow_live_log();
-    int work = query_->poll(state_ == BackupState::backup_query);
+    int work = query_->poll(state_ == BackupState::backup_query && !check_);
     switch (state_) {
         case BackupState::backup_query:
-            work += query();
+            work += check_ ? check_source() : query();
             break;
         case BackupState::snapshot_retrieve:
             work += retrieve_snapshots();
@@ -343,13 +351,15 @@ void ClusterBackup::Impl::set_state(BackupState next) {
     if (counters_.is_ready()) {
         counters_.at(BackupCounter::state).set(static_cast<std::int64_t>(next));
     }
+    // Until now, the check's subscription has kept a fixed port from closing and reopening.
+    if (next == BackupState::update_recording_log) check_.reset();
     if (next != BackupState::backup_query) return;
     query_->begin();
     if (ctx_.listener.on_query) ctx_.listener.on_query();
 }
 
 void ClusterBackup::Impl::check_stalled() const {
-    const bool is_awaited = state_ == BackupState::snapshot_retrieve ||
+    const bool is_awaited = check_ || state_ == BackupState::snapshot_retrieve ||
                             state_ == BackupState::live_log_record ||
                             state_ == BackupState::live_log_replay;
     if (!is_awaited || platform_.clock.nano_time() - progress_ns_ <= ctx_.progress_timeout_ns) {
@@ -385,13 +395,37 @@ void ClusterBackup::Impl::adopt(BackupAnswer answer) {
         throw Error(fmt::format("{} not found in {}", answer_->member_id, answer_->members));
     }
     if (member_archive_ == nullptr) connect_member_archive(*member);
+    // While a new copy replaces the listed one, the listed one still says whose backup this is.
+    check_.emplace(
+        ctx_, *aeron_, platform_.random,
+        SourceCheck::Log{*local_, copy_id_ != -1 ? copy_id_ : listed_copy_id(), origin_.get()},
+        SourceCheck::Log{
+            *member_archive_, answer_->log_recording_id, {query_->identity(), answer_->member_id}},
+        !is_live_);
+    progress_ns_ = platform_.clock.nano_time();
+}
+
+int ClusterBackup::Impl::check_source() {
+    const auto progress = check_->progress();
+    if (!check_->poll()) {
+        if (check_->progress() == progress) return 0;
+        progress_ns_ = platform_.clock.nano_time();
+        return 1;
+    }
+    origin_.save(check_->origin());
+    auto members = parse_cluster_members(answer_->members);
+    begin_copying(*find_member(members, answer_->member_id));
+    return 1;
+}
+
+void ClusterBackup::Impl::begin_copying(const ClusterMember& member) {
     auto missing = missing_snapshots();
     if (missing.empty()) return set_state(BackupState::live_log_record);
     snapshots_.emplace(
         ctx_, *local_, *aeron_, platform_,
         ReplicationSource{
             .control_channel = wire::ChannelUri::parse(ctx_.cluster_archive.control_request_channel)
-                                   .put(wire::uri_key::kEndpoint, member->endpoints.archive)
+                                   .put(wire::uri_key::kEndpoint, member.endpoints.archive)
                                    .to_string(),
             .control_stream_id = ctx_.cluster_archive.control_request_stream_id,
             .replication_channel = wire::ChannelUri::parse(ctx_.catchup_channel)
@@ -487,10 +521,10 @@ bool ClusterBackup::Impl::can_continue_copy() {
     return false;
 }
 
-bool ClusterBackup::Impl::is_copy_listed() const {
+std::int64_t ClusterBackup::Impl::listed_copy_id() const {
     const auto* term =
         files_.recording_log() == nullptr ? nullptr : files_.recording_log()->find_last_term();
-    return term != nullptr && term->recording_id == copy_id_;
+    return term == nullptr ? -1 : term->recording_id;
 }
 
 /// A copy that lacks the start of the log is of no use without a snapshot that lies within it.
@@ -617,6 +651,7 @@ int ClusterBackup::Impl::await_cool_down() {
 }
 
 void ClusterBackup::Impl::release() {
+    check_.reset();
     if (snapshots_) {
         const auto begun = snapshots_->local_recordings();
         leftovers_.insert(leftovers_.end(), begun.begin(), begun.end());
@@ -684,6 +719,7 @@ void ClusterBackup::Impl::close() {
         close_step("state", [&] { set_state(BackupState::closed); });
     }
     // What belongs to the client is given up in any case, and before the client.
+    check_.reset();
     retention_.cancel();
     snapshots_.reset();
     live_log_.reset();

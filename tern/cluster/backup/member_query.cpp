@@ -7,6 +7,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -114,7 +115,9 @@ void MemberQuery::on_message(ConstBytes message) {
     };
     switch (header->template_id) {
         case msg::BackupResponse::kId:
-            return with.operator()<msg::BackupResponse>([&](const auto& m) { on_response(m); });
+            return with.operator()<msg::BackupResponse>([&](const auto& m) {
+                on_response(m, read_stamp(message).value_or(ClusterIdentity{}));
+            });
         case msg::Challenge::kId:
             return with.operator()<msg::Challenge>([&](const auto& m) { on_challenge(m); });
         case msg::SessionEvent::kId:
@@ -142,7 +145,7 @@ bool MemberQuery::is_plausible(const msg::BackupResponse& response) {
     return is_good;
 }
 
-void MemberQuery::on_response(const msg::BackupResponse& response) {
+void MemberQuery::on_response(const msg::BackupResponse& response, ClusterIdentity identity) {
     if (response.correlation_id != pending_id_) return;
     pending_id_ = -1;
     if (response.member_id == wire::kNullInt32) {
@@ -173,6 +176,7 @@ void MemberQuery::on_response(const msg::BackupResponse& response) {
                                     .type = RecordingLogEntry::Type::snapshot});
     }
     answer_ = std::move(answer);
+    identity_ = identity;
 }
 
 void MemberQuery::on_challenge(const msg::Challenge& challenge) {

@@ -18,6 +18,7 @@
 #include "tern/client/async_resource.hpp"
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/backup/backup_context.hpp"
+#include "tern/cluster/member_state_file.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -38,6 +39,8 @@ class MemberQuery {
     [[nodiscard]] std::optional<BackupAnswer> take_answer() {
         return std::exchange(answer_, std::nullopt);
     }
+    /// The cluster identity in the latest answer. It is not set if that member has none.
+    [[nodiscard]] ClusterIdentity identity() const { return identity_; }
     /// Who has not answered, once; else empty.
     [[nodiscard]] std::string take_notice() { return std::exchange(notice_, {}); }
     /// The member that was asked last: it is not the right one.
@@ -52,7 +55,7 @@ class MemberQuery {
     void ask_next(std::int64_t now_ns);
     bool send_query();
     void on_message(ConstBytes message);
-    void on_response(const wire::cluster::BackupResponse& response);
+    void on_response(const wire::cluster::BackupResponse& response, ClusterIdentity identity);
     void on_challenge(const wire::cluster::Challenge& challenge);
     void on_event(const wire::cluster::SessionEvent& event);
     [[nodiscard]] static bool is_plausible(const wire::cluster::BackupResponse& response);
@@ -73,6 +76,7 @@ class MemberQuery {
     std::int64_t query_ns_ = 0;  // when it was begun to ask the current one
     std::int64_t pending_id_ = -1;
     std::optional<BackupAnswer> answer_;
+    ClusterIdentity identity_;
     std::string refusal_;  // heard, and thrown when the message is done with
     std::string notice_;
     std::vector<std::byte> scratch_;

@@ -56,14 +56,18 @@ bool ArchiveReplay::poll() {
         replay_session_id_ = outcome->relevant_id;
         session_id_ = static_cast<std::int32_t>(replay_session_id_);  // its low 32 bits
         channel_ = wire::add_session_id(spec_.channel, session_id_);
-        subscription_.begin(aeron_, aeron_.async_add_subscription(channel_, spec_.stream_id));
-        state_ = State::await_subscription;
+        state_ = State::await_image;
+        if (spec_.subscription == nullptr) {
+            subscription_.begin(aeron_, aeron_.async_add_subscription(channel_, spec_.stream_id));
+            state_ = State::await_subscription;
+        }
     }
     if (state_ == State::await_subscription && subscription_.poll() != nullptr) {
+        spec_.subscription = subscription_.get();
         state_ = State::await_image;
     }
     if (state_ == State::await_image) {
-        image_ = subscription_.get()->image_by_session_id(session_id_);
+        image_ = spec_.subscription->image_by_session_id(session_id_);
         if (image_ != nullptr) state_ = State::ready;
     }
     return state_ == State::ready;

@@ -27,6 +27,8 @@ class ArchiveReplay {
         std::int64_t length = -1;  ///< -1: to the end
         std::string channel;
         std::int32_t stream_id = 0;
+        /// Receives the replay instead of a new subscription. It must outlive this object.
+        client::Subscription* subscription = nullptr;
     };
     ArchiveReplay(client::Aeron& aeron, archive::AsyncArchiveClient& archive, Spec spec);
     ~ArchiveReplay();

@@ -8,6 +8,7 @@
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
 #include "tern/client/peer_channels.hpp"
+#include "tern/cluster/checked_record.hpp"
 #include "tern/cluster/consensus/member_figures.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -388,6 +389,7 @@ bool BackupSessions::answer_query(Request& request) {
                              .timestamp = row.timestamp,
                              .service_id = row.service_id});
     }
+    if (core_.standing.state().is_diverged) snapshots.clear();
     std::ranges::reverse(snapshots);  // upstream's order: the consensus module's is the last
     const auto members = encode_cluster_members(core_.members);
     const auto commit_position_id = core_.counters.at(ModuleCounter::commit_position).id();
@@ -402,7 +404,8 @@ bool BackupSessions::answer_query(Request& request) {
                                     .leader_member_id = core_.leader_id(),
                                     .member_id = core_.ctx.member_id,
                                     .snapshots = snapshots,
-                                    .cluster_members = members});
+                                    .cluster_members = members},
+                                   record_bytes(Stamp{core_.standing.state().identity}));
 }
 
 void BackupSessions::close() noexcept {

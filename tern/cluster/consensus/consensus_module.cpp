@@ -51,6 +51,11 @@ class ConsensusModule::Impl {
     enum class Phase : std::uint8_t { starting, running };
 
     [[nodiscard]] ModuleConnection::Handlers handlers();
+    /// A single member listens to others only before it has founded its cluster.
+    [[nodiscard]] bool hears_members() const {
+        return !core_.is_single_member() ||
+               (phase_ == Phase::starting && !core_.standing.has_data());
+    }
     int recover();
     int run();
 
@@ -113,7 +118,7 @@ class ConsensusModule::Impl {
 
 ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
     const auto on_member_message = [this](ConstBytes message, const client::Header& header) {
-        if (backups_.on_message(message, header) || core_.is_single_member()) return;
+        if (backups_.on_message(message, header) || !hears_members()) return;
         if (const PeerIdentity peer = header.context()->peer(); !is_own_message(message, peer)) {
             return core_.errors.event(fmt::format(
                 "ignoring {}, which speaks as a member that its certificate does not stand for; "
@@ -121,7 +126,7 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
                 peer.describe()));
         }
         if (exchange_.on_message(message) || configurations_.on_message(message)) return;
-        member_messages_.on_message(message);
+        if (!core_.is_single_member()) member_messages_.on_message(message);
     };
     const auto on_signal = [this](const archive::RecordingSignal& signal) {
         if (election_ != nullptr) election_->on_recording_signal(signal);
@@ -135,9 +140,8 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
 int ConsensusModule::Impl::recover() {
     service_messages_.poll(connection_.control());
     core_.links->poll_connect(core_.now_ns());
-    const int work = core_.is_single_member()
-                         ? 0
-                         : core_.links->poll() + configurations_.poll() + exchange_.poll();
+    const int work =
+        hears_members() ? core_.links->poll() + configurations_.poll() + exchange_.poll() : 0;
     report_each_second();
     publish_standing();
     backups_.process(core_.now(), false);
@@ -187,7 +191,9 @@ int ConsensusModule::Impl::do_work() {
 /// What cannot be trusted or started ends the node; an election starts over; the rest is told.
 void ConsensusModule::Impl::on_error(const std::exception& error) {
     const auto* known = dynamic_cast<const Error*>(&error);
-    const bool is_fatal = known != nullptr && known->severity() == Severity::fatal;
+    // A failed allocation may have left a log entry half applied.
+    const bool is_fatal = (known != nullptr && known->severity() == Severity::fatal) ||
+                          dynamic_cast<const std::bad_alloc*>(&error) != nullptr;
     if (phase_ != Phase::running || is_fatal) {
         core_.errors.report(error);
         const auto reason = prepare_restart(error);
@@ -280,6 +286,7 @@ int ConsensusModule::Impl::follow() {
 int ConsensusModule::Impl::slow_tick() {
     const auto now = core_.now();
     report_each_second();
+    if (core_.history.is_mark_due()) save_committed_position();
     integrity_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
@@ -296,7 +303,7 @@ int ConsensusModule::Impl::slow_tick() {
     if (is_serving) work += requests_.poll();
     // A member that lags may need old data to reach the final position of a shutdown.
     if (election_ == nullptr && core_.standing.is_voter() && !integrity_.has_damage() &&
-        !termination_.is_pending()) {
+        !termination_.is_pending() && !fetch_.is_repairing()) {
         work += retention_.poll();
     }
     if (election_ == nullptr) {

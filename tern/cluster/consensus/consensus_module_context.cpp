@@ -76,6 +76,8 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
     ctx.is_new_log_allowed = p.get_bool("tern.cluster.new.log", ctx.is_new_log_allowed);
     ctx.has_fast_failover = p.get_bool("tern.cluster.fast.failover", true);
     ctx.does_founding_need_all = p.get_bool("tern.cluster.founding.needs.all", false);
+    ctx.only_joins = p.get_bool("tern.cluster.join", false);
+    ctx.does_restart_need_admission = p.get_bool("tern.cluster.restart.needs.admission", false);
     ctx.does_recovering_member_vote = p.get_bool("tern.cluster.recovering.member.votes", false);
     ctx.scrub_bytes_per_second =
         p.get_size("tern.cluster.scrub.rate", ctx.scrub_bytes_per_second, 0, INT64_MAX);
@@ -166,6 +168,7 @@ void read_limits(ConsensusModuleContext& ctx, const Properties& p) {
     duration("aeron.cluster.cycle.threshold", ctx.cycle_threshold_ns);
     duration("aeron.cluster.total.snapshot.threshold", ctx.total_snapshot_threshold_ns);
     duration("aeron.cluster.wheel.tick.resolution", ctx.wheel_tick_resolution_ns);
+    duration("tern.cluster.founding.delay", ctx.founding_delay_ns);
     duration("tern.cluster.scrub.interval", ctx.scrub_interval_ns);
     duration("tern.cluster.snapshot.interval", ctx.snapshot_interval_ns);
     ctx.is_snapshot_on_follower = p.get_bool("tern.cluster.snapshot.on.follower", false);

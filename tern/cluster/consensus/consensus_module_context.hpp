@@ -173,6 +173,15 @@ struct ConsensusModuleContext {
     std::int32_t retained_snapshots = 0;
     /// The users file, for clients without a certificate (docs/security.md). Empty admits them all.
     std::string auth_file{};
+    /// An empty member listens this long for a running cluster before it may found a new one.
+    std::int64_t founding_delay_ns = 500'000'000;
+    /// An empty member founds a cluster only when `cluster-tool bootstrap` asks for it.
+    bool only_joins = false;
+    /// After every start, the member waits for admission as if it had been restored from a copy.
+    bool does_restart_need_admission = false;
+    /// At sync level 0, a member syncs the files in this directory when it stops gracefully. If it
+    /// is not set, the member needs admission after each reboot of its machine. A node sets it.
+    std::string archive_directory{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -1,12 +1,14 @@
 #include "tern/cluster/consensus/egress_publisher.hpp"
+#include <algorithm>
 
 namespace tern::cluster {
 
 namespace msg = wire::cluster;
 
 template <typename Message>
-bool EgressPublisher::send(client::Publication& to, const Message& message) {
-    scratch_.resize(wire::encoded_length(message));
+bool EgressPublisher::send(client::Publication& to, const Message& message, ConstBytes trailer) {
+    scratch_.resize(wire::encoded_length(message) + trailer.size());
+    std::ranges::copy_backward(trailer, scratch_.end());
     if (scratch_.size() > static_cast<std::size_t>(to.max_message_length())) return false;
     (void)wire::encode(scratch_, message);
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
@@ -54,9 +56,9 @@ bool EgressPublisher::admin_response(client::Publication& to, const msg::AdminRe
                                        .message = message});
 }
 
-bool EgressPublisher::backup_response(client::Publication& to,
-                                      const msg::BackupResponse& response) {
-    return send(to, response);
+bool EgressPublisher::backup_response(client::Publication& to, const msg::BackupResponse& response,
+                                      ConstBytes stamp) {
+    return send(to, response, stamp);
 }
 
 bool EgressPublisher::heartbeat_response(client::Publication& to,

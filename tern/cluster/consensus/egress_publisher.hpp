@@ -32,7 +32,8 @@ class EgressPublisher {
     bool admin_response(client::Publication& to, const wire::cluster::AdminRequest& request,
                         wire::cluster::AdminResponseCode code, std::string_view message);
     /// To backups and standbys.
-    bool backup_response(client::Publication& to, const wire::cluster::BackupResponse& response);
+    bool backup_response(client::Publication& to, const wire::cluster::BackupResponse& response,
+                         ConstBytes stamp);
     bool heartbeat_response(client::Publication& to,
                             const wire::cluster::HeartbeatResponse& response);
     bool status_response(client::Publication& to, const MemberStatusResponse& response);
@@ -40,7 +41,7 @@ class EgressPublisher {
 
   private:
     template <typename Message>
-    bool send(client::Publication& to, const Message& message);
+    bool send(client::Publication& to, const Message& message, ConstBytes trailer = {});
 
     std::vector<std::byte> scratch_;
 };

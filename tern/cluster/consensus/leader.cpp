@@ -50,7 +50,7 @@ int Leader::append() {
         });
     }
     ingress_.poll_connect();
-    return work + ingress_.poll();
+    return transfer_.holds_commands() ? work : work + ingress_.poll();
 }
 
 /// A message that the log cannot take is skipped, because it would block all that follow it.

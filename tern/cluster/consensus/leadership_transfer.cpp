@@ -10,6 +10,7 @@ void LeadershipTransfer::poll() {
     if (step_ == Step::idle) {
         const auto id = core_.counters.at(ModuleCounter::successor).get();
         if (id != -1) begin(id);
+        if (step_ == Step::idle) yield_if_diverged();
         if (step_ == Step::idle) return;
     }
     const auto* target = find_member(core_.members, target_id_);
@@ -43,7 +44,31 @@ void LeadershipTransfer::begin(std::int64_t id) {
     if (core_.ctx.appointed_leader_id != -1) {
         return give_up("aeron.cluster.appointed.leader.id is set");
     }
+    if (core_.standing.is_diverged(target_id_)) return give_up("its state has diverged");
     enter(Step::await_target);
+}
+
+bool LeadershipTransfer::must_yield() const {
+    return core_.standing.state().is_diverged && core_.ctx.appointed_leader_id == -1;
+}
+
+bool LeadershipTransfer::holds_commands() const {
+    return must_yield() &&
+           (!diverged_ns_ || core_.now_ns() - *diverged_ns_ < 2 * core_.ctx.election_timeout_ns);
+}
+
+void LeadershipTransfer::yield_if_diverged() {
+    if (!must_yield()) return diverged_ns_.reset();
+    const auto now_ns = core_.now_ns();
+    if (!diverged_ns_) diverged_ns_ = now_ns;
+    if (now_ns < next_yield_ns_ || core_.state() != ModuleState::active) return;
+    for (const auto& member : core_.voters()) {
+        if (core_.standing.is_diverged(member.id) || !core_.keeps_up(member) ||
+            !member.is_active(now_ns, 2 * core_.ctx.leader_heartbeat_interval_ns))
+            continue;
+        next_yield_ns_ = now_ns + 2 * core_.ctx.leader_heartbeat_timeout_ns;
+        return begin(member.id);
+    }
 }
 
 void LeadershipTransfer::begin_new_term() {

@@ -8,6 +8,7 @@
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "tern/cluster/consensus/module_core.hpp"
@@ -28,12 +29,16 @@ class LeadershipTransfer {
     void begin_new_term();
     /// The leader appends nothing in this time.
     [[nodiscard]] bool is_handing_over() const { return step_ == Step::hand_over; }
+    /// A diverged leader takes no commands for a while, so that a sound member can take over first.
+    [[nodiscard]] bool holds_commands() const;
     [[nodiscard]] std::int32_t announced_id() const { return is_handing_over() ? target_id_ : -1; }
 
   private:
     enum class Step : std::uint8_t { idle, await_target, hand_over };
 
     void begin(std::int64_t id);
+    [[nodiscard]] bool must_yield() const;
+    void yield_if_diverged();
     [[nodiscard]] bool is_ready(const ClusterMember& target) const;
     [[nodiscard]] bool can_close_log(const ClusterMember& target) const;
     void enter(Step step);
@@ -44,6 +49,8 @@ class LeadershipTransfer {
     Step step_ = Step::idle;
     std::int32_t target_id_ = -1;
     std::int64_t step_begin_ns_ = 0;
+    std::optional<std::int64_t> diverged_ns_;  // when this leader first had to yield
+    std::int64_t next_yield_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::cluster

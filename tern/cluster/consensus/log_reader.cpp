@@ -179,6 +179,7 @@ void LogReader::on_new_leadership_term(ConstBytes message) {
     core_.versions.on_term_read(event.app_version);
     core_.events.on_replay(event, core_.is_electing());
     core_.set_term(rules::Term(event.leadership_term_id));
+    core_.on_term_event(event);
     if (on_new_term_) on_new_term_(event);
 }
 

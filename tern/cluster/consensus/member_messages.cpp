@@ -122,7 +122,10 @@ void MemberMessages::handle(const msg::RequestVote& message, rules::Configuratio
     termination_.on_vote_request(candidate->id);
     core_.enter_election(
         fmt::format("unexpected vote request: this.leadershipTermId={} candidateTermId={}",
-                    core_.term(), message.candidate_term_id));
+                    core_.term(), message.candidate_term_id),
+        -1,
+        // In a leadership transfer, the successor's request can overtake the end of the log.
+        candidate->id == core_.elections.successor_id(core_.now_ns()));
 }
 
 void MemberMessages::handle(const msg::Vote& message) {

@@ -98,14 +98,16 @@ void MemberStartup::read_plan() {
     const auto& plan = recovery_->plan();
     log_end_ = {rules::Term(plan.last_leadership_term_id),
                 rules::Position(plan.appended_log_position)};
-    core_.standing.check_log_length(log_end_->position);
+    core_.standing.on_log_opened(log_end_->position);
     core_.log_extent.set(recovery_->extent());
     step_ = has_installed_ ? Step::verify : Step::await_admission;
 }
 
 void MemberStartup::await_admission() {
     const auto& standing = core_.standing;
-    if (!standing.is_admitted()) {
+    const bool waits_to_found =
+        core_.is_single_member() && !standing.has_data() && standing.founders() == Founders::none;
+    if (!standing.is_admitted() || waits_to_found) {
         if (core_.now_ns() >= next_explanation_ns_) explain(reason_to_wait());
         return;
     }
@@ -185,10 +187,20 @@ std::string MemberStartup::reason_to_wait() const {
     const auto holds_data = [](const PeerStatus& peer) { return peer.testimony.has_data; };
     if (!standing.has_data() && peers.count(holds_data) == 0 &&
         !standing.configuration().id.is_set()) {
+        if (const auto claimant = standing.claimant()) {
+            return fmt::format(
+                "this member has no data, and will not found a cluster, because the running "
+                "cluster {} lists its address. Start it with that cluster's member list, or give "
+                "it another address",
+                to_string(*claimant));
+        }
         return fmt::format(
-            "this member has no data, and is waiting for the others to start.{} To found a new "
-            "cluster with only a majority of its members, run `tern cluster-tool {} bootstrap`. To "
-            "join a running cluster, run `tern cluster-tool DIR add-member` on one of its members",
+            "this member has no data, and is waiting for {}.{} If it had data, check that its "
+            "volume is mounted. To join a running cluster as a new member, run `tern cluster-tool "
+            "DIR add-member` on one of its members. Only if the cluster has never run, found it "
+            "with a majority of its members by running `tern cluster-tool {} bootstrap`",
+            core_.ctx.only_joins || core_.is_single_member() ? "a cluster to join"
+                                                             : "the others to start",
             missing, core_.files.directory());
     }
     if (standing.is_cluster_mixed()) {

@@ -19,6 +19,7 @@ std::optional<rules::LogEnd> ModuleCore::committed_log() const {
 void ModuleCore::save_committed_position() {
     const auto committed = committed_log();
     if (!committed) return;
+    history.on_committed(*committed);
     standing.on_committed(committed->position, log_extent.start_time_ms(committed->position));
 }
 
@@ -119,7 +120,8 @@ void ModuleCore::on_append_position(ClusterMember& follower,
         {.position = position,
          .is_of_leaders_term = report.leadership_term_id == own_member().leadership_term_id,
          .is_from_catchup = (report.flags & append_flags::kCatchup) != 0,
-         .has_term_entry = has_term_entry});
+         .has_term_entry = has_term_entry,
+         .has_stored_term = (report.flags & append_flags::kTermStored) != 0});
     if (planted(Fault::older_terms_counted)) follower.progress.on_log_end(position, position);
 }
 

@@ -33,6 +33,8 @@ inline constexpr std::uint8_t kNative = 2;   ///< kJoined is told, or not so
 inline constexpr std::uint8_t kJoined = 4;
 /// The member is taking a snapshot or replaying its own log, so its position may not advance.
 inline constexpr std::uint8_t kBusy = 8;
+/// recording.log has the term, although the member has not joined its log yet (CON-6.20).
+inline constexpr std::uint8_t kTermStored = 16;
 }  // namespace append_flags
 
 /// Why a new leader is needed.

@@ -80,6 +80,9 @@ ChangeAnswer OperatorRequests::transfer(std::int32_t member_id) {
         return {ChangeState::refused, "aeron.cluster.appointed.leader.id is set"};
     if (core_.state() == ModuleState::suspended)
         return {ChangeState::refused, std::string(kSuspendedText)};
+    if (core_.standing.is_diverged(target->id))
+        return {ChangeState::refused,
+                fmt::format("the state of member {} has diverged", member_id)};
     if (!core_.keeps_up(*target))
         return {ChangeState::waiting, fmt::format("member {} is down or behind", member_id)};
     (void)core_.counters.at(ModuleCounter::successor).compare_and_set(-1, member_id);

@@ -154,10 +154,9 @@ void Recovery::check_log_reaches_snapshot() const {
     throw Error(
         fmt::format(
             "the log, which is recording {} in the archive, ends at position {}, before the latest "
-            "snapshot at {}. Restore the archive from a copy that has both. Alternatively, fall "
-            "back to an older snapshot by running cluster-tool invalidate-latest-snapshot once for "
-            "each snapshot beyond the end of the log; the missing entries then come from the other "
-            "members, and are lost if there are none",
+            "snapshot at {}. Restore the archive from a copy that has both. Otherwise that "
+            "snapshot is the only copy of the missing entries: back up both directories, and run "
+            "cluster-tool seed-recording-log-from-snapshot to continue from it",
             plan_.log->recording_id, plan_.log->stop_position, snapshot_position),
         kGenericError, Severity::fatal);
 }

@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
+#include "tern/archive/checksum.hpp"
 #include "tern/base/assert.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -79,6 +81,16 @@ void ReplicaState::set_members(ClusterMembers next) {
     }
     own_index_ = find_own_member(next, ctx.member_id, "");
     members = std::move(next);
+}
+
+void ReplicaState::on_term_event(const wire::cluster::NewLeadershipTermEvent& event) {
+    if (is_single_member()) return;
+    const std::array<std::int64_t, 4> fields{event.leadership_term_id, event.term_base_log_position,
+                                             event.timestamp, event.log_session_id};
+    history.on_term({.term = rules::Term(event.leadership_term_id),
+                     .base = rules::Position(event.term_base_log_position),
+                     .fingerprint = static_cast<std::int64_t>(
+                         archive::extend_digest(0, std::as_bytes(std::span(fields))))});
 }
 
 std::int64_t ReplicaState::cluster_time() const {

@@ -26,6 +26,7 @@
 #include "tern/cluster/consensus/module_errors.hpp"
 #include "tern/cluster/consensus/module_events.hpp"
 #include "tern/cluster/consensus/module_files.hpp"
+#include "tern/cluster/consensus/peers/term_history.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
 #include "tern/cluster/consensus/rules/types.hpp"
 #include "tern/cluster/consensus/service_acks.hpp"
@@ -73,6 +74,7 @@ class ReplicaState {
     ModuleEvents events;
     ClusterMembers members;  ///< The voters come first. Only set_members() changes the list.
     ModuleFiles files;
+    TermHistory history{platform.storage, files.directory()};
 
     std::shared_ptr<client::Aeron> aeron;  ///< null until connected
     ModuleCounters counters;
@@ -95,6 +97,8 @@ class ReplicaState {
     }
     /// It is alone, and holds no ballots. At level 1, even a lone member works like one of many.
     [[nodiscard]] bool is_single_member() const noexcept { return !files.has_peers(); }
+    /// The first entry of a term has been read from the log, or appended to it.
+    void on_term_event(const wire::cluster::NewLeadershipTermEvent& event);
     /// The list includes this member. What the others have reported is kept.
     void set_members(ClusterMembers next);
     [[nodiscard]] std::int64_t now_ns() const { return platform.clock.nano_time(); }

@@ -73,6 +73,10 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
                 }
             });
             break;
+        case CanonicalSnapshotsNotice::kId:
+            with.operator()<CanonicalSnapshotsNotice>(
+                [&](const auto& m) { core_.versions.declare_canonical(m.service_id); });
+            break;
         case msg::ServiceAck::kId:
             with.operator()<msg::ServiceAck>([&](const auto& m) {
                 core_.events.on_message(m);

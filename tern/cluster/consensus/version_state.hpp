@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -30,6 +31,15 @@ class VersionState {
         }
         declared_[static_cast<std::size_t>(service_id)] = versions;
         return true;
+    }
+    /// An unknown service is ignored.
+    void declare_canonical(std::int32_t service_id) {
+        if (service_id >= 0 && std::cmp_less(service_id, declared_.size()))
+            canonical_.insert(service_id);
+    }
+    /// Whether every service writes equal states as equal snapshots.
+    [[nodiscard]] bool are_snapshots_canonical() const {
+        return canonical_.size() == declared_.size();
     }
     /// Throws a fatal Error unless all services implement the version of the snapshot.
     void on_services_started(std::optional<std::int32_t> snapshot_app_version) {
@@ -106,6 +116,7 @@ class VersionState {
 
     std::int32_t app_version_;
     std::vector<ServiceVersions> declared_;
+    std::set<std::int32_t> canonical_;
     std::optional<ServiceVersions> supported_;
     std::int32_t in_force_ = kNoServiceVersion;
     std::int32_t prepared_ = kNoServiceVersion;

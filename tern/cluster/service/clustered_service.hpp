@@ -154,6 +154,9 @@ class ClusteredService {
     [[nodiscard]] virtual std::optional<ServiceVersions> implemented_versions() const {
         return std::nullopt;
     }
+    /// Return true if equal states always give byte-identical snapshots. A member whose snapshot
+    /// differs from a quorum's then restarts from theirs. It is called once, before on_start.
+    [[nodiscard]] virtual bool canonical_snapshots() const { return false; }
     /// Cluster::service_version() has been raised. This is called in log order, and may change the
     /// state. It is not called for the version with which a log begins.
     virtual void on_service_version_change(std::int32_t /*previous_version*/) {}

@@ -104,10 +104,13 @@ void ModuleLink::queue_ack(std::int64_t log_position, std::int64_t timestamp,
 
 bool ModuleLink::flush_acks() {
     while (!acks_.empty()) {
-        const std::int64_t result = versions_ ? send(*versions_) : send(acks_.front());
+        const std::int64_t result = versions_    ? send(*versions_)
+                                    : canonical_ ? send(*canonical_)
+                                                 : send(acks_.front());
         if (result == client::kNotConnected) throw Error("publication is not connected");
         if (result < 0) return false;
-        if (!std::exchange(versions_, std::nullopt)) acks_.pop_front();
+        if (!std::exchange(versions_, std::nullopt) && !std::exchange(canonical_, std::nullopt))
+            acks_.pop_front();
     }
     return true;
 }

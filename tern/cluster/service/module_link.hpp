@@ -65,6 +65,7 @@ class ModuleLink {
     void queue_versions(ServiceVersions versions) {
         versions_ = {context_.service_id, versions.oldest, versions.newest};
     }
+    void queue_canonical_snapshots() { canonical_ = {context_.service_id}; }
     void queue_ack(std::int64_t log_position, std::int64_t timestamp, std::int64_t relevant_id);
     /// True when none is waiting any more. Throws Error when the module cannot be told.
     [[nodiscard]] bool flush_acks();
@@ -94,6 +95,7 @@ class ModuleLink {
     client::FragmentAssembler<> assembler_{
         [this](ConstBytes message, const client::Header&) { on_message(message, *polled_); }};
     std::optional<VersionsNotice> versions_;
+    std::optional<CanonicalSnapshotsNotice> canonical_;
     std::deque<wire::cluster::ServiceAck> acks_;
     std::int64_t next_ack_id_ = 0;
 };

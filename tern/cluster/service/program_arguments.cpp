@@ -51,13 +51,16 @@ Properties read_program_arguments(int argc, const char* const* argv,
             properties.set_from_define(argument.substr(2));
         } else if (argument.starts_with("--")) {
             const auto sign = argument.find('=');
+            const SettingFlag& flag = find_flag(flags, argument.substr(0, sign));
             std::string_view value;
             if (sign != std::string_view::npos) {
                 value = argument.substr(sign + 1);
+            } else if (flag.is_switch) {
+                value = "true";
             } else if (i + 1 < argc && !std::string_view(argv[i + 1]).starts_with("--")) {
                 value = argv[++i];
             }
-            given.emplace_back(find_flag(flags, argument.substr(0, sign)), value);
+            given.emplace_back(flag, value);
         } else {
             const std::string path(argument);
             properties.set_from_text(platform::read_property_text(path, platform.storage), path);

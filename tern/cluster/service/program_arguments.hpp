@@ -13,6 +13,7 @@ namespace tern::cluster {
 struct SettingFlag {
     std::string_view flag;
     std::string_view setting;
+    bool is_switch = false;  ///< `--name` alone sets it to true.
 };
 
 /// Sets the flag's property. Throws ConfigurationError if the value is empty, which usually means

@@ -118,7 +118,11 @@ int ServiceContainer::Impl::do_work() {
     const std::int64_t started_ns = platform_.clock.nano_time();
     int work = 0;
     try {
-        work = do_state();
+        try {
+            work = do_state();
+        } catch (const std::bad_alloc& error) {  // The container may have skipped a log entry.
+            throw resource_termination(error);
+        }
     } catch (const AgentTermination& termination) {
         if (!termination.expected()) report(termination);
         try_step([&] {
@@ -298,6 +302,7 @@ bool ServiceContainer::Impl::declare_versions() {
         return false;
     }
     if (declared) module_->queue_versions(versions_);
+    if (context_.service->canonical_snapshots()) module_->queue_canonical_snapshots();
     return true;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
-// A service that declares its versions sends this to its consensus module, before it acknowledges
-// its start (CON-27).
+// What a service declares to its consensus module before it acknowledges its start: its versions
+// (CON-27), and that its snapshots are canonical (CON-21.2).
 
 #include <cstdint>
 
@@ -20,6 +20,14 @@ struct VersionsNotice {
         visit("oldest", m.oldest);
         visit("newest", m.newest);
     }
+};
+
+struct CanonicalSnapshotsNotice {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30008};
+
+    std::int32_t service_id = -1;
+
+    static constexpr void fields(auto& m, auto& visit) { visit("serviceId", m.service_id); }
 };
 
 }  // namespace tern::cluster

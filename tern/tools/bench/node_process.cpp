@@ -77,6 +77,7 @@ std::vector<std::string> NodeProcess::command(NodeKind kind, const UpstreamFiles
             "-Daeron.archive.replication.channel=aeron:udp?endpoint=localhost:0",
             "-Daeron.cluster.dir=" + directory + "/cluster",
             "-Daeron.cluster.members=" + members_,
+            "-Dtern.cluster.founding.delay=0",  // Only the very first start of a cluster has it.
             "-Daeron.cluster.ingress.channel=aeron:udp?term-length=64k",
             "-Daeron.cluster.replication.channel=aeron:udp?endpoint=localhost:0"};
 }

@@ -91,6 +91,7 @@ def _make_table(machine: StateMachine) -> CData:
     if versions.step != 1 or not 0 <= versions.start < versions.stop <= _MAX_VERSION + 1:
         raise ValueError(f"versions must be consecutive, from 0 to {_MAX_VERSION}, not {versions}")
     table.oldest_version, table.newest_version = versions[0], versions[-1]
+    table.canonical_snapshots = bool(machine.canonical_snapshots)
 
     limits = machine.exactly_once
     table.exactly_once = bool(limits)

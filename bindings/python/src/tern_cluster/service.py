@@ -134,6 +134,12 @@ class StateMachine(abc.ABC):
     It must be the same on every member. PlainClient works either way.
     """
 
+    canonical_snapshots: ClassVar[bool] = False
+    """Whether equal states always give byte-identical snapshots.
+
+    A member whose snapshot differs from a quorum's then restarts from theirs.
+    """
+
     versions: ClassVar[range] = range(1)
     """The versions of its behaviour that the service implements, within 0 to 255."""
 

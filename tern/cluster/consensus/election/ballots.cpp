@@ -68,6 +68,7 @@ bool Election::may_nominate() const {
         return false;
     const auto successor_id = core_.elections.successor_id(now_ns);
     if (successor_id != -1 && successor_id != ctx.member_id) return false;
+    if (successor_id == -1 && defers_to_sound_member()) return false;
     const auto& own = core_.own_member();
     if (successor_id != -1 && is_quorum_candidate(core_.voters(), own)) return true;
     if (is_unanimous_candidate(core_.voters(), own, closed_leader_id_)) return true;
@@ -82,6 +83,22 @@ bool Election::may_nominate() const {
            (is_quorum_candidate(core_.voters(), own) || planted(Fault::vote_for_shorter_log));
 }
 
+/// A diverged member waits while another can win. If only it has the whole log, it leads until
+/// another has caught up (CON-21.2).
+bool Election::defers_to_sound_member() const {
+    if (!core_.standing.state().is_diverged || core_.ctx.appointed_leader_id != -1 ||
+        core_.now_ns() >= state_entry_ns_ + core_.ctx.startup_canvass_timeout_ns +
+                              core_.ctx.leader_heartbeat_timeout_ns) {
+        return false;
+    }
+    return std::ranges::any_of(core_.voters(), [&](const ClusterMember& other) {
+        return !core_.standing.is_diverged(other.id) && !other.abstains &&
+               other.log_position != kNullPosition &&
+               other.is_active(core_.now_ns(), core_.ctx.leader_heartbeat_timeout_ns) &&
+               will_vote_for(core_.own_member(), other);
+    });
+}
+
 /// No other member that was heard has a longer log, or the same and a lower id.
 bool Election::is_first_choice() const {
     const auto& own = core_.own_member();
@@ -91,7 +108,8 @@ bool Election::is_first_choice() const {
             return false;
         const int compared = compare_log(other.leadership_term_id, other.log_position,
                                          own.leadership_term_id, own.log_position);
-        return compared > 0 || (compared == 0 && other.id < own.id);
+        return compared > 0 ||
+               (compared == 0 && other.id < own.id && !core_.standing.is_diverged(other.id));
     });
 }
 

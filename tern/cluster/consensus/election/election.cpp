@@ -235,6 +235,17 @@ void Election::record_term(const rules::TermSpan& span, std::int64_t timestamp) 
         timestamp);
 }
 
+/// From here on this member's log outranks those that end in earlier terms.
+void Election::store_term(rules::Position base) {
+    TERN_ASSERT(leading_.has_value() != following_.has_value(),
+                "only an elected leader's term is stored");
+    TERN_ASSERT(core_.log_recording_id() != -1, "a stored term belongs to a recording");
+    if (stored_term_ == term()) return;
+    record_term({term(), base, std::nullopt}, core_.cluster_time());
+    core_.standing.on_term_stored();
+    stored_term_ = log_.term = term();
+}
+
 void Election::update_own_position(rules::Term term) {
     core_.own_member().update_position(term.value(), log_.position.value(), core_.now_ns());
 }
@@ -370,6 +381,9 @@ void Election::stand() {
 }
 
 void Election::complete() {
+    TERN_ASSERT(leading_.has_value() != following_.has_value(), "an election ends with one role");
+    TERN_ASSERT(leading_.has_value() == (core_.role() == Role::leader), "only the winner leads");
+    TERN_ASSERT(core_.recording && !replay_ && !truncation_, "the live log is being recorded");
     parts_.termination.cancel_unless_of(term());
     core_.elections.on_successor(-1, 0);
     core_.versions.cancel_raise();

@@ -24,7 +24,6 @@
 #include <optional>
 
 #include "tern/cluster/consensus/catchup_replays.hpp"
-#include "tern/cluster/consensus/election/ballot.hpp"
 #include "tern/cluster/consensus/follower.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/log_replay.hpp"
@@ -32,6 +31,7 @@
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/recovery_plan_query.hpp"
 #include "tern/cluster/consensus/rules/announcement.hpp"
+#include "tern/cluster/consensus/rules/ballot.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
 
@@ -100,6 +100,7 @@ class Election {
     int publish_canvass();
     [[nodiscard]] wire::cluster::CanvassPosition canvass_position() const;
     [[nodiscard]] bool may_nominate() const;
+    [[nodiscard]] bool defers_to_sound_member() const;
     [[nodiscard]] bool is_first_choice() const;
     void begin_nomination(std::int64_t delay_ns);
     int nominate();
@@ -127,14 +128,18 @@ class Election {
     void answer(const ClusterMember& member, rules::Term log_term);
     [[nodiscard]] wire::cluster::NewLeadershipTerm announcement(rules::Term log_term) const;
     [[nodiscard]] rules::Position counted_quorum() const;
+    [[nodiscard]] bool must_store_term_first() const;
+    [[nodiscard]] bool is_term_on_quorum() const;
+    [[nodiscard]] rules::Position commit_position_to_announce() const;
     [[nodiscard]] bool is_replication_stalled();
     bool restart_if_outvoted();
-    void write_row();
+    void store_term(rules::Position base);
     void complete_as_leader();
 
     // Follower.
     void begin_following(ClusterMember& leader, const wire::cluster::NewLeadershipTerm& message);
     [[nodiscard]] bool is_leader_silent() const;
+    [[nodiscard]] bool does_leader_replay_first() const;
     /// How far this member has to get, as far as it knows.
     [[nodiscard]] rules::Position leader_position() const;
     void check_log_can_continue();
@@ -202,6 +207,7 @@ class Election {
     rules::LogEnd log_;
     rules::Term initial_term_;  // the term of the log's end when the election began
     rules::Position initial_term_base_;
+    rules::Term stored_term_{-1};  // the last term that store_term() has made durable
 
     std::int64_t request_id_ = -1;
     std::optional<RecoveryPlanQuery> query_;

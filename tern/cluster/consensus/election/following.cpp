@@ -50,6 +50,10 @@ void Election::on_new_leadership_term(ClusterMember& leader,
 
 void Election::on_commit_position(const msg::CommitPosition& message) {
     if (following_ && message.leader_member_id == following_->leader.id) {
+        // In a later term, the same leader may have replaced entries that this member still has.
+        // An Aeron leader names its previous term until it has replayed its log.
+        const rules::Term sent_in(message.leadership_term_id);
+        if (sent_in > term() || (sent_in < term() && !does_leader_replay_first())) return;
         following_->heard_ns = core_.now_ns();
         core_.terms.on_commit_position(rules::Position(message.log_position));
     } else if (rules::Term(message.leadership_term_id) > term() &&
@@ -64,6 +68,12 @@ void Election::on_commit_position(const msg::CommitPosition& message) {
 bool Election::is_leader_silent() const {
     return core_.now_ns() - following_->heard_ns >= core_.ctx.leader_heartbeat_timeout_ns &&
            !planted(Fault::dead_leader_awaited);
+}
+
+bool Election::does_leader_replay_first() const {
+    const auto* leader = core_.standing.peers().find(following_->leader.id);
+    return (leader != nullptr && leader->replays_first()) ||
+           planted(Fault::replay_before_term_stored);
 }
 
 rules::Position Election::leader_position() const {
@@ -108,6 +118,7 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
                                                         : std::nullopt,
                            .step = rules::next_step(announced, log_)};
     core_.set_leader(leader.id);
+    reported_ns_ = INT64_MIN;
     switch (following_->step.kind) {
         case rules::FollowStep::Kind::replay:
             return set_state(ElectionState::follower_replay);
@@ -158,8 +169,9 @@ void Election::check_truncation(rules::Position position) const {
     if (!snapshots.empty() && position.value() < snapshots.front().log_position) {
         throw fatal_error(fmt::format(
             "the leader's log has other entries from position {} on, but this member has a "
-            "snapshot at {}: the other members have lost committed entries. Restore their "
-            "directories, or discard the snapshot with cluster-tool invalidate-latest-snapshot",
+            "snapshot at {}: the other members have lost committed entries. This member may hold "
+            "the only copy. Restore their directories, or continue from this member with "
+            "cluster-tool recover --accept-loss",
             position, snapshots.front().log_position));
     }
     core_.save_committed_position();
@@ -181,6 +193,8 @@ void Election::check_truncation(rules::Position position) const {
 }
 
 void Election::begin_truncation(rules::Position position) {
+    TERN_ASSERT(!leading_ && !core_.recording, "only a follower's stopped recording is truncated");
+    TERN_ASSERT(position < log_.position, "a truncation shortens the log");
     check_truncation(position);
     core_.errors.event(fmt::format(
         "Truncating Cluster Log - memberId={} this.logLeadershipTermId={} this.appendPosition={} "
@@ -237,7 +251,8 @@ int Election::follower_log_replication() {
         reported_ns_ = INT64_MIN;
     }
     const int reported = report_append_position();
-    if (has_ended && core_.terms.notified_commit_position() >= log_.position) {
+    if (has_ended &&
+        (!does_leader_replay_first() || core_.terms.notified_commit_position() >= log_.position)) {
         end_replication();
         return 1;
     }
@@ -274,7 +289,8 @@ void Election::end_replication() {
 /// When it has grown, and now and then.
 int Election::report_append_position() {
     const bool is_busy = replay_ != nullptr || core_.state() == ModuleState::snapshot;
-    const std::uint8_t flags = is_busy ? append_flags::kBusy : 0;
+    const auto flags = (is_busy ? append_flags::kBusy : 0) |
+                       (stored_term_ == term() ? append_flags::kTermStored : 0);
     const auto now_ns = core_.now_ns();
     if (reported_ns_ != INT64_MIN &&
         now_ns - reported_ns_ < core_.ctx.leader_heartbeat_interval_ns) {
@@ -292,6 +308,11 @@ int Election::report_append_position() {
 
 int Election::follower_replay() {
     if (replay_ == nullptr) {
+        if (log_.position > rules::Position(0) && core_.log_recording_id() != -1 &&
+            !does_leader_replay_first()) {
+            store_term(log_.position);  // Unless the log already has the term, it ends at its base.
+            report_append_position();
+        }
         if (planted(Fault::follower_skips_replay)) applied_ = log_.position;
         if (applied_ >= log_.position) {
             set_state(!following_->catchup_join_position ? ElectionState::follower_log_init
@@ -390,7 +411,7 @@ bool Election::join_follower_log() {
         }
         is_joining_ = true;
         core_.set_log_recording_id(core_.recording->recording_id());
-        if (!planted(Fault::catchup_without_row)) write_row();
+        if (!planted(Fault::catchup_without_row)) store_term(applied_);
         begin_join(log.channel(), log.session_id(), following_->is_startup);
     }
     if (!core_.join.poll()) return false;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -14,6 +15,8 @@ namespace tern::cluster {
 namespace msg = wire::cluster;
 
 void Election::begin_leading() {
+    TERN_ASSERT(ballot_ || core_.is_single_member(), "a leader with peers has held a ballot");
+    TERN_ASSERT(!following_ && !truncation_, "a new leader's log is not being changed");
     claim_configuration();
     core_.terms.lead();
     core_.set_leader(core_.ctx.member_id);
@@ -82,12 +85,36 @@ rules::Position Election::counted_quorum() const {
     return std::min(log_.position, core_.quorum_position(core_.now_ns()));
 }
 
+/// Copies on a quorum do not commit the entries of an earlier term (CON-6.20). A voter that does
+/// not know this rule would wait forever for their commit, so a mixed cluster keeps Aeron's rule.
+bool Election::must_store_term_first() const {
+    return state_ == ElectionState::leader_log_replication && applied_ < log_.position &&
+           !core_.is_single_member() && !planted(Fault::replay_before_term_stored) &&
+           std::ranges::none_of(core_.standing.peers().all(), [](const Peer& peer) {
+               return !peer.is_learner && peer.replays_first();
+           });
+}
+
+/// The leader counts itself, because it stores the term next.
+bool Election::is_term_on_quorum() const {
+    const auto count = std::ranges::count_if(core_.voters(), [&](const ClusterMember& member) {
+        return member.id == core_.ctx.member_id || member.progress.protects(log_.position);
+    });
+    return std::cmp_greater_equal(count, rules::quorum_of(core_.voters().size()));
+}
+
+/// Announcing nothing at first saves the followers from replaying in two parts.
+rules::Position Election::commit_position_to_announce() const {
+    return must_store_term_first() && !planted(Fault::tail_told_as_committed) ? rules::Position(0)
+                                                                              : counted_quorum();
+}
+
 /// To a member whose log ends in `log_term`: what comes after that in the log of this leader.
 msg::NewLeadershipTerm Election::announcement(rules::Term log_term) const {
     auto message = make_announcement(core_, log_term,
                                      {.term_base = log_.position,
                                       .log_position = log_.position,
-                                      .commit_position = counted_quorum()});
+                                      .commit_position = commit_position_to_announce()});
     if (planted(Fault::leaders_term_cut) && log_term == term()) {
         message.next_leadership_term_id = log_term.value();
         message.next_term_base_log_position = log_.position.value();
@@ -109,7 +136,7 @@ int Election::announce() {
     core_.leader_log->poll_destinations(core_.now_ns(), core_.errors);
     const bool is_time = is_due(core_.ctx.leader_heartbeat_interval_ns);
     if (is_time) core_.broadcast(announcement(log_.term));
-    const auto quorum = std::max(counted_quorum(),
+    const auto quorum = std::max(commit_position_to_announce(),
                                  leading_->announced_commit_position.value_or(rules::Position(0)));
     if (!is_time && quorum == leading_->announced_commit_position) return 0;
     leading_->announced_commit_position = quorum;
@@ -148,7 +175,10 @@ int Election::leader_log_replication() {
             "of its network path and its archive");
         return 1;
     }
-    if (counted_quorum() < log_.position) return restart_if_outvoted() ? 1 : announced;
+    if (counted_quorum() < log_.position || (must_store_term_first() && !is_term_on_quorum())) {
+        return restart_if_outvoted() ? 1 : announced;
+    }
+    if (must_store_term_first()) store_term(log_.position);
     core_.log_publisher.connect(*core_.leader_log->publication());
     set_state(ElectionState::leader_replay);
     return 1;
@@ -197,20 +227,14 @@ int Election::leader_init() {
                    log.publication()->session_id(), false);
     }
     if (!core_.join.poll()) return announced;
-    if (planted(Fault::row_before_anybody_joined)) write_row();
+    if (planted(Fault::row_before_anybody_joined)) store_term(applied_);
     auto& own = core_.own_member().progress;
     own.on_report({.position = own.match(), .is_of_leaders_term = true, .has_term_entry = true});
     set_state(ElectionState::leader_ready);
     return 1;
 }
 
-/// From here on this member's log outranks those that end in earlier terms.
-void Election::write_row() {
-    record_term({term(), applied_, std::nullopt}, core_.cluster_time());
-    log_.term = term();
-}
-
-/// The term's row is written when a quorum has joined, right before the term's first entry.
+/// A leader that had nothing to replay stores its term when a quorum has joined.
 int Election::leader_ready() {
     const int work = core_.update_leader_position() + announce();
     if (!has_joined_quorum(core_.voters(), applied_.value(), core_.now_ns(),
@@ -218,21 +242,23 @@ int Election::leader_ready() {
         !planted(Fault::first_entry_unproved)) {
         return restart_if_outvoted() ? 1 : work;
     }
-    if (log_.term < term()) write_row();
+    if (log_.term < term()) store_term(applied_);
+    TERN_ASSERT(applied_ >= log_.position, "the services have the whole log before it grows");
     // After a long election, the members' answers about their versions are out of date.
     if (core_.elections.successor_id(core_.now_ns()) != core_.ctx.member_id) {
         core_.versions.cancel_raise();
     }
     const auto app_version = core_.versions.next_app_version();
-    const auto appended = core_.log_publisher.append_new_leadership_term(
-        {.leadership_term_id = term().value(),
-         .timestamp = core_.cluster_time(),
-         .term_base_log_position = applied_.value(),
-         .leader_member_id = core_.ctx.member_id,
-         .log_session_id = core_.leader_log->publication()->session_id(),
-         .time_unit = to_wire(core_.ctx.time_unit),
-         .app_version = app_version});
-    if (!appended) return work;
+    const msg::NewLeadershipTermEvent event{
+        .leadership_term_id = term().value(),
+        .timestamp = core_.cluster_time(),
+        .term_base_log_position = applied_.value(),
+        .leader_member_id = core_.ctx.member_id,
+        .log_session_id = core_.leader_log->publication()->session_id(),
+        .time_unit = to_wire(core_.ctx.time_unit),
+        .app_version = app_version};
+    if (!core_.log_publisher.append_new_leadership_term(event)) return work;
+    core_.on_term_event(event);
     core_.versions.on_term_appended(app_version, core_.published_position());
     complete_as_leader();
     return work + 1;

@@ -1,6 +1,8 @@
 #include "tern/cluster/consensus/install/snapshot_fetch.hpp"
 
 #include <fmt/format.h>
+#include <ranges>
+#include <utility>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/install/snapshot_sources.hpp"
@@ -8,12 +10,16 @@
 namespace tern::cluster {
 
 void SnapshotFetch::poll() {
-    if (core_.delegated_position() == kNullPosition) return;
-    const auto own_position = core_.latest_snapshot_position();
-    if (copy_ && copy_->log_position() <= own_position) copy_.reset();
+    if (std::exchange(is_repair_, needs_repair()) != needs_repair()) copy_.reset();
+    if (core_.delegated_position() == kNullPosition && !is_repair_) return;
+    // A repair replaces the snapshot at this member's own position too, and any that follows it.
+    const auto own_position = core_.latest_snapshot_position() - (is_repair_ ? 1 : 0);
+    if (copy_ && !is_repair_ && copy_->log_position() <= own_position) copy_.reset();
     try {
         if (!copy_) choose_source(own_position);
-        if (copy_ && copy_->poll()) list_copy();
+        if (!copy_ || !copy_->poll()) return;
+        if (is_repair_) restart_from_copy();
+        list_copy();
     } catch (const Error& failure) {
         copy_.reset();
         if (failure.severity() == Severity::fatal) throw;
@@ -27,19 +33,52 @@ void SnapshotFetch::poll() {
 /// A listed snapshot must lie in a part of this member's log that no leader can truncate.
 void SnapshotFetch::choose_source(std::int64_t own_position) {
     const auto committed = core_.committed_log();
-    if (core_.delegated_position() <= own_position || !committed || core_.now_ns() < retry_ns_ ||
-        planted(Fault::delegated_snapshot_not_copied)) {
+    if ((core_.delegated_position() <= own_position && !is_repair_) || !committed ||
+        core_.now_ns() < retry_ns_ || planted(Fault::delegated_snapshot_not_copied)) {
         return;
     }
     const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
     const auto is_useful = [&](const PeerStatus& source) {
         const auto position = snapshot_end(source).position;
         return source.asked_ns >= fresh_ns && !source.has(status_flags::kDamaged) &&
-               position.value() > own_position && position <= committed->position;
+               position.value() > own_position && position <= committed->position &&
+               (!is_repair_ || is_agreed(source));
     };
     const auto sources =
         snapshot_sources(core_.standing.peers(), core_.standing.state().identity, is_useful);
     if (!sources.empty()) copy_.emplace(core_, sources[failures_ % sources.size()]);
+}
+
+/// A leader hands over first.
+bool SnapshotFetch::needs_repair() const {
+    return core_.standing.state().is_diverged && core_.versions.are_snapshots_canonical() &&
+           core_.role() == Role::follower;
+}
+
+bool SnapshotFetch::is_agreed(const PeerStatus& source) const {
+    const auto& peers = core_.standing.peers();
+    const auto agrees = [&](const PeerStatus& peer) {
+        return peer.identity == source.identity && peer.digest.value == source.digest.value &&
+               peer.digest.position == snapshot_end(source).position.value();
+    };
+    return agrees(source) && peers.count(agrees) >= peers.quorum();
+}
+
+/// The log and the vote are intact, and stay. The member's own snapshots remain in the archive as
+/// evidence, and recording.log.replaced lists them.
+void SnapshotFetch::restart_from_copy() {
+    auto entries = copy_->entries();
+    for (const auto& entry : core_.files.recording_log().entries() | std::views::reverse) {
+        if (entry.is_valid_term()) entries.push_back(entry);
+    }
+    try {
+        core_.files.replace_recording_log(entries);
+        core_.standing.on_installed(copy_->log_position());
+    } catch (const platform::StorageError& failure) {  // The file may be the old or the new one.
+        throw fatal_error(failure.what());
+    }
+    throw RestartNeeded(
+        "its state has diverged, and it has copied the snapshot on which a quorum agrees");
 }
 
 /// The module's entry comes last, because it completes the set.

@@ -22,14 +22,20 @@ class SnapshotFetch {
         if (copy_) copy_->on_signal(signal);
     }
     [[nodiscard]] bool is_copying() const { return copy_.has_value(); }
+    /// The log after the snapshot that is being copied must not be purged in this time.
+    [[nodiscard]] bool is_repairing() const { return is_repair_ && is_copying(); }
     void cancel() { copy_.reset(); }
 
   private:
     void choose_source(std::int64_t own_position);
     void list_copy();
+    [[nodiscard]] bool needs_repair() const;
+    [[nodiscard]] bool is_agreed(const PeerStatus& source) const;
+    [[noreturn]] void restart_from_copy();
 
     ModuleCore& core_;
     std::optional<SnapshotCopy> copy_;
+    bool is_repair_ = false;  // The copy is to replace this member's diverged state (CON-21.2).
     std::size_t failures_ = 0;
     std::int64_t retry_ns_ = INT64_MIN;
 };

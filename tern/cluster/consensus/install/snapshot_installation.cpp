@@ -22,7 +22,7 @@ void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entrie
     core.standing.forget_log();
     core.files.replace_recording_log(entries);
     core.set_log_recording_id(-1);
-    core.standing.set_pending(PendingInstall::none);
+    core.standing.on_installed(entries.empty() ? 0 : entries.front().log_position);
 }
 
 SnapshotInstallation::SnapshotInstallation(ModuleCore& core, const Peer& source)

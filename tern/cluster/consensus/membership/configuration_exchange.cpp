@@ -22,7 +22,7 @@ bool ConfigurationExchange::on_message(ConstBytes message) {
     if (!identity) return true;
     if (const auto offered = wire::decode<ConfigurationMessage>(message)) {
         on_configuration(*offered, read_configuration_id(message), *identity);
-    } else if (identity != core_.standing.state().identity) {
+    } else if (identity != core_.standing.state().identity || core_.is_single_member()) {
         return true;
     } else if (const auto request = wire::decode<ChangeRequest>(message)) {
         answer(*request);
@@ -35,11 +35,16 @@ bool ConfigurationExchange::on_message(ConstBytes message) {
 void ConfigurationExchange::on_configuration(const ConfigurationMessage& message,
                                              rules::ConfigurationId id, ClusterIdentity identity) {
     const auto own_id = core_.standing.configuration().id;
-    if (id == own_id || !identity.is_set() || core_.is_single_member()) return;
+    if (id == own_id) return;
+    if (!identity.is_set()) return on_introduction(message);
     const Configuration offered{id, message.next_member_id, message.voter_count,
                                 std::string(message.member_list)};
     if (!offered.problem().empty())
         return core_.errors.event("ignoring an invalid configuration from another member");
+    if (core_.is_single_member()) return leave_single_cluster(offered, identity);
+    if (const auto* peer = core_.standing.peers().find(message.member_id);
+        peer != nullptr && peer->is_forked)
+        return;
     if (!is_own_cluster(offered, identity)) return;
     auto members = offered.members();
     if (id < own_id) {
@@ -66,6 +71,48 @@ void ConfigurationExchange::on_configuration(const ConfigurationMessage& message
                (core_.state() != ModuleState::init && !offered.contains(core_.leader_id()))) {
         core_.enter_election("a later term has issued another configuration");
     }
+}
+
+/// A member that began alone, and has lost its disk, still has only itself in its list.
+void ConfigurationExchange::leave_single_cluster(const Configuration& offered,
+                                                 ClusterIdentity identity) {
+    if (!lists_member(offered.members(), core_.own_member())) return;
+    core_.standing.store(offered, identity);
+    throw RestartNeeded("a running cluster lists it as a member, so it will join that cluster");
+}
+
+/// The cluster no longer knows the address of a member that it has removed. An empty member
+/// therefore sends its own list to the members that do not reply.
+int ConfigurationExchange::introduce() {
+    if (core_.standing.is_admitted() || core_.standing.state().identity.is_set() ||
+        core_.now_ns() < next_send_ns_)
+        return 0;
+    next_send_ns_ = core_.now_ns() + core_.ctx.election_status_interval_ns;
+    const auto list = encode_cluster_members(core_.members);
+    if (list.size() > kMaxMemberListLength) return 0;
+    for (const auto& peer : core_.standing.peers().all()) {
+        if (peer.status) continue;
+        core_.send(*find_member(core_.members, peer.id),
+                   ConfigurationMessage{.member_id = core_.ctx.member_id, .member_list = list});
+    }
+    return 1;
+}
+
+void ConfigurationExchange::on_introduction(const ConfigurationMessage& message) {
+    const auto& own = core_.standing.configuration();
+    if (!own.id.is_set() || message.member_id >= own.next_member_id ||
+        own.contains(message.member_id))
+        return;
+    ClusterMembers members;
+    try {
+        members = parse_cluster_members(message.member_list);
+    } catch (const Error&) {
+        return core_.errors.event("ignoring an invalid member list from a removed member");
+    }
+    const auto* sender = find_member(members, message.member_id);
+    if (sender == nullptr || !lists_member(members, core_.own_member())) return;
+    core_.links->reach_former_member(*sender, core_.now_ns());
+    send_configuration(*sender);
 }
 
 /// A member that does not know its cluster trusts one that has a member from its own list.
@@ -104,7 +151,7 @@ void ConfigurationExchange::answer(const ChangeRequest& request) {
 
 int ConfigurationExchange::poll() {
     const auto id = core_.standing.configuration().id;
-    if (!id.is_set()) return 0;
+    if (!id.is_set()) return introduce();
     const auto now_ns = core_.now_ns();
     if (std::exchange(sent_id_, id) == id && now_ns < next_send_ns_) return 0;
     next_send_ns_ = now_ns + core_.ctx.election_status_interval_ns;

@@ -32,6 +32,9 @@ class ConfigurationExchange {
                           ClusterIdentity identity);
     [[nodiscard]] bool is_own_cluster(const Configuration& offered, ClusterIdentity identity);
     void answer(const ChangeRequest& request);
+    void on_introduction(const ConfigurationMessage& message);
+    void leave_single_cluster(const Configuration& offered, ClusterIdentity identity);
+    int introduce();
     void send_configuration(const ClusterMember& to);
 
     ModuleCore& core_;

@@ -23,6 +23,15 @@ bool is_in_use(ClusterIdentity identity, const PeerTable& peers) {
     }) > 0;
 }
 
+/// A founder vouches for the processes that it has heard. Each peer must have been empty after all
+/// of them started, or one of them may have committed entries with it and then lost its disk.
+bool are_replies_concurrent(const PeerTable& peers) {
+    return peers.are_all([&](const PeerStatus& one) {
+        return peers.are_all(
+            [&](const PeerStatus& other) { return one.asked_ns >= other.known_since_ns; });
+    });
+}
+
 /// Empty members that have chosen different identities agree on the lowest.
 ClusterIdentity lowest_identity(const OwnView& own, const PeerTable& peers) {
     auto lowest = own.state.identity;
@@ -72,8 +81,9 @@ std::optional<Enrolment> enrol_as_founder(const OwnView& own, const PeerTable& p
             peers.first([](const auto& status) { return status.has(status_flags::kFounder); })) {
         return Enrolment{admission, founder->identity, true};
     }
+    if (founders == Founders::none) return std::nullopt;
     const Enrolment founding{admission, lowest_identity(own, peers), true, true};
-    if (rules::is_new_cluster(own.has_data, testimonies) &&
+    if (rules::is_new_cluster(own.has_data, testimonies) && are_replies_concurrent(peers) &&
         (founding.identity.is_set() || has_lowest_id(own, peers, any_status))) {
         return founding;
     }

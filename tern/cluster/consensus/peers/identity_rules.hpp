@@ -29,6 +29,7 @@ struct Enrolment {
 
 /// Who must be present to found a cluster.
 enum class Founders : std::uint8_t {
+    none,  ///< This member may only join a cluster that another has founded.
     all,
     majority,   ///< The startup canvass timeout has passed.
     requested,  ///< An operator has asked this member to go ahead with a majority.

@@ -3,33 +3,23 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <bit>
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/peers/stored_state.hpp"
 
 namespace tern::cluster {
 namespace {
 
 using rules::Standing;
 
-constexpr const char* kBootIdPath = "/proc/sys/kernel/random/boot_id";
 /// A candidate counts no vote after one and a half election timeouts (CON-6.8).
 constexpr std::int64_t kElectionTimeoutsToWait = 2;
 /// A peer that has replied within this many heartbeat intervals is still the same process.
 constexpr std::int64_t kFreshReplyIntervals = 3;
 /// A start time that differs in so few bits is taken for a damaged one.
 constexpr int kMaxFlippedTimeBits = 2;
-
-/// Where the kernel does not say, a power failure cannot be told from a crash of the process.
-std::string read_boot_id(platform::Platform platform) {
-    if (!platform.storage.exists(kBootIdPath)) return "unknown";
-    std::array<char, MemberState::kMaxBootIdLength> text{};
-    const auto length = platform.storage.open(kBootIdPath, platform::Access::read_only)
-                            ->read_at(0, std::as_writable_bytes(std::span(text)));
-    return {text.data(), length};
-}
 
 std::vector<std::int32_t> other_member_ids(const ReplicaState& replica) {
     std::vector<std::int32_t> ids;
@@ -53,36 +43,40 @@ void MemberStanding::change(auto&& edit) {
 
 MemberStanding::MemberStanding(ReplicaState& replica)
     : replica_(replica), peers_(other_member_ids(replica)), start_ns_(replica.now_ns()) {
+    replica_.platform.storage.remove(
+        platform::join_path(replica_.files.directory(), kBootstrapFileName));
     if (replica_.is_single_member()) return;
-    auto& storage = replica_.platform.storage;
-    storage.remove(platform::join_path(replica_.files.directory(), kBootstrapFileName));
-    file_.emplace(storage, replica_.files.directory());
-    if (is_state_lost()) {
-        replica_.errors.event(
-            fmt::format(
-                "{} is damaged or missing, so this member cannot tell whose data it holds. It will "
-                "replace its data with a copy from the other members",
-                file_->path()),
-            Severity::error);
-    }
-    state_ = state_at_start();
+    open_file();
     if (configuration().id.is_set()) use_configuration();
     file_->save(state_);
+    // The state now reflects any terms that were lost, or that an operator has given up.
+    if (terms_in(replica_.files.recording_log()).count < file_->terms().count) {
+        file_->save(StoredTerms{});
+        file_->sync();
+    }
     if (configuration().id.is_set()) replica_.files.node_state().set_raised(true);
 }
 
-/// At level 1, the file is the only record of who the members are.
-bool MemberStanding::is_state_lost() const {
-    return file_->is_damaged() || (replica_.files.node_state().is_raised() &&
-                                   !(file_->state() && file_->state()->configuration.id.is_set()));
+void MemberStanding::open_file() {
+    file_.emplace(replica_.platform.storage, replica_.files.directory());
+    auto start = assess_files(*file_, replica_.files, replica_.ctx, replica_.platform.storage);
+    state_ = std::move(start.state);
+    if (!start.damage.empty()) {
+        replica_.errors.event(
+            start.damage + ". It will replace its data with a copy from the other members",
+            Severity::error);
+    } else if (!start.doubt.empty()) {
+        replica_.notify("this member will not vote until the others have admitted it, because " +
+                        start.doubt);
+    }
 }
 
 void MemberStanding::store(const Configuration& configuration, ClusterIdentity identity) {
     if (!file_) {  // A file that is left from an earlier cluster says nothing about this one.
         auto& storage = replica_.platform.storage;
         storage.remove(platform::join_path(replica_.files.directory(), kMemberStateFileName));
-        file_.emplace(storage, replica_.files.directory());
-        state_ = state_at_start();
+        replica_.history.clear();
+        open_file();
     }
     change([&](MemberState& state) {
         state.configuration = configuration;
@@ -117,36 +111,6 @@ void MemberStanding::use_configuration() {
     replica_.set_members(std::move(members));
 }
 
-MemberState MemberStanding::state_at_start() const {
-    const auto& log = replica_.files.recording_log();
-    const auto own_id = replica_.ctx.member_id;
-    // A directory from Aeron or an earlier release has no file. Its member has forgotten nothing.
-    auto state = file_->state().value_or(MemberState{.member_id = own_id});
-    const auto demote = [&](Standing standing) {
-        state.standing = std::max(state.standing, standing);
-    };
-    if (planted(Fault::standing_forgotten)) state.standing = Standing::voter;
-    if (is_state_lost()) state.pending = PendingInstall::everything;
-    const bool is_log_gone = log.is_new() || !file_->state() || file_->committed().position > 0;
-    if (state.pending == PendingInstall::everything || (!has_data() && is_log_gone)) {
-        demote(Standing::lost);
-    }
-    if (const auto stored_id = std::exchange(state.member_id, own_id);
-        stored_id != own_id && stored_id != -1) {  // The directory is a copy of another member's.
-        demote(Standing::incomplete);
-        state.accepts_loss = false;
-    }
-    const bool are_votes_gone = file_->state() && !state.accepts_loss &&
-                                log.find_last_term() != nullptr &&
-                                replica_.files.node_state().is_new();
-    const auto boot_id = read_boot_id(replica_.platform);
-    const bool has_lost_power =
-        !state.boot_id.empty() && state.boot_id != boot_id && !planted(Fault::power_loss_unnoticed);
-    if (are_votes_gone || has_lost_power) demote(Standing::incomplete);
-    state.boot_id = replica_.ctx.file_sync_level == 0 ? boot_id : "";
-    return state;
-}
-
 bool MemberStanding::has_data() const {
     return replica_.log_recording_id() != -1 || state_.pending != PendingInstall::none ||
            !replica_.files.recording_log().entries().empty();
@@ -169,6 +133,12 @@ bool MemberStanding::is_unrecognised() const {
            peers_.count([](const auto& status) { return status.identity.is_set(); }) > 0;
 }
 
+bool MemberStanding::is_diverged(std::int32_t member_id) const {
+    if (member_id == replica_.ctx.member_id) return state_.is_diverged;
+    const auto* peer = peers_.find(member_id);
+    return peer != nullptr && peer->status && peer->status->is_diverged;
+}
+
 std::uint8_t MemberStanding::status_flags_for(std::int64_t nonce) const {
     const auto flag = [](bool is_set, std::uint8_t value) { return is_set ? value : 0; };
     const bool is_founder = std::ranges::find(founder_nonces_, nonce) != founder_nonces_.end();
@@ -185,7 +155,11 @@ std::uint8_t MemberStanding::status_flags_for(std::int64_t nonce) const {
 // --- messages
 
 bool MemberStanding::accepts(std::int32_t sender_id, std::optional<ClusterIdentity> stamp) {
-    if (stamp == state_.identity || planted(Fault::foreign_message_accepted)) return true;
+    const auto* peer = peers_.find(sender_id);
+    if (stamp == state_.identity || planted(Fault::foreign_message_accepted)) {
+        // Only a status reply shows that the two histories agree.
+        return peer == nullptr || peer->status || replica_.history.marks().empty();
+    }
     if (stamp) {
         // Without an identity of its own, a member waits until a peer's reply offers it one.
         if (!state_.identity.is_set()) return false;
@@ -193,7 +167,6 @@ bool MemberStanding::accepts(std::int32_t sender_id, std::optional<ClusterIdenti
         report_foreign(sender_id, *stamp);
         return false;
     }
-    const auto* peer = peers_.find(sender_id);
     if (peer == nullptr || replica_.files.node_state().is_raised()) return false;
     const auto now_ns = replica_.now_ns();
     const auto fresh_ns = kFreshReplyIntervals * replica_.ctx.leader_heartbeat_interval_ns;
@@ -211,9 +184,33 @@ void MemberStanding::on_query(std::int32_t sender_id, ClusterIdentity stamp) {
 }
 
 void MemberStanding::on_status(std::int32_t sender_id, PeerStatus status) {
+    // An earlier query did not show this member's history.
+    if (!replica_.history.marks().empty() && status.asked_ns <= log_opened_ns_) return;
+    const auto& before = peers_.find(sender_id)->status;
+    status.known_since_ns =
+        before && before->nonce == status.nonce ? before->known_since_ns : replica_.now_ns();
     status.testimony.is_after_wait =
         status.asked_ns >= start_ns_ + kElectionTimeoutsToWait * replica_.ctx.election_timeout_ns;
     peers_.on_status(sender_id, std::move(status));
+}
+
+void MemberStanding::on_forked(std::int32_t sender_id) {
+    if (peers_.find(sender_id)->is_forked) return;
+    peers_.on_forked(sender_id);
+    replica_.errors.event(
+        fmt::format("ignoring member {}, whose log holds other committed entries than this "
+                    "member's. Check whether either runs on a volume from a copy of the cluster",
+                    sender_id),
+        Severity::error);
+}
+
+void MemberStanding::on_claim(ClusterIdentity cluster) {
+    claimant_ = cluster;
+    claim_end_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_timeout_ns;
+}
+
+std::optional<ClusterIdentity> MemberStanding::claimant() const {
+    return replica_.now_ns() < claim_end_ns_ ? std::optional(claimant_) : std::nullopt;
 }
 
 void MemberStanding::report_foreign(std::int32_t sender_id, ClusterIdentity stamp) {
@@ -230,6 +227,7 @@ void MemberStanding::report_foreign(std::int32_t sender_id, ClusterIdentity stam
 
 void MemberStanding::update(rules::LogEnd log, std::optional<rules::LogEnd> committed) {
     if (!file_) return;
+    check_history();
     check_identity();
     if (!is_admitted()) seek_admission();
     if (!is_admitted()) return;
@@ -243,6 +241,20 @@ void MemberStanding::update(rules::LogEnd log, std::optional<rules::LogEnd> comm
                                 : "this member has caught up, and is a voter");
         }
     }
+}
+
+void MemberStanding::check_history() const {
+    const auto forked = std::ranges::count_if(
+        peers_.all(), [](const Peer& peer) { return peer.is_forked && !peer.is_learner; });
+    if (std::cmp_less(forked, peers_.quorum())) return;
+    throw fatal_error(fmt::format(
+        "the log of {0} holds other committed entries than the logs of a quorum of the members. "
+        "Either it comes from a copy of the cluster that ran elsewhere, or the other members have "
+        "lost committed entries. Nothing was changed. Check that the right volume is mounted. To "
+        "keep this log, stop all members, run `tern cluster-tool {0} recover --accept-loss`, and "
+        "move the others' directories away. To give it up, move this member's cluster and archive "
+        "directories away",
+        replica_.files.directory()));
 }
 
 void MemberStanding::check_identity() {
@@ -277,12 +289,16 @@ void MemberStanding::check_identity() {
               "mark-recovering` and start again"));
 }
 
-Founders MemberStanding::founders() {
+Founders MemberStanding::founders() const {
     const auto& ctx = replica_.ctx;
+    const bool is_listening = replica_.now_ns() - log_opened_ns_ < ctx.founding_delay_ns;
+    if ((is_listening || claimant()) && !planted(Fault::founder_does_not_listen))
+        return Founders::none;
     if (replica_.platform.storage.exists(
             platform::join_path(replica_.files.directory(), kBootstrapFileName))) {
         return Founders::requested;
     }
+    if (ctx.only_joins) return Founders::none;
     const bool is_late = replica_.now_ns() >= start_ns_ + ctx.startup_canvass_timeout_ns;
     return is_late && !ctx.does_founding_need_all ? Founders::majority : Founders::all;
 }
@@ -349,6 +365,24 @@ void MemberStanding::set_pending(PendingInstall pending) {
     });
 }
 
+void MemberStanding::on_installed(std::int64_t position) {
+    change([&](MemberState& state) {
+        state.pending = PendingInstall::none;
+        state.installed_position = position;
+        state.is_diverged = false;
+    });
+}
+
+void MemberStanding::set_diverged(bool is_diverged) {
+    change([&](MemberState& state) { state.is_diverged = is_diverged; });
+}
+
+void MemberStanding::on_term_stored() {
+    if (!file_) return;
+    file_->save(terms_in(replica_.files.recording_log()));
+    if (replica_.ctx.file_sync_level > 0) file_->sync();
+}
+
 void MemberStanding::set_disposable_recordings(std::vector<std::int64_t> ids) {
     ids.resize(std::min(ids.size(), MemberState::kMaxDisposableRecordings));
     change([&](MemberState& state) { state.disposable_recordings = std::move(ids); });
@@ -369,7 +403,13 @@ rules::Position MemberStanding::committed_position() const {
         committed.recording_id == replica_.log_recording_id() ? committed.position : 0);
 }
 
-void MemberStanding::check_log_length(rules::Position position) {
+void MemberStanding::on_log_opened(rules::Position position) {
+    log_opened_ns_ = replica_.now_ns();
+    if (file_) replica_.history.load(replica_.files.recording_log(), position);
+    if (!replica_.history.marks().empty()) {
+        peers_.forget_statuses();
+        ++revision_;
+    }
     const auto committed = committed_position();
     if (position >= committed) return;
     change([&](MemberState& state) {
@@ -412,12 +452,19 @@ void MemberStanding::check_is_own(const archive::RecordingDescriptor& log) const
 
 /// The position stays, because it shows that the member has had a log.
 void MemberStanding::forget_log() {
-    if (!file_ || committed_recording_id() == -1 || planted(Fault::replaced_log_remembered)) return;
+    if (!file_ || planted(Fault::replaced_log_remembered)) return;
+    replica_.history.clear();
+    if (committed_recording_id() == -1 && file_->terms().count == 0) return;
     file_->save(CommittedLog{.position = file_->committed().position});
+    file_->save(StoredTerms{});
     file_->sync();
 }
 
 void MemberStanding::close() {
+    if (state_.boot_id.empty() ||
+        !sync_member_files(replica_.files.directory(), replica_.ctx.archive_directory,
+                           replica_.platform))
+        return;
     change([](MemberState& state) { state.boot_id.clear(); });
 }
 

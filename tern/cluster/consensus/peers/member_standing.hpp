@@ -50,6 +50,12 @@ class MemberStanding {
     [[nodiscard]] bool is_cluster_mixed() const;
     /// The other members belong to a cluster that does not know this member's log.
     [[nodiscard]] bool is_unrecognised() const;
+    /// Whether a quorum has outvoted the snapshot of this member or of that other one.
+    [[nodiscard]] bool is_diverged(std::int32_t member_id) const;
+    /// Who must be present for this member to found a cluster now.
+    [[nodiscard]] Founders founders() const;
+    /// The running cluster that has recently addressed this member as one of its own, if any.
+    [[nodiscard]] std::optional<ClusterIdentity> claimant() const;
     /// What to put into the reply to the process that has this nonce.
     [[nodiscard]] std::uint8_t status_flags_for(std::int64_t nonce) const;
 
@@ -57,6 +63,8 @@ class MemberStanding {
     [[nodiscard]] bool accepts(std::int32_t sender_id, std::optional<ClusterIdentity> stamp);
     void on_query(std::int32_t sender_id, ClusterIdentity stamp);
     void on_status(std::int32_t sender_id, PeerStatus status);
+    void on_forked(std::int32_t sender_id);
+    void on_claim(ClusterIdentity cluster);
 
     /// Draws the conclusions from the replies. `committed` is the part of `log` that is final.
     /// Throws a fatal Error if this member's data is another cluster's, and RestartNeeded.
@@ -69,13 +77,20 @@ class MemberStanding {
 
     /// Durable. A member that is to replace `everything` is no longer a voter.
     void set_pending(PendingInstall pending);
+    /// Durable. The member's state now comes from another member's snapshot at this position, or
+    /// from the start of the log if it is 0.
+    void on_installed(std::int64_t position);
+    void set_diverged(bool is_diverged);  ///< Durable.
+    /// recording.log has the term of this member's leader. Durable at the log's sync level.
+    void on_term_stored();
     void set_disposable_recordings(std::vector<std::int64_t> ids);
     void add_disposable_recording(std::int64_t id);  ///< Ignores -1.
 
     /// The log is known to be committed up to this position, from this run or an earlier one.
     [[nodiscard]] rules::Position committed_position() const;
-    /// A log that ends before that position has lost entries, which makes the member recovering.
-    void check_log_length(rules::Position position);
+    /// The member hears the others, and knows where its log ends. A log that ends before that
+    /// position has lost entries, which makes the member recovering.
+    void on_log_opened(rules::Position position);
     /// `start_time_ms` is that of the log's recording, if it is known and final.
     void on_committed(rules::Position position, std::optional<std::int64_t> start_time_ms);
     /// Throws a fatal Error if this is not the log that was committed under its recording id, or
@@ -91,10 +106,9 @@ class MemberStanding {
     void close();
 
   private:
-    [[nodiscard]] bool is_state_lost() const;
-    [[nodiscard]] MemberState state_at_start() const;
+    void open_file();
     [[nodiscard]] OwnView view() const;
-    [[nodiscard]] Founders founders();
+    void check_history() const;
     void check_identity();
     void seek_admission();
     void settle_identity();
@@ -108,6 +122,9 @@ class MemberStanding {
     std::optional<rules::Admission> admission_;
     std::vector<std::int64_t> founder_nonces_;
     std::int64_t start_ns_;
+    std::int64_t log_opened_ns_ = 0;
+    ClusterIdentity claimant_;
+    std::int64_t claim_end_ns_ = INT64_MIN;
     std::int64_t next_report_ns_ = INT64_MIN;
     std::int32_t revision_ = 0;
 };

@@ -85,7 +85,9 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
         .log = {.start_position = reply.log_start_position,
                 .initial_term_id = reply.initial_term_id,
                 .term_buffer_length = reply.term_length,
-                .mtu_length = reply.mtu_length}};
+                .mtu_length = reply.mtu_length},
+        .stores_term_first = (reply.traits & status_traits::kStoresTermFirst) != 0,
+        .is_diverged = (reply.traits & status_traits::kDiverged) != 0};
     const ServiceVersions versions{reply.oldest_version, reply.newest_version};
     if (versions.is_valid()) status.versions = versions;
     for (const auto& entry : reply.snapshot) {

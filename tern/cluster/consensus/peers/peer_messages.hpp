@@ -6,6 +6,7 @@
 #include <optional>
 #include <vector>
 
+#include "tern/cluster/consensus/rules/history.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/service_versions.hpp"
@@ -34,6 +35,30 @@ struct ConfiguredStamp {
 /// Empty if the sender runs Aeron, or a release of Tern that does not stamp its messages.
 [[nodiscard]] std::optional<ClusterIdentity> read_stamp(ConstBytes message);
 
+/// Marks a field that a message may lack, because the first release of the message did not have it.
+inline constexpr std::uint16_t kOptionalField = 1;
+
+/// The sender's latest rules::TermMark.
+struct MarkFields {
+    std::int64_t term_id = -1;
+    std::int64_t base = 0;
+    std::int64_t end = 0;
+    std::int64_t fingerprint = 0;
+
+    [[nodiscard]] static MarkFields of(const rules::TermMark& mark) {
+        return {mark.term.value(), mark.base.value(), mark.end.value(), mark.fingerprint};
+    }
+    [[nodiscard]] rules::TermMark mark() const {
+        return {rules::Term(term_id), rules::Position(base), rules::Position(end), fingerprint};
+    }
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("markTermId", m.term_id, kOptionalField);
+        visit("markBase", m.base, kOptionalField);
+        visit("markEnd", m.end, kOptionalField);
+        visit("markFingerprint", m.fingerprint, kOptionalField);
+    }
+};
+
 struct StatusQuery {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30000};
 
@@ -46,6 +71,7 @@ struct StatusQuery {
     std::int32_t revision = 0;       ///< changes when the sender's identity or standing does
     std::uint8_t is_looking = 0;     ///< The sender has no leader, and may need a snapshot.
     std::int32_t successor_id = -1;  ///< The sender leads, and is handing over to this member.
+    MarkFields latest{};
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("nonce", m.nonce);
@@ -56,6 +82,7 @@ struct StatusQuery {
         visit("revision", m.revision);
         visit("isLooking", m.is_looking);
         visit("successorId", m.successor_id);
+        MarkFields::fields(m.latest, visit);
     }
 };
 
@@ -70,6 +97,13 @@ inline constexpr std::uint8_t kAbstains = 32;  ///< The sender does not vote.
 inline constexpr std::uint8_t kElected = 64;   ///< It leads, or has won a ballot and is about to.
 inline constexpr std::uint8_t kDamaged = 128;  ///< It is waiting to replace its data.
 }  // namespace status_flags
+
+/// StatusReply.traits.
+namespace status_traits {
+inline constexpr std::uint8_t kStoresTermFirst = 1;  ///< It follows CON-6.20.
+inline constexpr std::uint8_t kDiverged = 2;         ///< A quorum has outvoted its snapshot.
+inline constexpr std::uint8_t kForked = 4;  ///< Its history contradicts the mark in the query.
+}  // namespace status_traits
 
 struct StatusReply {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30001};
@@ -94,6 +128,8 @@ struct StatusReply {
     std::uint8_t flags = 0;
     std::int32_t oldest_version = kNoServiceVersion;  ///< that its services implement, once started
     std::int32_t newest_version = kNoServiceVersion;
+    std::uint8_t traits = 0;
+    MarkFields latest{};
     wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -117,6 +153,8 @@ struct StatusReply {
         visit("flags", m.flags);
         visit("oldestVersion", m.oldest_version);
         visit("newestVersion", m.newest_version);
+        visit("traits", m.traits, kOptionalField);
+        MarkFields::fields(m.latest, visit);
         visit.group("snapshot", m.snapshot);
     }
 };
@@ -142,6 +180,9 @@ struct PeerStatus {
     /// The consensus module's entry first, then each service's. Empty if there is none.
     std::vector<RecordingLogEntry> snapshot{};
     std::optional<ServiceVersions> versions{};  ///< Empty until its services have started.
+    bool stores_term_first = false;
+    bool is_diverged = false;
+    std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived
 
     [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };

@@ -20,6 +20,13 @@ struct Peer {
     /// When it last sent a message without a stamp. A stamped message clears this.
     std::optional<std::int64_t> unstamped_ns{};
     bool is_learner = false;
+    /// Its history contradicts this member's. It then has no status.
+    bool is_forked = false;
+
+    /// It runs Aeron, or a release of Tern that replays a log before it stores the term (CON-6.20).
+    [[nodiscard]] bool replays_first() const {
+        return unstamped_ns || (status && !status->stores_term_first);
+    }
 };
 
 class PeerTable {
@@ -94,8 +101,18 @@ class PeerTable {
     void on_status(std::int32_t id, PeerStatus status) {
         update(id, [&](Peer& peer) {
             peer.status = std::move(status);
+            peer.is_forked = false;
             peer.unstamped_ns.reset();
         });
+    }
+    void on_forked(std::int32_t id) {
+        update(id, [](Peer& peer) {
+            peer.status.reset();
+            peer.is_forked = true;
+        });
+    }
+    void forget_statuses() {
+        for (auto& peer : peers_) peer.status.reset();
     }
     void on_stamped(std::int32_t id) {
         update(id, [](Peer& peer) { peer.unstamped_ns.reset(); });

@@ -33,6 +33,11 @@ bool StatusExchange::on_message(ConstBytes message) {
     // At level 1 the members agree on a configuration, whatever lists they were started with.
     const bool is_raised = configuration.is_set() || core_.standing.configuration().id.is_set();
     if (const auto query = wire::decode<StatusQuery>(message); query && stamp) {
+        const bool is_listed = query->member_id != core_.ctx.member_id &&
+                               find_member(core_.members, query->member_id) != nullptr;
+        if (stamp->is_set() && (configuration.is_set() || !is_listed))
+            core_.standing.on_claim(*stamp);
+        if (core_.is_single_member()) return true;
         if (is_raised || accepts_list(query->member_id, query->members_digest))
             on_query(*query, *stamp);
     } else if (const auto reply = wire::decode<StatusReply>(message); reply && stamp) {
@@ -89,8 +94,11 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                             const OwnLog& own) {
     const auto& extent = core_.log_extent.get();
     std::vector<wire::cluster::SnapshotEntry> snapshot;
-    if (query.is_looking != 0 || core_.ctx.is_snapshot_on_follower ||
-        core_.delegated_position() != kNullPosition) {
+    const bool is_diverged = core_.standing.state().is_diverged;
+    const bool is_wanted = query.is_looking != 0 || core_.standing.is_diverged(member.id) ||
+                           core_.ctx.is_snapshot_on_follower ||
+                           core_.delegated_position() != kNullPosition;
+    if (is_wanted && !is_diverged) {
         for (const auto& entry :
              core_.files.recording_log().latest_snapshots(core_.ctx.service_count)) {
             if (entry.log_position > 0 && extent.recording_id == -1) break;
@@ -105,6 +113,10 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto digest = integrity_.own_digest();
     const auto flags = core_.standing.status_flags_for(query.nonce) |
                        (integrity_.has_damage() ? status_flags::kDamaged : 0);
+    const bool is_forked = rules::contradicts(core_.history.marks(), query.latest.mark());
+    const auto traits = status_traits::kStoresTermFirst |
+                        (is_diverged ? status_traits::kDiverged : 0) |
+                        (is_forked ? status_traits::kForked : 0);
     const auto versions =
         core_.versions.supported().value_or(ServiceVersions{kNoServiceVersion, kNoServiceVersion});
     core_.send(member,
@@ -129,6 +141,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .flags = static_cast<std::uint8_t>(flags),
                            .oldest_version = versions.oldest,
                            .newest_version = versions.newest,
+                           .traits = static_cast<std::uint8_t>(traits),
+                           .latest = MarkFields::of(core_.history.latest()),
                            .snapshot = snapshot});
 }
 
@@ -143,12 +157,19 @@ void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
         return core_.errors.event(
             fmt::format("ignoring the status of member {}, which has invalid values", member->id));
     }
+    const bool is_forked = (reply.traits & status_traits::kForked) != 0 ||
+                           rules::contradicts(core_.history.marks(), reply.latest.mark());
+    has_news_ = true;
+    if (is_forked && stamp == core_.standing.state().identity &&
+        !planted(Fault::forked_history_accepted)) {
+        member->abstains = true;
+        return core_.standing.on_forked(member->id);
+    }
     status->configuration = configuration;
     status->has_same_list = reply.members_digest == members_digest_;
     // While a cluster is being founded, its first election waits for every member.
     member->abstains = status->has(status_flags::kAbstains) && core_.standing.has_data();
     core_.standing.on_status(member->id, std::move(*status));
-    has_news_ = true;
 }
 
 bool StatusExchange::is_looking() const {
@@ -163,7 +184,8 @@ StatusQuery StatusExchange::query() const {
             .member_id = core_.ctx.member_id,
             .revision = core_.standing.revision(),
             .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0),
-            .successor_id = successor_id_};
+            .successor_id = successor_id_,
+            .latest = MarkFields::of(core_.history.latest())};
 }
 
 /// A member that has just started asks more often, because its streams are still connecting.

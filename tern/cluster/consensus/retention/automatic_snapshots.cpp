@@ -119,7 +119,9 @@ std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
         planted(Fault::busy_member_counted_as_spare)) {
         takers.insert(takers.end(), voters.begin(), voters.end());
     }
-    std::erase_if(takers, [](std::int32_t id) { return !can_be_taker(id); });
+    std::erase_if(takers, [&](std::int32_t id) {
+        return !can_be_taker(id) || core_.standing.is_diverged(id);
+    });
     return takers.empty() ? std::nullopt : std::optional(takers[failures_ % takers.size()]);
 }
 

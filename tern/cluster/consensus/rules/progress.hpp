@@ -28,7 +28,9 @@ struct Report {
     Position position;
     bool is_of_leaders_term = false;
     bool is_from_catchup = false;  ///< The position was reached by a replay from the leader.
-    bool has_term_entry = false;   ///< The follower's recording.log has the term that it names.
+    bool has_term_entry =
+        false;  ///< The follower has stored the term that it names, and joined it.
+    bool has_stored_term = false;  ///< It has stored that term, but may not have joined it yet.
 };
 
 /// A leader's view of one member. It starts afresh with each leadership term.
@@ -44,7 +46,7 @@ class Progress {
     /// beyond `limit` (see match_limit) belongs to a term that the leader's log ends earlier.
     void on_log_end(Position end, Position limit) { match_ = std::min(end, limit); }
     /// The member is looking for a leader again.
-    void on_canvass() { is_catching_up_ = has_joined_ = false; }
+    void on_canvass() { is_catching_up_ = has_joined_ = has_stored_term_ = false; }
     void on_catchup_request() { is_catching_up_ = true; }
 
     /// A position from an earlier term may lie in entries that the leader does not have, unless the
@@ -54,6 +56,14 @@ class Progress {
             match_ = report.position;
         }
         if (report.is_of_leaders_term && report.has_term_entry) has_joined_ = true;
+        if (has_joined_ || (report.is_of_leaders_term && report.has_stored_term))
+            has_stored_term_ = true;
+    }
+
+    /// The member would refuse every candidate that lacks the log up to `term_base`. That part of
+    /// the log is committed once this holds for a quorum (CON-6.20).
+    [[nodiscard]] bool protects(Position term_base) const {
+        return has_stored_term_ && match_ >= term_base;
     }
 
     /// The leader may append its term's first entry at `term_base` once this holds for a quorum.
@@ -63,6 +73,7 @@ class Progress {
 
   private:
     Position match_;
+    bool has_stored_term_ = false;
     bool has_joined_ = false;
     bool is_catching_up_ = false;
 };

@@ -85,8 +85,25 @@ void DataIntegrity::repair() {
 }
 
 SnapshotDigest DataIntegrity::own_digest() {
-    if (!core_.may_be_copy(scrubber_.digest().position)) own_digest_ = scrubber_.digest();
+    const auto digest = scrubber_.digest();
+    const bool is_installed =
+        digest.position > 0 && digest.position == core_.standing.state().installed_position;
+    if (!is_installed && !core_.may_be_copy(digest.position)) own_digest_ = digest;
     return own_digest_;
+}
+
+void DataIntegrity::judge(bool is_outvoted) {
+    if (is_outvoted == core_.standing.state().is_diverged ||
+        planted(Fault::diverged_member_trusted))
+        return;
+    core_.standing.set_diverged(is_outvoted);
+    if (!is_outvoted) return core_.notify("this member's snapshot agrees with a quorum again");
+    core_.notify(fmt::format(
+        "a quorum has outvoted this member's snapshot, so it offers no snapshot, and leads only if "
+        "no other member can. {}",
+        core_.versions.are_snapshots_canonical()
+            ? "It will restart from the quorum's snapshot"
+            : "To repair it, correct its service, and start it with its directories moved away"));
 }
 
 void DataIntegrity::compare() {
@@ -94,6 +111,7 @@ void DataIntegrity::compare() {
                                         core_.standing.state().identity, core_.standing.peers());
     const bool is_news =
         next && next != comparison_ && !planted(Fault::snapshot_difference_ignored);
+    if (is_news && next->is_outvoted) judge(*next->is_outvoted);
     if (is_news) comparison_ = *next;
     core_.counters.set(ModuleCounter::compared_position, comparison_.position);
     core_.counters.set(ModuleCounter::differing_member, comparison_.member_id);

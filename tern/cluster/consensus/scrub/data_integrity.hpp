@@ -43,6 +43,7 @@ class DataIntegrity {
     void on_damage(const std::string& description);
     void repair();
     void compare();
+    void judge(bool is_outvoted);
 
     ModuleCore& core_;
     const TerminationDuty& termination_;

@@ -1,4 +1,4 @@
-#include "tern/cluster/consensus/election/ballot.hpp"
+#include "tern/cluster/consensus/rules/ballot.hpp"
 
 #include <gtest/gtest.h>
 
