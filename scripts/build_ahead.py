@@ -16,17 +16,18 @@ SCRIPT = "echo 19 >/proc/self/autogroup; exec chrt --idle 0 sh -c {}"
 class BuildAhead:
     """One process that goes through a list of builds, from its start until somebody needs one of them."""
 
-    def __init__(self, root: pathlib.Path, log: pathlib.Path) -> None:
+    def __init__(self, root: pathlib.Path, log: pathlib.Path, builds: Sequence[Build]) -> None:
+        self._builds = builds
         self._root = root
         self._log = log
         self._building: subprocess.Popen[bytes] | None = None
         self._ended = -1  # reads the end of a pipe when all that it has started has ended
 
-    def start(self, builds: Sequence[Build]) -> None:
+    def start(self) -> None:
         """Goes on with what is under way, if it was started before."""
-        if self._building is not None or not builds:
+        if self._building is not None or not self._builds:
             return
-        commands = " && ".join(shlex.join(["./dev", "build", *build]) for build in builds)
+        commands = " && ".join(shlex.join(["./dev", "build", *build]) for build in self._builds)
         self._ended, alive = os.pipe()
         self._log.parent.mkdir(parents=True, exist_ok=True)
         with self._log.open("wb") as output:

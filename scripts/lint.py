@@ -124,12 +124,20 @@ def findings(path: pathlib.Path):
             yield f"{where}: note: this comment needs an issue number"
 
 
+def faults_without_test(root: pathlib.Path) -> list[str]:
+    tests = "".join(path.read_text() for top in ("sim", "tern") for path in (root / top).rglob("*_test.cpp"))
+    planted = set(re.findall(r"Fault::(\w+)", tests))
+    declared = re.findall(r'X\((\w+), "', (root / "tern/base/planted_fault.hpp").read_text())
+    return [f"planted_fault.hpp: no test plants {name}" for name in declared if name not in planted]
+
+
 def main() -> int:
     files = [path for path in sorted((ROOT / "tern").rglob("*")) if path.suffix in (".hpp", ".cpp")]
     found = [finding for path in files for finding in findings(path)]
     found += hidden_constants(files)
     found += broken_citations(ROOT)
     found += joins_without_header(ROOT)
+    found += faults_without_test(ROOT)
     print("\n".join(found) if found else "lint: clean")
     return 1 if found else 0
 

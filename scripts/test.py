@@ -1,50 +1,19 @@
 #!/usr/bin/env python3
-"""Runs the tests, tier by tier, and tells what each took: ./dev test [TIER...]
+"""The tests that every change must pass: ./dev test [TIER...]
 
-A tier builds what it needs and runs it. The order is: what is cheap and likely to fail comes first.
+All seeds are fixed. The tiers that mostly wait come before those that mostly compile, whose work is
+done in the meantime.
 """
 
 import os
-import pathlib
 import subprocess
 import sys
-import time
 from collections import Counter
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from collections.abc import Mapping
 from dataclasses import replace
 
-from build_ahead import Build, BuildAhead
-from test_programs import Counts, Program, run_programs
-
-ROOT = pathlib.Path(__file__).resolve().parent.parent
-JOBS = os.cpu_count() or 1
-# Tests of our own processes mostly wait for them: a processor has time for two. It has not for two
-# of upstream's, whose members give up when they get no time.
-WAITING_JOBS = 2 * JOBS
-LOGS = ROOT / "build" / "tests"
-
-# The exit code of a step that this machine does not permit.
-SKIPPED = 77
-
-# With the address sanitizer the simulator's many stacks take twice the time when those that were
-# left are watched, too.
-QUICK_ASAN = {"ASAN_OPTIONS": "detect_stack_use_after_return=0"}
-# The simulator's tests that are not worth a sanitizer's time: that planted faults, mistakes made on
-# purpose, are found, that seeds which failed once are good, and that a seed is a run.
-# The long scripts after these repeat one story many times, over code that the scenarios' seeds run
-# under the sanitizer too.
-WITHOUT_SANITIZER = (
-    "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
-    ":*/EveryWrite.*:*/ElectionStories.*:Pains.*:MembersDamage.*:SevenMembers.*:ASplitElection.*"
-    ":AnAbandonedChange.*:ARecordingThatTheArchiveHasNotConfirmed.*:BackupScenario.*"
-    ":AnInstallation.SurvivesAPowerFailure*:Retention.LetsABackupReturn*:AVoter.*:MembersStop.*"
-    ":ADamagedEntry.*:ASnapshotOnAFollower.IsNotReportedAsCompared:TheLogReader.*PurgeTheirLogs"
-    ":Security.ASealedSeed*:Security.Rolls*:Security.AService*:Security.AUsers*"
-    ":Security.AQueue*:Security.ReplacesTheMembers*"
-)
-
+from test_programs import Program
+from tiers import CPU_TIMED, FAULT_SEARCHES, JOBS, ROOT, WAITING_JOBS, Tier, java, program, run_tiers
 
 # The tests of a suite share upstream's processes, so that suites run whole. These take longest, and
 # come first; one that mostly waits runs in shards.
@@ -57,89 +26,6 @@ LONG_INTEROP_SUITES = {
     "Mdc_dynamic/Matrix": 1,
     "Setups/TernArchive": 1,
 }
-
-
-# What only the last tiers need. It is built while the tests of earlier ones wait for their processes.
-LATE_BUILDS: dict[str, list[Build]] = {
-    "sanitizers": [("asan", "sim_tests"), ("tsan", "thread_tests")],
-    "same": [("release", "tern"), ("asan", "simulator")],
-}
-
-
-class Tier:
-    """One tier under way: its steps, and what came of them."""
-
-    def __init__(self, name: str, later: Sequence[str], ahead: BuildAhead) -> None:
-        self.name = name
-        self.later = later  # the tiers that follow
-        self._ahead = ahead
-        self.counts = Counts()
-        self.build_s = 0.0
-        self.run_s = 0.0
-
-    def build(self, preset: str, *targets: str) -> None:
-        begin = time.monotonic()
-        subprocess.run(["./dev", "build", preset, *targets], cwd=ROOT, check=True)
-        self.build_s += time.monotonic() - begin
-
-    def late_builds(self) -> None:
-        self._ahead.close()
-        for build in LATE_BUILDS[self.name]:
-            self.build(*build)
-
-    def build_ahead(self) -> None:
-        """From here on, the late builds get the CPU time that tests leave unused."""
-        self._ahead.start([build for name in self.later for build in LATE_BUILDS.get(name, [])])
-
-    def run(self, *programs: Program, jobs: int = JOBS) -> None:
-        self.counts.add(run_programs(programs, jobs, LOGS))
-
-    def step(self, name: str, *command: str) -> None:
-        """A check that passes, fails or is skipped as a whole; if it fails the end of what it said is shown."""
-        self._count(name, self._run_step(name, command))
-
-    @contextmanager
-    def step_beside(self, name: str, *command: str) -> Iterator[None]:
-        """Such a check while others run."""
-        with ThreadPoolExecutor(1) as pool:
-            status = pool.submit(self._run_step, name, command)
-            yield
-            self._count(name, status.result())
-
-    def steps(self, commands: Mapping[str, Sequence[str]], jobs: int) -> None:
-        """Several such checks, `jobs` at a time."""
-        with ThreadPoolExecutor(jobs) as pool:
-            for name, status in zip(
-                commands, pool.map(self._run_step, commands, commands.values())
-            ):
-                self._count(name, status)
-
-    def _log(self, name: str) -> pathlib.Path:
-        return LOGS / f"{self.name}-{name.replace(' ', '-')}.log"
-
-    def _run_step(self, name: str, command: Sequence[str]) -> int:
-        LOGS.mkdir(parents=True, exist_ok=True)
-        with self._log(name).open("wb") as output:
-            return subprocess.run(
-                command, cwd=ROOT, check=False, stdout=output, stderr=subprocess.STDOUT
-            ).returncode
-
-    def _count(self, name: str, status: int) -> None:
-        if status == 0:
-            self.counts.passed += 1
-            return
-        if status == SKIPPED:
-            self.counts.skipped += 1
-            return
-        log = self._log(name)
-        print("\n".join(log.read_text(errors="replace").splitlines()[-40:]))
-        print(f"full output: {log.relative_to(ROOT)}")
-        self.counts.failed += 1
-        self.counts.failures.append(f"{self.name}: {name}")
-
-
-def program(preset: str, name: str, shards: int = 1, **environment: str) -> Program:
-    return Program(ROOT / "build" / preset / "bin" / name, shards, environment)
 
 
 def by_suite(
@@ -159,22 +45,17 @@ def room_tests() -> list[str]:
     return [f"{room}_tests" for room in rooms]
 
 
-def java(*packages: str) -> dict[str, str]:
-    """Upstream's jar and our Java programs: what tests of both sides find in their environment."""
-    subprocess.run(["./dev", "java", *packages], cwd=ROOT, check=True)
-    lines = (ROOT / "build" / "java" / "environment").read_text().splitlines()
-    return dict(line.split("=", 1) for line in lines)
-
-
 def lint(tier: Tier) -> None:
+    tier.stop_building_ahead()
     for check in ["format", "arrows", "python", "go", "tidy"]:
         tier.step(check, "./dev", "lint", check)
 
 
 def unit(tier: Tier) -> None:
     rooms = room_tests()
+    tier.stop_building_ahead()
     tier.build("asan", *rooms, "fuzz_targets")
-    tier.run(*(program("asan", room) for room in rooms))
+    tier.run(*(program("asan", room, GTEST_FILTER=f"-{CPU_TIMED}") for room in rooms))
     for corpus in sorted(ROOT.glob("tests/fuzz/corpus/*")):
         tier.step(f"corpus {corpus.name}", f"build/asan/bin/fuzz_{corpus.name}", str(corpus))
 
@@ -187,7 +68,7 @@ def integration(tier: Tier) -> None:
     tier.build_ahead()
     tier.run(
         program("debug", "fault_tests", 4 * JOBS, **environment),
-        program("debug", "integration_tests", 4 * JOBS, **environment),
+        program("debug", "integration_tests", 4 * JOBS, GTEST_FILTER=f"-{CPU_TIMED}", **environment),
         program("debug", "data_path_tests"),
         jobs=WAITING_JOBS,
     )
@@ -197,8 +78,8 @@ def integration(tier: Tier) -> None:
 
 def install(tier: Tier) -> None:
     tier.build("debug", "tern", "tern_static")
-    steps = {"debian": ["tests/install/debian_test.py", "build/debug"]}
-    for step in ["headers", "package", "source"]:
+    steps = {"kubernetes": ["python3", "tests/install/kubernetes_test.py", str(ROOT / "build/debug/bin/tern")]}
+    for step in ["headers", "package"]:
         steps[step] = ["tests/install/link_test.py", "build/debug", step]
     steps["compatibility"] = ["tests/compatibility/check_headers.py"]
     steps["compatibility rules"] = ["tests/compatibility/breaks_test.py"]
@@ -227,7 +108,6 @@ def sim(tier: Tier) -> None:
     models = ["consensus_model", "consensus_model_of_five", "membership_model"]
     tier.build("debug", "sim_tests", "example_ledger_test", *models)
     tier.build_ahead()
-    chosen = WITHOUT_SANITIZER if "sanitizers" in tier.later else "*"  # none runs twice
     transcripts = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/*.txt"))
     of_five = sorted(str(path) for path in ROOT.glob("sim/model/transcripts/five/*.txt"))
     with (
@@ -242,13 +122,14 @@ def sim(tier: Tier) -> None:
         tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
         tier.step_beside("membership model", "build/debug/bin/membership_model"),
     ):
-        tier.run(program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER=chosen))
+        tier.run(program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER=f"-{FAULT_SEARCHES}"))
 
 
-def same(tier: Tier) -> None:
-    tier.build("debug", "tern")
-    tier.late_builds()
-    tier.step("determinism across builds", "./dev", "same", "1")
+def release(tier: Tier) -> None:
+    tier.stop_building_ahead()
+    tier.build("release", "tern")
+    seeds = ["--first-seed", "1", "--seeds", "2", "--minutes", "0.2"]
+    tier.step("every scenario in the release build", "build/release/bin/tern", "sim", *seeds)
     tier.step("demo in the release build", "build/release/bin/tern", "demo")
 
 
@@ -277,58 +158,15 @@ def interop(tier: Tier) -> None:
     )
 
 
-def sanitizers(tier: Tier) -> None:
-    tier.late_builds()
-    tier.run(
-        program("tsan", "thread_tests"),
-        program("asan", "sim_tests", 4 * JOBS, GTEST_FILTER=f"-{WITHOUT_SANITIZER}", **QUICK_ASAN),
-    )
-
-
-TIERS: dict[str, Callable[[Tier], None]] = {
-    tier.__name__: tier
-    for tier in [lint, unit, sim, integration, bindings, install, interop, sanitizers, same]
+TIERS = [sim, integration, bindings, install, interop, unit, release, lint]
+LATE_WORK = {
+    "unit": ["asan", *room_tests(), "fuzz_targets"],
+    "release": ["release", "tern"],
 }
 
-
-def run_tier(name: str, later: Sequence[str], ahead: BuildAhead) -> Tier:
-    print(f"\n== {name}", flush=True)
-    tier = Tier(name, later, ahead)
-    begin = time.monotonic()
-    try:
-        TIERS[name](tier)
-    except subprocess.CalledProcessError as error:  # it has said why
-        tier.counts.failed += 1
-        tier.counts.failures.append(f"{name}: {' '.join(error.cmd)} failed")
-    tier.run_s = time.monotonic() - begin - tier.build_s
-    return tier
-
-
-def main(names: Sequence[str]) -> int:
-    unknown = [name for name in names if name not in TIERS]
-    if unknown:
-        print(f"unknown tier: {unknown[0]}; the tiers are: {' '.join(TIERS)}", file=sys.stderr)
-        return 2
-    names = names or list(TIERS)
-    with closing(BuildAhead(ROOT, LOGS / "built-ahead.log")) as ahead:
-        tiers = [run_tier(name, names[i + 1 :], ahead) for i, name in enumerate(names)]
-    total = Counts()
-    print(f"\n{'tier':<12} {'building':>9} {'running':>9}")
-    for tier in tiers:
-        total.add(tier.counts)
-        print(f"{tier.name:<12} {tier.build_s:7.0f} s {tier.run_s:7.0f} s  {tier.counts}")
-    if total.failures:
-        print("\n== failed\n" + "\n".join(f"  {failure}" for failure in total.failures))
-        # The names again, without details, so that the end of a truncated log has all of them.
-        print("\n== names of the failed tests")
-        for failure in total.failures:
-            print(" ", failure.splitlines()[0])
-    print(f"\n{total}")
-    return 1 if total.failed else 0
-
-
 if __name__ == "__main__":
+    os.environ.setdefault("RC_PARAMS", "seed=1")  # RapidCheck would choose one at random.
     try:
-        sys.exit(main(sys.argv[1:]))
+        sys.exit(run_tiers(TIERS, sys.argv[1:], LATE_WORK))
     except KeyboardInterrupt:
         sys.exit(130)

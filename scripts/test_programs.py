@@ -11,6 +11,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from xml.etree import ElementTree
 
+from capabilities import missing_capability
+
 # A program that has said nothing for so long is taken for one that hangs, and ended.
 SILENCE_LIMIT_S = 900
 # How often a log hears that tests are still running; a terminal hears it all the time.
@@ -33,6 +35,15 @@ class Counts:
         self.failed += other.failed
         self.skipped += other.skipped
         self.failures += other.failures
+
+    def skip(self, name: str, reason: str) -> None:
+        """A skip is a failure, unless the machine lacks the capability that its reason names."""
+        if capability := missing_capability(reason):
+            print(f"   skipped {name}: this machine lacks {capability}")
+            self.skipped += 1
+        else:
+            self.failed += 1
+            self.failures.append(f"{name}: skipped, but no capability is missing\n    {reason}")
 
     def __str__(self) -> str:
         skipped = f", {self.skipped} skipped" if self.skipped else ""
@@ -134,9 +145,7 @@ class Shard:
                 begin = [f"\n    {line[:300].rstrip()}" for line in said[1 : 1 + FAILURE_LINES]]
                 result.failures.append(f"{self.name}: {name}{''.join(begin)}")
             elif (skipped := case.find("skipped")) is not None:
-                reason = skipped.get("message", "").strip().rpartition("\n")[2]
-                print(f"   skipped {name}: {reason}")
-                result.skipped += 1
+                result.skip(name, skipped.get("message", "").strip())
             elif case.get("status") == "run":
                 result.passed += 1
         if status != 0 and result.failed == 0:  # it crashed, or never got to its report

@@ -17,7 +17,7 @@ from declarations import read_scopes
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 HEADER_LIST = "cmake/public_headers.txt"
 # Each release, and the commit that lists its public headers. The first release had no list.
-RELEASES = {"f184efb": "e7b4c9e", "e7b4c9e": "e7b4c9e"}
+RELEASES = {"f184efb": "e7b4c9e", "e7b4c9e": "e7b4c9e", "18747f8": "18747f8"}
 
 
 def git(*arguments: str) -> bytes:

@@ -11,12 +11,14 @@
 #include "tern/cluster/client/cluster_client.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/platform/sim/prng.hpp"
 #include "tern/tools/cluster_mark_text.hpp"
 #include "tern/tools/error_logs.hpp"
 #include "tern/tools/error_text.hpp"
 #include "tern/wire/archive_schema.hpp"
 #include "tern/wire/cluster_schema.hpp"
 #include "tests/support/free_endpoint.hpp"
+#include "tests/support/soak_number.hpp"
 #include "tests/support/test_node.hpp"
 
 namespace tern::faults {
@@ -65,7 +67,8 @@ class Garbage : public ::testing::Test {
         client_->poll_until([&] { return answers_ == before + 1; }, "the answer");
         EXPECT_EQ(total_, answers_);
     }
-    std::uint64_t random(std::uint64_t below) { return platform_.random.next_u64() % below; }
+    std::uint64_t random(std::uint64_t below) { return prng_.next() % below; }
+    platform::sim::Prng prng_{support::soak_number("TERN_FIRST_SEED", 1)};
     std::vector<std::byte> random_bytes(std::size_t length) {
         std::vector<std::byte> bytes(length);
         for (auto& byte : bytes) byte = static_cast<std::byte>(random(256));

@@ -1,4 +1,5 @@
 #include "tests/faults/rig.hpp"
+#include "tests/support/soak_number.hpp"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +8,7 @@
 namespace tern::sim {
 
 void expect_clean_cycles(const std::vector<Rig::MakeNode>& nodes, int cycles) {
-    const std::uint64_t seed = platform::posix::make_platform().random.next_u64() >> 1;
+    const std::uint64_t seed = support::soak_number("TERN_FIRST_SEED", 1);
     std::vector<std::string> findings(nodes.size());
     // They end on this thread: upstream's verifier, which then judges what they leave behind, lives
     // no longer than the thread that has started it.

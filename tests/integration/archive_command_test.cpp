@@ -172,7 +172,7 @@ TEST_F(ArchiveCommand, TakesFilesAndVariablesAndUpstreamsDefaultNames) {
 
 TEST_F(ArchiveCommand, NeedsNoSettingsOnOneMachine) {
     if (const std::string reason = support::PrivateNetwork::why_not(); !reason.empty()) {
-        GTEST_SKIP() << reason;
+        GTEST_SKIP() << "this machine permits no network namespaces: " << reason;
     }
     const support::PrivateNetwork network(1);  // whose port 8010 is nobody's
     platform::posix::ProcessOptions options;

@@ -18,6 +18,7 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/test_paths.hpp"
 #include "tests/support/free_endpoint.hpp"
+#include "tests/support/member_hosts.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/tern_process.hpp"
 
@@ -207,6 +208,51 @@ TEST_F(StoredDirectories, ClusterOfTheSecondReleaseKeepsEveryKeyAcrossAChangeOfL
     EXPECT_EQ(run({"kv", "get", "term"}), "one\n");
     EXPECT_EQ(run({"kv", "get", "new"}), "value\n");
     for (const auto& node : nodes) stop(*node);
+}
+
+/// At level 1 the addresses are part of the data, so these members get a network of their own.
+class StoredDataDirectories : public support::MemberHosts {
+  protected:
+    StoredDataDirectories() : MemberHosts(4) {}
+};
+
+TEST_F(StoredDataDirectories, EveryMemberOfTheThirdReleaseServesEveryKey) {
+    const std::string root = scratch_.path() + "/data3-18747f8";
+    network_->run_on_host(0, fmt::format("tar -xJf '{}/tests/stored/data3-18747f8.tar.xz' -C '{}'",
+                                         TERN_SOURCE_DIR, scratch_.path()));
+    const auto node = [&](int id) {
+        platform_.storage.create_directories(fmt::format("{}/{}", scratch_.path(), id),
+                                             platform::Visibility::shared);
+        platform_.storage.rename(fmt::format("{}/member-{}", root, id), data(id));
+        return spawn_on(0, {"tern", "node", "--data", data(id), root + "/node.properties"});
+    };
+    const auto get = [&](const std::string& key, int exit_code = 0) {
+        return run_on(0,
+                      {"tern", "kv", "get", key, "--endpoints",
+                       "0=localhost:9000,1=localhost:9100,3=localhost:9300"},
+                      exit_code);
+    };
+    const support::Settings values{{"colour", "green"},   {"städte", "Zürich 東京"},
+                                   {"filler", "x"},       {"replaced", "2 by 3"},
+                                   {"once", "second"},    {"table", "loaded"},
+                                   {"after", "snapshot"}, {"term", "last"}};
+    for (const int id : {0, 1, 3}) members_[id] = node(id);
+    for (const int id : {0, 1, 3}) {
+        if (leader() != id)
+            run({"tern", "cluster-tool", data(leader()), "transfer-leadership",
+                 std::to_string(id)});
+        ASSERT_EQ(leader(), id);
+        for (const auto& [key, value] : values) EXPECT_EQ(get(key), value + "\n");
+        get("gone", 3);
+        EXPECT_THAT(run({"tern", "cluster-tool", data(id), "member-state"}),
+                    HasSubstr("bd0c07919e7593ccafe98be30edf8bf1"));
+    }
+    EXPECT_THAT(expect_exit(*node(2), 1), HasSubstr("has been removed"));
+    for (const auto& [id, member] : members_) {
+        member->terminate();
+        EXPECT_THAT(expect_exit(*member, 0),
+                    ::testing::Not(::testing::ContainsRegex("will replace|admitted")));
+    }
 }
 
 }  // namespace

@@ -29,7 +29,7 @@ class MemberHosts : public ::testing::Test {
 
     void SetUp() override {
         if (const auto reason = PrivateNetwork::why_not(); !reason.empty()) {
-            GTEST_SKIP() << reason;
+            GTEST_SKIP() << "this machine permits no network namespaces: " << reason;
         }
         network_.emplace(hosts_);
     }

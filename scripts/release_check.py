@@ -1,0 +1,127 @@
+#!/usr/bin/env python3
+"""The slow checks, and those with fresh seeds: ./dev release-check [PART...]
+
+TERN_FIRST_SEED repeats the seeds of an earlier run. Keep each failing seed as a test.
+"""
+
+import os
+import secrets
+import subprocess
+import sys
+
+from tiers import CPU_TIMED, JOBS, ROOT, Tier, java, program, run_tiers
+
+FIRST_SEED = os.environ.pop("TERN_FIRST_SEED", None) or str(secrets.randbelow(2**31))
+SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "500")
+
+# With the address sanitizer the simulator's many stacks take twice the time when those that were
+# left are watched, too.
+QUICK_ASAN = {"ASAN_OPTIONS": "detect_stack_use_after_return=0"}
+# The simulator's tests that are not worth a sanitizer's time: that planted faults, mistakes made on
+# purpose, are found, that seeds which failed once are good, and that a seed is a run.
+# The long scripts after these repeat one story many times, over code that the scenarios' seeds run
+# under the sanitizer too.
+WITHOUT_SANITIZER = (
+    "*Planted*:*Regressions*:*IsTheSameForTheSameSeed*"
+    ":*/EveryDamage.*:*/EveryWrite.*:*/ElectionStories.*:Pains.*:MembersDamage.*:SevenMembers.*:ASplitElection.*"
+    ":AnAbandonedChange.*:ARecordingThatTheArchiveHasNotConfirmed.*:BackupScenario.*"
+    ":AnInstallation.SurvivesAPowerFailure*:Retention.LetsABackupReturn*:AVoter.*:MembersStop.*"
+    ":ADamagedEntry.*:ASnapshotOnAFollower.IsNotReportedAsCompared:TheLogReader.*PurgeTheirLogs"
+    ":Security.ASealedSeed*:Security.Rolls*:Security.AService*:Security.AUsers*"
+    ":Security.AQueue*:Security.ReplacesTheMembers*"
+)
+
+
+def unit_tests_with(word: str) -> list[str]:
+    paths = [path for path in ROOT.glob("tern/**/*_test.cpp") if word in path.read_text()]
+    return sorted({f"{path.relative_to(ROOT / 'tern').parts[0]}_tests" for path in paths})
+
+
+def sanitizers(tier: Tier) -> None:
+    tier.build("asan", "sim_tests")
+    tier.build("tsan", "thread_tests")
+    tier.run(
+        program("tsan", "thread_tests", GTEST_FILTER=f"-{CPU_TIMED}"),
+        program("asan", "sim_tests", 4 * JOBS, GTEST_FILTER=f"-{WITHOUT_SANITIZER}", **QUICK_ASAN),
+    )
+
+
+def same(tier: Tier) -> None:
+    tier.step("determinism across builds", "./dev", "same", "3")
+
+
+def scaling(tier: Tier) -> None:
+    names = ["client_tests", "cluster_tests", "driver_tests", "integration_tests"]
+    environment = java()
+    tier.build("debug", *names)
+    tier.run(*(program("debug", name, 1, GTEST_FILTER=CPU_TIMED, **environment) for name in names), jobs=1)
+
+
+def packages(tier: Tier) -> None:
+    tier.build("debug", "tern", "tern_static")
+    tier.steps(
+        {
+            "debian": ["tests/install/debian_test.py", "build/debug"],
+            "source": ["tests/install/link_test.py", "build/debug", "source"],
+        },
+        JOBS,
+    )
+
+
+def git(tier: Tier) -> None:
+    subprocess.run(["./dev", "bindings"], cwd=ROOT, check=True)
+    for language in ["python", "rust"]:
+        tier.step(language, f"bindings/{language}/check", "install")
+
+
+def prove(tier: Tier) -> None:
+    """Every planted fault has a test that must find it, which `./dev lint arrows` checks."""
+    units = unit_tests_with("PlantedFault")
+    tier.build("debug", "sim_tests", *units)
+    tier.run(
+        program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER="-*/EveryDamage.*:*Regressions*"),
+        *(program("debug", name, GTEST_FILTER=f"-{CPU_TIMED}") for name in units),
+    )
+
+
+def seeds(tier: Tier) -> None:
+    tier.build("release", "tern")
+    simulator = [str(ROOT / "build/release/bin/tern"), "sim"]
+    chosen = ["--first-seed", FIRST_SEED, "--seeds", SEEDS_PER_SCENARIO]
+    for line in subprocess.check_output([*simulator, "--list"], text=True).splitlines():
+        scenario = line.split()[0]
+        print(f"   {SEEDS_PER_SCENARIO} seeds of {scenario}", flush=True)
+        tier.step(scenario, *simulator, "--scenario", scenario, *chosen)
+
+
+def scripts(tier: Tier) -> None:
+    """The simulator's scripts, the property tests and the tests that draw faults for real processes."""
+    fresh = java() | {"TERN_FIRST_SEED": FIRST_SEED, "RC_PARAMS": f"seed={FIRST_SEED}"}
+    units = unit_tests_with("rapidcheck")
+    tier.build("debug", "sim_tests", "fault_tests", *units)
+    tier.run(
+        program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER="-*Planted*:*Regressions*", **fresh),
+        program("debug", "fault_tests", 1, GTEST_FILTER="*Garbage*:*Cycle*", **fresh),
+        *(program("debug", name, 1, GTEST_FILTER=f"-{CPU_TIMED}", **fresh) for name in units),
+    )
+
+
+def rollback(tier: Tier) -> None:
+    for release in ["e7b4c9e", "18747f8"]:
+        tier.step(release, "./dev", "rollback", release)
+
+
+def soaks(tier: Tier) -> None:
+    tier.step("cluster", "./dev", "soak", "cluster", "100", FIRST_SEED)
+    tier.step("retention", "./dev", "soak", "retention", "1000", FIRST_SEED)
+    tier.step("calls", "./dev", "soak", "calls")
+
+
+PARTS = [scaling, prove, scripts, sanitizers, same, packages, rollback, git, seeds, soaks]
+
+if __name__ == "__main__":
+    print(f"To repeat this run, set TERN_FIRST_SEED={FIRST_SEED}", flush=True)
+    try:
+        sys.exit(run_tiers(PARTS, sys.argv[1:], {}))
+    except KeyboardInterrupt:
+        sys.exit(130)

@@ -1,0 +1,152 @@
+"""Runs tiers of tests, and reports what each took. A tier builds what it needs and runs it."""
+
+import os
+import pathlib
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager
+
+from build_ahead import Build, BuildAhead
+from test_programs import Counts, Program, run_programs
+
+ROOT = pathlib.Path(__file__).resolve().parent.parent
+JOBS = os.cpu_count() or 1
+# Tests of our own processes mostly wait for them: a processor has time for two. It has not for two
+# of upstream's, whose members give up when they get no time.
+WAITING_JOBS = 2 * JOBS
+LOGS = ROOT / "build" / "tests"
+
+# The exit code of a step that this machine does not permit.
+SKIPPED = 77
+
+# `./dev test` leaves these to `./dev release-check`. The first judge by CPU time, which depends on the
+# machine's load. The others search many seeds for a planted fault.
+CPU_TIMED = (
+    "ManyHandles.CostNothing*:*.TimersOfOneDeadlineCostNoMore*"
+    ":*/ManyPublications.TenTimes*:ManySessions.OpenAsCheaply*"
+)
+FAULT_SEARCHES = "*Planted*"
+
+
+class Tier:
+    """A running tier: its steps and their results."""
+
+    def __init__(self, name: str, ahead: BuildAhead) -> None:
+        self.name = name
+        self._ahead = ahead
+        self.counts = Counts()
+        self.build_s = 0.0
+        self.run_s = 0.0
+
+    def build(self, preset: str, *targets: str) -> None:
+        begin = time.monotonic()
+        subprocess.run(["./dev", "build", preset, *targets], cwd=ROOT, check=True)
+        self.build_s += time.monotonic() - begin
+
+    def build_ahead(self) -> None:
+        """From here on, what the last tiers need gets the CPU time that tests leave unused."""
+        self._ahead.start()
+
+    def stop_building_ahead(self) -> None:
+        self._ahead.close()
+
+    def run(self, *programs: Program, jobs: int = JOBS) -> None:
+        self.counts.add(run_programs(programs, jobs, LOGS))
+
+    def step(self, name: str, *command: str) -> None:
+        """A check that passes, fails or is skipped as a whole; if it fails the end of what it said is shown."""
+        self._count(name, self._run_step(name, command))
+
+    @contextmanager
+    def step_beside(self, name: str, *command: str) -> Iterator[None]:
+        """Such a check while others run."""
+        with ThreadPoolExecutor(1) as pool:
+            status = pool.submit(self._run_step, name, command)
+            yield
+            self._count(name, status.result())
+
+    def steps(self, commands: Mapping[str, Sequence[str]], jobs: int) -> None:
+        """Several such checks, `jobs` at a time."""
+        with ThreadPoolExecutor(jobs) as pool:
+            for name, status in zip(
+                commands, pool.map(self._run_step, commands, commands.values())
+            ):
+                self._count(name, status)
+
+    def _log(self, name: str) -> pathlib.Path:
+        return LOGS / f"{self.name}-{name.replace(' ', '-')}.log"
+
+    def _run_step(self, name: str, command: Sequence[str]) -> int:
+        LOGS.mkdir(parents=True, exist_ok=True)
+        with self._log(name).open("wb") as output:
+            return subprocess.run(
+                command, cwd=ROOT, check=False, stdout=output, stderr=subprocess.STDOUT
+            ).returncode
+
+    def _count(self, name: str, status: int) -> None:
+        if status == 0:
+            self.counts.passed += 1
+            return
+        log = self._log(name)
+        if status == SKIPPED:
+            self.counts.skip(f"{self.name}: {name}", log.read_text(errors="replace"))
+            return
+        print("\n".join(log.read_text(errors="replace").splitlines()[-40:]))
+        print(f"full output: {log.relative_to(ROOT)}")
+        self.counts.failed += 1
+        self.counts.failures.append(f"{self.name}: {name}")
+
+
+def program(preset: str, name: str, shards: int = 1, **environment: str) -> Program:
+    return Program(ROOT / "build" / preset / "bin" / name, shards, environment)
+
+
+def java(*packages: str) -> dict[str, str]:
+    """Upstream's jar and our Java programs: what tests of both sides find in their environment."""
+    subprocess.run(["./dev", "java", *packages], cwd=ROOT, check=True)
+    lines = (ROOT / "build" / "java" / "environment").read_text().splitlines()
+    return dict(line.split("=", 1) for line in lines)
+
+
+def run_tier(name: str, body: Callable[[Tier], None], ahead: BuildAhead) -> Tier:
+    print(f"\n== {name}", flush=True)
+    tier = Tier(name, ahead)
+    begin = time.monotonic()
+    try:
+        body(tier)
+    except subprocess.CalledProcessError as error:  # it has said why
+        tier.counts.failed += 1
+        tier.counts.failures.append(f"{name}: {' '.join(error.cmd)} failed")
+    tier.run_s = time.monotonic() - begin - tier.build_s
+    return tier
+
+
+def run_tiers(known: Sequence[Callable[[Tier], None]], names: Sequence[str], late_work: Mapping[str, Build]) -> int:
+    """Runs the named tiers, or all. `late_work` is what a tier can have built while earlier ones wait."""
+    bodies = {body.__name__: body for body in known}
+    unknown = [name for name in names if name not in bodies]
+    if unknown:
+        print(f"unknown tier: {unknown[0]}; the tiers are: {' '.join(bodies)}", file=sys.stderr)
+        return 2
+    names = names or list(bodies)
+    builds = [late_work[name] for name in names if name in late_work]
+    with closing(BuildAhead(ROOT, LOGS / "built-ahead.log", builds)) as ahead:
+        tiers = [run_tier(name, bodies[name], ahead) for name in names]
+    total = Counts()
+    print(f"\n{'tier':<12} {'building':>9} {'running':>9}")
+    for tier in tiers:
+        total.add(tier.counts)
+        print(f"{tier.name:<12} {tier.build_s:7.0f} s {tier.run_s:7.0f} s  {tier.counts}")
+    if total.failures:
+        print("\n== failed\n" + "\n".join(f"  {failure}" for failure in total.failures))
+        # The names again, without details, so that the end of a truncated log has all of them.
+        print("\n== names of the failed tests")
+        for failure in total.failures:
+            print(" ", failure.splitlines()[0])
+    print(f"\n{total}")
+    return 1 if total.failed else 0
+
+
