@@ -69,7 +69,9 @@ CAPABILITIES = [
     Capability("io_uring", r"io_uring is not available", lambda _: has_io_uring()),
     Capability("IPv6", r"no IPv6 loopback", lambda _: has_ipv6_address("0" * 31 + "1")),
     Capability(
-        "an IPv6 interface", r"link-local address|IPv6 multicast", lambda _: has_ipv6_address("fe80")
+        "an IPv6 interface",
+        r"link-local address|IPv6 multicast",
+        lambda _: has_ipv6_address("fe80"),
     ),
     Capability(
         "x86-64", r"cannot count instructions|ipsec-mb", lambda _: platform.machine() == "x86_64"

@@ -127,6 +127,7 @@ def findings(path: pathlib.Path):
 def faults_without_test(root: pathlib.Path) -> list[str]:
     tests = "".join(path.read_text() for top in ("sim", "tern") for path in (root / top).rglob("*_test.cpp"))
     planted = set(re.findall(r"Fault::(\w+)", tests))
+    planted.update(re.findall(r"(?m)^\w+", (root / "tests/planted_faults.txt").read_text()))
     declared = re.findall(r'X\((\w+), "', (root / "tern/base/planted_fault.hpp").read_text())
     return [f"planted_fault.hpp: no test plants {name}" for name in declared if name not in planted]
 

@@ -54,7 +54,10 @@ def scaling(tier: Tier) -> None:
     names = ["client_tests", "cluster_tests", "driver_tests", "integration_tests"]
     environment = java()
     tier.build("debug", *names)
-    tier.run(*(program("debug", name, 1, GTEST_FILTER=CPU_TIMED, **environment) for name in names), jobs=1)
+    tier.run(
+        *(program("debug", name, 1, GTEST_FILTER=CPU_TIMED, **environment) for name in names),
+        jobs=1,
+    )
 
 
 def packages(tier: Tier) -> None:
@@ -77,7 +80,25 @@ def git(tier: Tier) -> None:
 def prove(tier: Tier) -> None:
     """Every planted fault has a test that must find it, which `./dev lint arrows` checks."""
     units = unit_tests_with("PlantedFault")
-    tier.build("debug", "sim_tests", *units)
+    rows = (ROOT / "tests/planted_faults.txt").read_text().splitlines()
+    listed = [row.split() for row in rows if not row.startswith("#")]
+    os.environ.update(java())
+    tier.build("debug", "sim_tests", *units, *(name for _, name, _ in listed))
+    fails_only_with_it = '"$@" && ! TERN_PLANT=$0 "$@"'
+    tier.steps(
+        {
+            fault: [
+                "sh",
+                "-c",
+                fails_only_with_it,
+                fault,
+                f"build/debug/bin/{name}",
+                f"--gtest_filter={test}",
+            ]
+            for fault, name, test in listed
+        },
+        len(listed),
+    )
     tier.run(
         program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER="-*/EveryDamage.*:*Regressions*"),
         *(program("debug", name, GTEST_FILTER=f"-{CPU_TIMED}") for name in units),

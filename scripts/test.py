@@ -13,7 +13,17 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from test_programs import Program
-from tiers import CPU_TIMED, FAULT_SEARCHES, JOBS, ROOT, WAITING_JOBS, Tier, java, program, run_tiers
+from tiers import (
+    CPU_TIMED,
+    FAULT_SEARCHES,
+    JOBS,
+    ROOT,
+    WAITING_JOBS,
+    Tier,
+    java,
+    program,
+    run_tiers,
+)
 
 # The tests of a suite share upstream's processes, so that suites run whole. These take longest, and
 # come first; one that mostly waits runs in shards.
@@ -68,7 +78,9 @@ def integration(tier: Tier) -> None:
     tier.build_ahead()
     tier.run(
         program("debug", "fault_tests", 4 * JOBS, **environment),
-        program("debug", "integration_tests", 4 * JOBS, GTEST_FILTER=f"-{CPU_TIMED}", **environment),
+        program(
+            "debug", "integration_tests", 4 * JOBS, GTEST_FILTER=f"-{CPU_TIMED}", **environment
+        ),
         program("debug", "data_path_tests"),
         jobs=WAITING_JOBS,
     )
@@ -78,7 +90,13 @@ def integration(tier: Tier) -> None:
 
 def install(tier: Tier) -> None:
     tier.build("debug", "tern", "tern_static")
-    steps = {"kubernetes": ["python3", "tests/install/kubernetes_test.py", str(ROOT / "build/debug/bin/tern")]}
+    steps = {
+        "kubernetes": [
+            "python3",
+            "tests/install/kubernetes_test.py",
+            str(ROOT / "build/debug/bin/tern"),
+        ]
+    }
     for step in ["headers", "package"]:
         steps[step] = ["tests/install/link_test.py", "build/debug", step]
     steps["compatibility"] = ["tests/compatibility/check_headers.py"]

@@ -124,7 +124,9 @@ def run_tier(name: str, body: Callable[[Tier], None], ahead: BuildAhead) -> Tier
     return tier
 
 
-def run_tiers(known: Sequence[Callable[[Tier], None]], names: Sequence[str], late_work: Mapping[str, Build]) -> int:
+def run_tiers(
+    known: Sequence[Callable[[Tier], None]], names: Sequence[str], late_work: Mapping[str, Build]
+) -> int:
     """Runs the named tiers, or all. `late_work` is what a tier can have built while earlier ones wait."""
     bodies = {body.__name__: body for body in known}
     unknown = [name for name in names if name not in bodies]
@@ -148,5 +150,3 @@ def run_tiers(known: Sequence[Callable[[Tier], None]], names: Sequence[str], lat
             print(" ", failure.splitlines()[0])
     print(f"\n{total}")
     return 1 if total.failed else 0
-
-

@@ -402,8 +402,8 @@ void word_of_a_dead_leader(Run& run) {
     story.end();
 }
 
-/// The tail asks for a snapshot. That is taken when a quorum has the tail, which is cut all the
-/// same.
+/// The tail asks for a snapshot, which is taken during an election that never ends. In a mixed
+/// cluster the tail could still be truncated, so the snapshot must not be listed yet.
 void snapshot_of_a_tail(Run& run) {
     ElectionStory story(run);
     auto& tailed = story.leader();
@@ -416,6 +416,10 @@ void snapshot_of_a_tail(Run& run) {
                                      MembersStage::kLogPort);
     story.until_in(tailed, ElectionState::leader_ready);
     story.stage().pass(kElectionsHeartbeatNs / 4);
+    if (story.is_in(tailed, ElectionState::leader_ready) &&
+        story.status(tailed).snapshot_count > 0) {
+        run.violation("a snapshot was listed before the first entry of the term was committed");
+    }
     story.part(tailed, fetching);
     story.stage().lose(tailed, true);
     story.join(story.voter(), fetching);

@@ -131,7 +131,8 @@ Outcome search(const Rules& with) {
         const auto step = [&](const auto& change) {
             World changed = world;
             change(changed);
-            if (seen.emplace(as_text(std::as_bytes(std::span(&changed, 1)))).second) open.push_back(changed);
+            if (seen.emplace(as_text(std::as_bytes(std::span(&changed, 1)))).second)
+                open.push_back(changed);
         };
         for (std::size_t self = 0; self < kSize; ++self) {
             const std::size_t partner = (self + 1) % kSize;

@@ -233,6 +233,11 @@ class Intrusion {
                                         wire::cluster::SessionCloseRequest{term_id(), session});
             }
         });
+        const auto& client = *stage_.clients().front();
+        const auto lost = client.lost_sessions();
+        stage_.pass(2 * kNanosPerSecond);
+        if (client.lost_sessions() > lost)
+            run_.violation("an intruder has closed a client's session");
         const auto leader = [&]() -> auto& {
             // The intruder reaches the new leader before the clients do.
             for (const auto& member : stage_.members())

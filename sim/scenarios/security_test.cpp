@@ -9,6 +9,7 @@
 #include "sim/actors/hooked_service.hpp"
 #include "sim/actors/program_actor.hpp"
 #include "sim/harness/sealing.hpp"
+#include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -41,7 +42,8 @@ TEST(Security, TheIntrudersFindThePlantedFaults) {
           Fault::member_identity_unchecked, Fault::session_owner_unchecked,
           Fault::operator_unchecked, Fault::archive_peer_unchecked}) {
         const PlantedFault planted(fault);
-        EXPECT_FALSE(play(*find_scenario("intruder"), {.seed = 1}).is_good()) << to_string(fault);
+        EXPECT_TRUE(TestRuns("intruder", RunOptions{}.duration_ns).find_a_fault(5))
+            << to_string(fault);
     }
 }
 #endif

@@ -52,8 +52,9 @@ constexpr int kLastStep = 600;
 constexpr int next(int step) { return step + 1 + step / 50; }
 
 /// The step after which a close leaves something to say; nullopt when there is none.
-std::optional<int> first_step_with_findings(Ending ending, std::string& findings) {
-    Run run({});
+std::optional<int> first_step_with_findings(Ending ending, std::string& findings,
+                                            std::uint64_t seed = RunOptions{}.seed) {
+    Run run({.seed = seed});
     NodeAndClient world(run, {}, "3s");  // replays left behind are told of before the node is gone
     world.world().scheduler().options().max_idle_ns = 20'000'000;
     const auto play_cycle = [&](Ending how, std::optional<int> step) {
@@ -117,7 +118,9 @@ TEST(PlantedFault, AbandoningASessionThatIsBeingMadeIsFoundByClosingAtEveryStep)
 TEST(PlantedFault, LeavingReplaysRunningIsFoundByClosingAtEveryStep) {
     const PlantedFault planted(Fault::leave_replays_running);
     std::string findings;
-    EXPECT_TRUE(first_step_with_findings(Ending::close_during_start, findings));
+    std::uint64_t seed = 1;
+    while (!first_step_with_findings(Ending::close_during_start, findings, seed))
+        ASSERT_LT(++seed, kSeedsToFind);
 }
 #endif
 

@@ -58,7 +58,7 @@ constexpr Setting kSettings[] = {
     {"aeron.thread.affinity.use.cpuset.offsets", "false", "true", "perhaps"},
     {"aeron.driver.timeout", "10000", "3000", "3s"},
     {"aeron.archive.connect.timeout", "5s", "2s", "5 seconds"},
-    {"aeron.archive.session.liveness.check.interval", "1s", "250ms", "1min"},
+    {"aeron.archive.session.liveness.check.interval", "1s", "250ms", "1m"},
     {"aeron.archive.replay.linger.timeout", "5s", "0", "x", "0ns"},
     {"aeron.archive.conductor.cycle.threshold", "100ms", "1ms", "x"},
     {"aeron.archive.recorder.cycle.threshold", "100ms", "2ms", "x"},

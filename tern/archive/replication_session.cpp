@@ -121,7 +121,7 @@ void ReplicationSession::set_state(State state, std::string_view reason) {
 int ReplicationSession::do_work() {
     int work = source_->do_work();
     if (state_ == State::closing) {
-        if (source_->is_closed() || planted(Fault::source_session_left)) state_ = State::closed;
+        if (source_->is_closed()) state_ = State::closed;
         return work;
     }
     try {
@@ -221,7 +221,7 @@ void ReplicationSession::end() {
         sessions_.send_signal(control_session_id_, Signal::replicate_end, replication_id_,
                               recording_id_, kNullValue, kNullValue);
     }
-    if (!planted(Fault::source_session_left)) source_->begin_close();
+    source_->begin_close();
     tell_of_end();
     set_state(State::closing, is_merged_ ? "merge" : "");
 }

@@ -49,8 +49,6 @@
     X(image_ends_before_repair, "driver", "end of stream ends an image that still has gaps")       \
     X(image_ends_while_read, "driver", "an ended image is taken from a slow subscriber")           \
     X(image_term_not_cleaned, "driver", "a term is used again with old frames in it")              \
-    X(stale_datagram_inserted, "driver",                                                           \
-      "a datagram from behind the window is written to the log")                                   \
     X(truncated_datagram_taken, "logbuffer", "a frame longer than its datagram is accepted")       \
     /* Transport: senders. */                                                                      \
     X(retransmit_lingers_for_ever, "driver", "the same loss is never answered a second time")      \
@@ -120,7 +118,6 @@
     /* Archive: replication. */                                                                    \
     X(sync_told_at_first_byte, "archive",                                                          \
       "a replica counts as whole once anything of it is there")                                    \
-    X(source_session_left, "archive", "a replication leaves its session at the source open")       \
     X(replica_begun_anew, "archive", "a replica that was begun is thrown away and made again")     \
     X(replication_end_untold, "archive", "nobody is told that a replication has ended")            \
     X(replication_stop_unheeded, "archive", "a replication goes beyond where it was to stop")      \
@@ -181,7 +178,6 @@
       "what the log has of one service is taken for messages of another")                          \
     X(vote_request_ignored, "cluster",                                                             \
       "a leader goes on when a member asks for votes in a later term")                             \
-    X(former_word_kept, "cluster", "a follower applies by the word of the leader before")          \
     X(followers_answer, "cluster", "the services of all members answer a client")                  \
     X(lone_leader_stays, "cluster", "a leader that has lost its followers never lets go")          \
     X(redirect_to_former_leader, "cluster", "followers send clients to the leader before")         \
@@ -197,7 +193,6 @@
       "a service's message in what was cut is never sent again")                                   \
     X(logged_service_message_queued, "cluster",                                                    \
       "a slow service's message comes again when its member leads")                                \
-    X(older_action_ignored, "cluster", "who was about to lead skips an older term's snapshot")     \
     X(snapshot_listed_at_once, "cluster", "a snapshot of entries that may yet be cut counts")      \
     X(cut_snapshot_awaited, "cluster", "a leader waits for a snapshot whose action was cut")       \
     X(snapshot_of_leader_differs, "cluster", "a leader's snapshot has what the log does not say")  \

@@ -63,8 +63,8 @@ constexpr Setting kSettings[] = {
     {"aeron.driver.conductor.cycle.threshold", "50ms", "-1"},
     {"aeron.driver.sender.cycle.threshold", "50ms", "50m"},
     {"aeron.driver.receiver.cycle.threshold", "1000000", "fast"},
-    {"aeron.driver.name.resolver.threshold", "2s", "2h"},
-    {"aeron.name.resolver.threshold", "2s", "2h"},
+    {"aeron.driver.name.resolver.threshold", "2s", "2w"},
+    {"aeron.name.resolver.threshold", "2s", "2w"},
     // CnC and files.
     {"aeron.conductor.buffer.length", "2097920", {}, "2m"},
     {"aeron.clients.buffer.length", "2097280", "1m"},

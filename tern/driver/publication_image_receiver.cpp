@@ -60,7 +60,7 @@ void PublicationImage::on_data(const wire::DataHeaderView& header, ConstBytes da
         on_heartbeat(position, header.flags(), destination, source, now_ns);
         return;
     }
-    if (position < last_status_position_ && !planted(Fault::stale_datagram_inserted)) {
+    if (position < last_status_position_) {
         system_counters_[SystemCounter::flow_control_under_runs].increment();
         // A slower one of several paths is still a path.
         if (position + length >= last_status_position_ - max_window_length_) {

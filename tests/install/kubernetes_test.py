@@ -99,7 +99,9 @@ class Pod:
         return self._log.read_text()
 
     def passes(self, probe: str) -> bool:
-        return self.succeeds(CONTAINER[probe]["exec"]["command"], CONTAINER[probe]["timeoutSeconds"])
+        return self.succeeds(
+            CONTAINER[probe]["exec"]["command"], CONTAINER[probe]["timeoutSeconds"]
+        )
 
     def succeeds(self, words: list[str], timeout: int) -> bool:
         target = f"--target={self._process.pid}"

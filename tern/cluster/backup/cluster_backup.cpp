@@ -375,7 +375,6 @@ int ClusterBackup::Impl::query() {
     if (const auto notice = query_->take_notice(); !notice.empty()) errors_.event(notice);
     auto answer = query_->take_answer();
     if (!answer) return 0;
-    if (ctx_.listener.on_response) ctx_.listener.on_response(*answer);
     adopt(std::move(*answer));
     return 1;
 }
@@ -413,6 +412,7 @@ int ClusterBackup::Impl::check_source() {
         return 1;
     }
     origin_.save(check_->origin());
+    if (ctx_.listener.on_response) ctx_.listener.on_response(*answer_);
     auto members = parse_cluster_members(answer_->members);
     begin_copying(*find_member(members, answer_->member_id));
     return 1;

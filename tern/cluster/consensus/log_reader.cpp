@@ -145,10 +145,6 @@ void LogReader::on_session_close(ConstBytes message) {
 /// services take the snapshot.
 void LogReader::on_cluster_action(ConstBytes message, const client::Header& frame) {
     const auto action = decode_log_message<msg::ClusterActionRequest>(message);
-    if (planted(Fault::older_action_ignored) &&
-        rules::Term(action.leadership_term_id) != core_.term()) {
-        return;
-    }
     if (action.action == msg::ClusterAction::suspend) {
         core_.set_state(ModuleState::suspended);
     } else if (action.action == msg::ClusterAction::resume) {

@@ -83,6 +83,7 @@ void ModuleCore::hear_leader(rules::Term term) {
 
 int ModuleCore::update_leader_position() {
     TERN_ASSERT(role() == Role::leader, "only a leader commits");
+    TERN_ASSERT(term() == terms.term(), "a leader commits only in the term that it has won");
     const auto append = planted(Fault::commit_before_recorded) && log_publisher.is_connected()
                             ? published_position()
                             : append_position();

@@ -101,12 +101,10 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
         position && !planted(Fault::truncation_skipped)) {
         return begin_truncation(*position);
     }
-    const auto notified_before = core_.terms.notified_commit_position();
     core_.terms.follow(announced.term, [&](rules::Term term) {
         if (!planted(Fault::followed_term_not_durable)) persist(term);
     });
     core_.terms.on_commit_position(rules::Position(message.commit_position));
-    if (planted(Fault::former_word_kept)) core_.terms.on_commit_position(notified_before);
     ballot_.reset();
     following_ = Following{.leader = leader,
                            .recording_id = message.leader_recording_id,

@@ -156,8 +156,14 @@ int ConfigurationExchange::poll() {
     if (std::exchange(sent_id_, id) == id && now_ns < next_send_ns_) return 0;
     next_send_ns_ = now_ns + core_.ctx.election_status_interval_ns;
     const auto fresh_ns = now_ns - kIntervalsWithoutReply * core_.ctx.leader_heartbeat_interval_ns;
+    // A directory from a copy of the cluster must not spread that copy's configuration, so the
+    // peers first get time to compare histories.
+    if (!first_send_ns_) first_send_ns_ = now_ns;
+    const bool is_early = now_ns < *first_send_ns_ + core_.ctx.election_timeout_ns;
     int sent = 0;
     for (const auto& peer : core_.standing.peers().all()) {
+        if (peer.is_forked || (is_early && (!peer.status || core_.state() == ModuleState::init)))
+            continue;
         if (peer.status && peer.status->configuration == id && peer.status->asked_ns >= fresh_ns)
             continue;
         send_configuration(*find_member(core_.members, peer.id));

@@ -41,6 +41,7 @@ class ConfigurationExchange {
     const std::unique_ptr<Election>& election_;
     std::optional<Leader>& leader_;
     rules::ConfigurationId sent_id_;
+    std::optional<std::int64_t> first_send_ns_;
     std::int64_t next_send_ns_ = INT64_MIN;
 };
 

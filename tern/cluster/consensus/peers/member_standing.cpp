@@ -47,6 +47,10 @@ MemberStanding::MemberStanding(ReplicaState& replica)
         platform::join_path(replica_.files.directory(), kBootstrapFileName));
     if (replica_.is_single_member()) return;
     open_file();
+    if (const auto* last = replica_.files.recording_log().find_last_term();
+        last != nullptr && is_voter()) {
+        last_term_base_ = rules::Position(last->term_base_log_position);
+    }
     if (configuration().id.is_set()) use_configuration();
     file_->save(state_);
     // The state now reflects any terms that were lost, or that an operator has given up.
@@ -84,6 +88,7 @@ void MemberStanding::store(const Configuration& configuration, ClusterIdentity i
         state.is_sealed = true;
     });
     try {
+        if (replica_.is_single_member()) on_term_stored();
         replica_.files.prepare_for_peers();
         replica_.files.node_state().set_raised(true);
     } catch (const platform::StorageError& failure) {  // The next start completes the change.
@@ -411,14 +416,16 @@ void MemberStanding::on_log_opened(rules::Position position) {
         ++revision_;
     }
     const auto committed = committed_position();
-    if (position >= committed) return;
+    const auto reached = std::max(committed, std::exchange(last_term_base_, {}));
+    if (position >= reached) return;
     change([&](MemberState& state) {
         if (!state.accepts_loss) state.standing = std::max(state.standing, Standing::incomplete);
     });
     replica_.errors.event(
-        fmt::format("the log ends at position {}, although it was committed up to {}. This member "
+        fmt::format("the log ends at position {}, although it had reached {}. This member "
                     "will fetch the rest from the other members",
-                    position, committed));
+                    position, reached));
+    if (position >= committed) return;
     file_->save(
         CommittedLog{replica_.log_recording_id(), position.value(), file_->committed().start_time});
 }

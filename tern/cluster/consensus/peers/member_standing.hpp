@@ -123,6 +123,7 @@ class MemberStanding {
     std::vector<std::int64_t> founder_nonces_;
     std::int64_t start_ns_;
     std::int64_t log_opened_ns_ = 0;
+    rules::Position last_term_base_;  // at the start, before recovery fits recording.log to the log
     ClusterIdentity claimant_;
     std::int64_t claim_end_ns_ = INT64_MIN;
     std::int64_t next_report_ns_ = INT64_MIN;
