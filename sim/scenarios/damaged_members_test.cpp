@@ -166,7 +166,9 @@ TEST(MembersDamage, ShowsWhenReplaysIgnoreChecksums) {
     const PlantedFault planted(Fault::replay_checksum_ignored);
     for (const auto story : {damage_the_log_of_a_killed_follower, damage_a_snapshot,
                              damage_what_a_follower_needs_from_the_leader}) {
-        EXPECT_FALSE(play({"", "", "", story}, {.seed = 1}).is_good());
+        // Some bits of a header are checked without the checksum, so one seed is not enough.
+        std::uint64_t seed = 1;
+        while (play({"", "", "", story}, {.seed = seed}).is_good()) ASSERT_LE(++seed, 3U);
     }
 }
 
