@@ -399,6 +399,13 @@ TEST(DataPath, a_revoked_publication_ends_the_image_at_once) {
     EXPECT_NE(pair.image->state(), ImageState::active);
 }
 
+TEST(DataPath, a_revoked_publication_gets_no_new_image) {
+    Pair pair;
+    pair.publication->revoke();
+    static_cast<void>(pair.connect());
+    EXPECT_FALSE(pair.image);
+}
+
 TEST(DataPath, a_rejected_image_tells_the_sender_why) {
     Pair pair;
     ASSERT_TRUE(pair.connect());

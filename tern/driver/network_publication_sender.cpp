@@ -171,6 +171,9 @@ void NetworkPublication::send_setup_if_due(std::int64_t now_ns, std::int64_t pos
     if (now_ns <= time_of_last_setup_ns_ + setup_interval_ns_) return;
     time_of_last_setup_ns_ = now_ns;
     setup_interval_ns_ = std::min(2 * setup_interval_ns_, kPublicationSetupIntervalNs);
+    // A new image would end at once, and keep its receiver from the next stream with this session
+    // id.
+    if (log_.metadata().is_publication_revoked()) return;
     if (is_setup_elicited_) flow_control_->on_setup(now_ns, counters_.sender_limit.get_plain());
 
     wire::SetupFrame setup;
