@@ -59,12 +59,18 @@ std::optional<std::int64_t> parse_duration_ns(std::string_view text) {
     for (const auto& [suffix, nanos] : kTimeUnits) {
         if (number->suffix == suffix) unit = nanos;
     }
-    for (const auto& [suffix, nanos] : kLongTimeUnits) {
-        if (number->suffix == suffix) unit = nanos;
-    }
     if (unit == 0) return std::nullopt;
     if (number->saturated || number->value > kMax / unit) return kMax;
     return number->value * unit;
+}
+
+std::optional<std::int64_t> parse_long_duration_ns(std::string_view text) {
+    const auto number = split(text);
+    for (const auto& [suffix, unit] : kLongTimeUnits) {
+        if (!number || number->suffix != suffix) continue;
+        return number->value > kMax / unit ? kMax : number->value * unit;
+    }
+    return parse_duration_ns(text);
 }
 
 std::optional<std::int64_t> parse_size(std::string_view text) {

@@ -21,7 +21,7 @@ TEST(Duration, SaturatesInsteadOfOverflowing) {
 }
 
 TEST(Duration, RejectsWhatIsNotADuration) {
-    for (const char* text : {"", "s", "-1s", "1 s", "1m", "abc", "1sx"}) {
+    for (const char* text : {"", "s", "-1s", "1 s", "1h", "abc", "1sx"}) {
         EXPECT_FALSE(parse_duration_ns(text)) << text;
     }
 }

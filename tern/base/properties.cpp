@@ -173,7 +173,7 @@ std::int64_t Properties::get_duration_ns(std::string_view name, std::int64_t fal
     remember(name, "time", format_duration_ns(fallback_ns));
     const auto value = find_word(name);
     if (!value) return fallback_ns;
-    const auto duration = parse_duration_ns(*value);
+    const auto duration = parse_long_duration_ns(*value);
     if (!duration) refuse(name, *value, "a duration such as 10s, 200ms, 50us or 1000ns");
     const bool has_unit = std::isdigit(static_cast<unsigned char>(value->back())) == 0;
     if (name.starts_with("tern.") && !has_unit && *duration > 0 && *duration < kNanosPerSecond) {
