@@ -18,6 +18,7 @@ class MemberStateFileTest : public ::testing::Test {
         MemberStateFile file(storage_, "/c");
         file.save(state_);
         file.save(CommittedLog{.recording_id = 3, .position = 4096});
+        file.save(StoredTerms{2, 5});
         bytes_ = read_whole_file(storage_, file.path());
     }
     MemberStateFile reopen(ConstBytes bytes) {
@@ -46,9 +47,21 @@ TEST_F(MemberStateFileTest, ReturnsWhatWasSaved) {
 
 /// The checksum covers the whole page, so it pins the layout that later releases must read.
 TEST_F(MemberStateFileTest, HasTheLayoutOfVersion1) {
-    EXPECT_EQ(bytes_.size(), 4120U);
+    EXPECT_EQ(bytes_.size(), 4144U);
     EXPECT_EQ(as_text(ConstBytes(bytes_).subspan(8, 8)), "TERNSTAT");
-    EXPECT_EQ(load<std::uint32_t>(bytes_.data()), 0xdea66820U);
+    EXPECT_EQ(load<std::uint32_t>(bytes_.data()), 0xd55e65f2U);
+}
+
+TEST_F(MemberStateFileTest, ReadsAFileWithoutTheExtension) {
+    bytes_.resize(4120);
+    store(&bytes_[3312], std::uint32_t{0});
+    store(bytes_.data(), 0xdea66820U);  // as 18747f8 wrote it
+    auto file = reopen(bytes_);
+    EXPECT_EQ(file.state(), state_);
+    EXPECT_EQ(file.committed(), (CommittedLog{3, 4096}));
+    EXPECT_EQ(file.terms(), StoredTerms{});
+    file.save(StoredTerms{2, 5});
+    EXPECT_EQ(MemberStateFile(storage_, "/c").terms(), (StoredTerms{2, 5}));
 }
 
 TEST_F(MemberStateFileTest, NoticesAFlippedBitInAnyByte) {
@@ -57,7 +70,8 @@ TEST_F(MemberStateFileTest, NoticesAFlippedBitInAnyByte) {
         bytes[at] ^= static_cast<std::byte>(1U << (at % 8));
         const auto file = reopen(bytes);
         ASSERT_EQ(file.is_damaged(), at < 4096) << at;
-        ASSERT_EQ(file.committed(), CommittedLog{}) << at;
+        ASSERT_EQ(file.committed() == CommittedLog{}, at < 4120) << at;
+        ASSERT_EQ(file.terms() == StoredTerms{}, at < 4096 || at >= 4120) << at;
     }
 }
 

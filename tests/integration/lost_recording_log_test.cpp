@@ -11,6 +11,7 @@
 #include "tern/archive/catalog.hpp"
 #include "tern/cluster/client/cluster_client.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/tool/recording_log_rewrite.hpp"
 #include "tests/support/test_node.hpp"
 
 namespace tern {
@@ -114,7 +115,13 @@ TEST_F(LostRecordingLog, IsNoticedWhenTheLogItselfEndsBeforeTheSnapshot) {
     archive::Catalog catalog({.archive_directory = node_.archive_directory()}, platform_);
     catalog.set_stop_position(recording_id, 0);
     catalog.close();
-    expect_refusal({"ends at position 0", "snapshot", "invalidate-latest-snapshot"});
+    expect_refusal({"ends at position 0", "snapshot", "seed-recording-log-from-snapshot"});
+
+    cluster::seed_recording_log_from_snapshot(platform_.storage, node_.cluster_directory());
+    node_.start();
+    node_.await_leader();
+    EXPECT_EQ(add(1), 8);
+    node_.close();
 }
 
 }  // namespace
