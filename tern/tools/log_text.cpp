@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "tern/base/timestamp.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/tools/utf8.hpp"
@@ -59,6 +60,29 @@ std::string to_base64(ConstBytes bytes) {
     return text;
 }
 
+struct LoggedCall {
+    std::string_view kind;
+    std::string client;
+    std::uint64_t sequence;
+    std::optional<ConstBytes> command;
+};
+
+/// A message that a service has offered is never a call.
+std::optional<LoggedCall> call_in(const cluster::LogEntry& entry) {
+    using cluster::CallEnvelope;
+    constexpr std::array<std::string_view, 5> kKinds{"probe", "register", "command", "cancel",
+                                                     "unregister"};
+    if (!entry.payload || entry.type != cluster::LogEntryType::message) return std::nullopt;
+    const auto call = CallEnvelope::read(*entry.payload);
+    if (!call || call->version != CallEnvelope::kVersion) return std::nullopt;
+    const std::size_t kind = static_cast<std::size_t>(call->kind) - 1;
+    if (kind >= kKinds.size()) return std::nullopt;
+    return LoggedCall{kKinds.at(kind), fmt::format("{:016x}", call->client), call->sequence,
+                      call->kind == CallEnvelope::Kind::command
+                          ? std::optional(entry.payload->subspan(CallEnvelope::kLength))
+                          : std::nullopt};
+}
+
 }  // namespace
 
 std::string log_heading() {
@@ -72,9 +96,14 @@ std::string log_line_text(const LogLine& line, std::size_t payload_limit) {
         const auto text = std::visit([](const auto& v) { return fmt::to_string(v); }, value);
         content += fmt::format("{}{}={}", content.empty() ? "" : " ", name, escaped(text));
     }
-    if (entry.payload) {
+    const auto call = call_in(entry);
+    if (call)
+        content += fmt::format("{}call={} client={}", content.empty() ? "" : " ", call->kind,
+                               call->client);
+    if (call && call->sequence != 0) content += fmt::format(" sequence={}", call->sequence);
+    if (const auto shown = call ? call->command : entry.payload) {
         if (!content.empty()) content += ' ';
-        content += quoted_payload(as_text(*entry.payload), payload_limit);
+        content += quoted_payload(as_text(*shown), payload_limit);
     }
     const auto number = [](std::optional<std::int64_t> n) { return n ? fmt::to_string(*n) : "-"; };
     return fmt::format(kLogColumns, line.position, line.is_committed ? "" : "?", number(entry.term),
@@ -98,10 +127,16 @@ std::string log_line_json(const LogLine& line) {
     for (const auto& [name, value] : entry.details) {
         json[std::string(name)] = std::visit([](const auto& v) { return Json(v); }, value);
     }
-    if (entry.payload) {
-        const std::string_view text = as_text(*entry.payload);
-        json["payload"] = is_valid_utf8(text) ? Json(text) : Json();
-        json["payload_base64"] = to_base64(*entry.payload);
+    const auto add_bytes = [&](const std::string& name, ConstBytes bytes) {
+        json[name] = is_valid_utf8(as_text(bytes)) ? Json(as_text(bytes)) : Json();
+        json[name + "_base64"] = to_base64(bytes);
+    };
+    if (entry.payload) add_bytes("payload", *entry.payload);
+    if (const auto call = call_in(entry)) {
+        json["call"] = call->kind;
+        json["client"] = call->client;
+        json["sequence"] = call->sequence;
+        if (call->command) add_bytes("command", *call->command);
     }
     return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace);
 }
