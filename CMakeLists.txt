@@ -44,6 +44,7 @@ find_package(OpenSSL 3 ${required_here})
 find_package(PkgConfig ${required_here})
 if(PKG_CONFIG_FOUND)
     pkg_check_modules(ISAL ${required_here} IMPORTED_TARGET libisal)
+    pkg_check_modules(XDP QUIET libxdp libbpf)
 endif()
 
 # The rooms, left to right: a room may use those to its left, never those to its right. What programs
@@ -65,7 +66,8 @@ if(ZLIB_FOUND AND ISAL_FOUND AND OPENSSL_FOUND)
     tern_room(driver  USES tern_logbuffer OpenSSL::SSL)
     tern_room(archive USES tern_archive_client ZLIB::ZLIB PkgConfig::ISAL WITHOUT ${archive_client})
     tern_room(cluster USES tern_cluster_service tern_archive WITHOUT ${cluster_client} ${cluster_service})
-    tern_room(node    USES tern_cluster tern_driver)
+    tern_room(node    USES tern_cluster tern_driver WITHOUT runtime/.*)
+    include(cmake/member_runtime.cmake)
 endif()
 
 # The test kit, and the part of the simulator that it needs. The simulator's stacks come from Boost. An
@@ -108,26 +110,23 @@ endif()
 
 find_package(CLI11 REQUIRED)
 find_package(nlohmann_json REQUIRED)
-pkg_check_modules(XDP REQUIRED IMPORTED_TARGET libxdp libbpf)
-
-# Streams past the kernel, for the programs that run drivers.
-tern_part(platform_xdp OF platform FILES xdp/.* USES tern_platform PkgConfig::XDP)
+if(NOT XDP_FOUND)
+    message(FATAL_ERROR "The tern program needs libxdp and libbpf: install libxdp-dev and libbpf-dev")
+endif()
 
 # What any program with a command line needs, and what the demo does: it runs nodes, and shuts them down as
 # an operator would.
-set(tools_line command_line.cpp json.cpp misspelling.cpp program.cpp text.cpp version.cpp)
-set(tools_demo buffer_room.cpp cluster_mark_text.cpp cluster_tool.* component_files.cpp configuration.cpp
-    demo_.* directory_argument.cpp driver_files.cpp driver_network.cpp error_text.cpp health.cpp life.cpp metrics/.*
-    module_snapshot_text.cpp node_command.cpp service_process.cpp stat/counter_samples.cpp
-    stat/stream_counters.cpp thread_room.cpp upstream_profiles.cpp)
+set(tools_line command_line.cpp json.cpp program.cpp version.cpp)
+set(tools_demo cluster_mark_text.cpp cluster_tool.* configuration.cpp demo_.* directory_argument.cpp
+    error_text.cpp health.cpp metrics/http_client.cpp module_snapshot_text.cpp node_command.cpp upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
 set(tools_load bench/bare_quorum.cpp bench/echo.cpp bench/exactly_once_bench.cpp
     bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
-    USES tern_platform nlohmann_json::nlohmann_json CLI11::CLI11)
-tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line tern_node tern_platform_xdp)
+    USES tern_node nlohmann_json::nlohmann_json CLI11::CLI11)
+tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line)
 tern_part(tools_load OF tools FILES ${tools_load} USES tern_tools)
-tern_room(tools USES tern_tools_demo tern_tools_load WITHOUT ${tools_line} ${tools_demo} ${tools_load})
+tern_room(tools USES tern_tools_demo tern_tools_load WITHOUT ${tools_line} ${tools_demo} ${tools_load} ${runtime_tools})
 file(GLOB console_page CONFIGURE_DEPENDS tern/tools/console/page/*)
 tern_texts(tern_tools tern/tools/console/page.hpp ${console_page})
 tern_quick_to_build(tern_tools_line)
@@ -170,7 +169,7 @@ endif()
 include(cmake/install.cmake)
 find_package(GTest REQUIRED)
 find_package(rapidcheck REQUIRED)
-target_link_libraries(platform_tests PRIVATE tern_platform_xdp)
+target_link_libraries(platform_tests PRIVATE tern_node)
 
 # The same with the simulator alone, and with the demo alone: much less to build.
 add_executable(simulator EXCLUDE_FROM_ALL apps/simulator.cpp sim/command/sim_command.cpp)
@@ -203,7 +202,7 @@ tern_fuzz_target(channel_uri      USES tern_wire)
 tern_fuzz_target(driver_events    USES tern_wire)
 tern_fuzz_target(client_commands  USES tern_wire)
 tern_fuzz_target(udp_frames       USES tern_wire)
-tern_fuzz_target(packets          USES tern_platform_xdp)
+tern_fuzz_target(packets          USES tern_node)
 tern_fuzz_target(archive_messages USES tern_wire)
 tern_fuzz_target(cluster_messages USES tern_wire)
 tern_fuzz_target(cnc_file         USES tern_memory)

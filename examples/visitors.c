@@ -65,9 +65,11 @@ static int serve(int argc, const char* const* argv) {
     if (tern_member_start(&service, argc, argv, &member) != TERN_OK) return complain();
     const int64_t slice_ns = 100000000;
     int32_t exit_code = 1;
-    while (tern_member_wait(member, slice_ns, &exit_code) == TERN_AGAIN) {
+    int32_t status = TERN_AGAIN;
+    while ((status = tern_member_wait(member, slice_ns, &exit_code)) == TERN_AGAIN) {
         if (is_stopping) tern_member_stop(member);
     }
+    if (status == TERN_ERROR_TIMEOUT) _Exit(exit_code);  // A callback does not return.
     tern_close(member);
     return exit_code;
 }

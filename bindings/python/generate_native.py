@@ -10,6 +10,7 @@ import cffi
 CALLBACKS = """
 extern "Python" {
     int32_t py_create(void*, void**);
+    int32_t py_configure(void*, tern_service*);
     void py_destroy(void*);
     int32_t py_on_message(void*, tern_context, int64_t, const char*, size_t);
     int32_t py_save(void*, tern_context, int32_t);

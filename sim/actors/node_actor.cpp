@@ -4,6 +4,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/node/runtime/member_plan.hpp"
 
 namespace tern::sim {
 namespace {
@@ -53,10 +54,11 @@ class NodeActor::Turn final : public Agent {
 node::NodeContext NodeActor::make_context(platform::Platform platform) {
     Properties properties = options_.layout.properties();
     for (const auto& [name, value] : options_.settings) properties.set(name, value);
-    auto context = node::NodeContext::from_properties(properties, platform);
+    auto context =
+        node::plan_member(properties, {.has_data_directory = options_.has_data_defaults}, platform)
+            .context;
     the_run().prepare_driver(context.driver, host(),
                              {.role = PeerRole::member, .member_id = context.module.member_id});
-    context.container = cluster::ServiceContainerContext::from_properties(properties);
     context.container->service = options_.make_service(*process());
     context.threading = node::NodeThreading::single;
     context.is_owner_driven = true;
@@ -100,7 +102,12 @@ void NodeActor::serve(node::ClusteredNode& node) {
         turns.push_back(std::make_unique<Turn>(*this, node, *agent));
     }
     node_ = &node;
-    while (!should_end() && !node.ended()) idle(0);
+    for (std::int64_t watch_ns = 0; !should_end() && !node.ended(); idle(0)) {
+        if (the_run().now_ns() < watch_ns) continue;
+        watch_ns = the_run().now_ns() + cluster::kServiceWatchIntervalNs;
+        const auto slow = node.container()->watch();
+        if (slow.is_new) tell(notices.emplace_back(slow.text));
+    }
     node_ = nullptr;
     if (node.ended()) tell("exits by itself");
     while (const auto done = node.close_next()) {

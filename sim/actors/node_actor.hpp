@@ -25,6 +25,8 @@ struct NodeActorOptions {
     bool may_fail = false;
     /// Ends of this kind are as they should be, whatever may_fail says. Empty: none is.
     std::function<bool(std::string_view failure)> is_expected{};
+    /// Settings that are not given have the defaults of `--data`.
+    bool has_data_defaults = false;
 };
 
 class NodeActor final : public Actor {

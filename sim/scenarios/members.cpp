@@ -13,7 +13,6 @@
 #include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
 #include "sim/scenarios/membership_operator.hpp"
-#include "tern/node/member_settings.hpp"
 
 namespace tern::sim {
 namespace {
@@ -42,20 +41,6 @@ constexpr int kMembershipHosts = 6;
 
 constexpr FaultSet kPossibleForMembers =
     FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files});
-
-/// Buffer lengths and timeouts keep the simulator's small values.
-NodeSettings data_directory_defaults() {
-    Properties properties;
-    node::derive_member_properties(
-        {.members = node::parse_member_list(node::kSingleMemberList), .service = "kv"}, properties);
-    NodeSettings settings;
-    for (const auto& setting : properties.asked()) {
-        if (setting.name.starts_with("tern.cluster.") || setting.name.ends_with("sync.level")) {
-            settings.emplace_back(setting.name, properties.get(setting.name, ""));
-        }
-    }
-    return settings;
-}
 
 class MembersScenario {
   public:
@@ -115,7 +100,7 @@ MembersSpec MembersScenario::draw_spec(int members, int spares) {
     if (run_.seed() % 5 < 2) {
         run_.note_option("the defaults of --data");
         spec.sync_level = 1;
-        spec.settings = data_directory_defaults();
+        spec.has_data_defaults = true;
     }
     run_.note_option(fmt::format("{} members, heartbeat timeout {} ms, sync level {}{}",
                                  spec.members, heartbeat_ms, spec.sync_level,

@@ -74,6 +74,7 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
         checks_.leads({id, std::ranges::find(members_, id, &Member::id)->node->lives()}, term_id);
     };
     options.may_fail = spec.may_fail;
+    options.has_data_defaults = spec.has_data_defaults;
     options.is_expected = [](std::string_view failure) {
         return failure.contains("the member must restart") ||
                failure.contains("has been removed from the cluster");

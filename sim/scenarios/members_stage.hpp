@@ -39,6 +39,7 @@ struct MembersSpec {
     std::function<std::shared_ptr<cluster::ClusteredService>(
         std::int32_t member_id, std::shared_ptr<cluster::ClusteredService> kv)>
         wrap_service{};
+    bool has_data_defaults = false;  ///< as in NodeActorOptions
 };
 
 class MembersStage {

@@ -234,6 +234,11 @@
     X(removals_not_spaced, "archive", "a purge on a slow disk stalls all recordings")              \
     X(doubtful_frame_trusted, "archive", "a damaged frame passes as one without a checksum")       \
     X(damaged_tag_hides_damage, "cluster", "a flipped tag turns off an entry's checksum")          \
+    X(slow_service_times_out, "cluster", "a long callback loses the connection to the driver")     \
+    X(reply_overtakes_queue, "cluster", "a response overtakes those that are queued")              \
+    X(sent_pages_released, "cluster", "a lean publication frees data that it must retransmit")     \
+    X(unread_pages_released, "cluster", "a lean image frees data that has not been read")          \
+    X(stop_not_awaited, "cluster", "a shutdown is confirmed before it is committed")               \
     X(client_id_shared, "cluster", "two clients with one id get each other's replies")             \
     X(failed_allocation_skipped, "cluster", "one member skips a command after std::bad_alloc")     \
     X(replay_before_term_stored, "cluster", "services apply entries that can be truncated")        \

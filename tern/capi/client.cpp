@@ -5,13 +5,16 @@
 
 #include <deque>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/handles.hpp"
+#include "tern/capi/thread_buffers.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
+#include "tern/cluster/client/polling_turns.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/client_driver.hpp"
 #include "tern/node/security_settings.hpp"
@@ -40,7 +43,7 @@ bool check_client_settings(std::string_view settings, const platform::Platform& 
 
 class Client final : public HandleObject {
   public:
-    static constexpr HandleType kType{"client"};
+    static constexpr HandleType kType{.name = "client", .is_shared = true};
 
     explicit Client(const tern_client_options* given) {
         const tern_client_options options = input_structure(given, "options");
@@ -50,35 +53,52 @@ class Client final : public HandleObject {
         properties.set_from_environment(platform_.system.environment());
         properties.set_from_text(settings, "settings");
         cluster::ClusterClientContext context = make_context(options, properties);
-        client::Context aeron = client::Context::from_properties(properties);
-        if (needs_driver)
-            aeron.aeron_directory = driver_.emplace(properties, platform_).directory();
-        aeron_ = client::Aeron::connect(std::move(aeron), platform_);
+        if (needs_driver) {
+            idle_ = driver_.emplace(properties, platform_).make_idle();
+        } else {
+            own_aeron_ =
+                client::Aeron::connect(client::Context::from_properties(properties), platform_);
+        }
+        client::Aeron& aeron = driver_ ? driver_->aeron() : *own_aeron_;
         if (options.exactly_once == 0) {
             context.listener.on_new_leader = [this](const auto& event) {
+                ++reconnects_;
                 add({TERN_EVENT_NEW_LEADER, 0, static_cast<std::uint64_t>(event.leader_member_id)});
             };
-            session_.emplace(std::move(context), *aeron_, platform_);
+            session_.emplace(std::move(context), aeron, platform_);
         } else {
-            calls_.emplace(std::move(context), make_call_options(options), *aeron_, platform_);
+            calls_.emplace(std::move(context), make_call_options(options), aeron, platform_);
         }
     }
 
+    void check_may_close() const override {
+        const auto lock = turns_.lock();
+        if (turns_.has_waiters())
+            throw StatusError(TERN_ERROR_BUSY, "the client is in use by another thread");
+    }
+
     void close() override {
+        auto lock = turns_.lock();
         if (!session_) return;  // An ExactlyOnceClient closes in its destructor.
         session_->begin_close();
-        while (!session_->is_closed()) idle_->idle(session_->do_work());
+        until(lock, -1, [&] { return session_->is_closed(); });
     }
 
     std::int32_t connect(std::int64_t timeout_ns) {
-        return until(timeout_ns,
+        auto lock = turns_.lock();
+        return until(lock, timeout_ns,
                      [&] { return calls_ ? calls_->is_connected() : session_->is_connected(); });
     }
 
+    [[nodiscard]] std::uint64_t reconnects() const { return reconnects_; }
+
     std::int32_t poll(std::int64_t timeout_ns, tern_event& event) {
-        const std::int32_t status = until(timeout_ns, [&] { return !events_.empty(); });
-        if (status == TERN_OK) event = take(0);
-        return status;
+        auto lock = turns_.lock();
+        return until(lock, timeout_ns, [&] {
+            return take(event, [&](const Event& each) {
+                return each.kind != TERN_EVENT_RESULT || !awaited_.contains(each.id);
+            });
+        });
     }
 
     std::int32_t send(ConstBytes message, std::int64_t timeout_ns) {
@@ -86,38 +106,58 @@ class Client final : public HandleObject {
             throw StatusError(TERN_ERROR_STATE,
                               "an exactly-once client makes calls and cannot send plain messages");
         }
-        return until(timeout_ns, [&] { return session_->offer(message) > 0; });
+        auto lock = turns_.lock();
+        return until(lock, timeout_ns, [&] { return session_->offer(message) > 0; });
     }
 
     std::int32_t begin_call(ConstBytes command, std::int64_t timeout_ns, std::uint64_t& call) {
+        auto lock = turns_.lock();
+        return begin_call(lock, command, timeout_ns, call);
+    }
+
+    std::int32_t wait_call(std::uint64_t call, std::int64_t timeout_ns, tern_event& result) {
+        auto lock = turns_.lock();
+        return wait_call(lock, call, timeout_ns, result);
+    }
+
+    void call(ConstBytes command, tern_event& result) {
+        auto lock = turns_.lock();
+        std::uint64_t id = 0;
+        begin_call(lock, command, -1, id);
+        wait_call(lock, id, -1, result);
+        if (result.status != TERN_CALL_OK) throw Error(taken_.of_this_thread());
+    }
+
+  private:
+    using Lock = cluster::PollingTurns::Lock;
+
+    std::int32_t begin_call(Lock& lock, ConstBytes command, std::int64_t timeout_ns,
+                            std::uint64_t& call) {
         check_makes_calls();
-        return until(timeout_ns, [&] {
+        const std::int32_t status = until(lock, timeout_ns, [&] {
             const auto id = calls_->call_async(command);
             if (id) call = last_begun_ = *id;
             return id.has_value();
         });
+        if (turns_.has_waiters()) calls_->poll();  // The thread that would send it may be asleep.
+        return status;
     }
 
-    std::int32_t wait_call(std::uint64_t call, std::int64_t timeout_ns, tern_event& result) {
+    std::int32_t wait_call(Lock& lock, std::uint64_t call, std::int64_t timeout_ns,
+                           tern_event& result) {
         check_makes_calls();
         if (call == 0 || call > last_begun_) refuse_argument("call", "has not been begun");
-        if (until(timeout_ns, [&] { return last_finished_ >= call; }) != TERN_OK) return TERN_AGAIN;
-        for (std::size_t i = 0; i < events_.size(); ++i) {
-            if (events_[i].kind != TERN_EVENT_RESULT || events_[i].id != call) continue;
-            result = take(i);
+        const auto forget = [entry = awaited_.insert(call)](auto* calls) { calls->erase(entry); };
+        const std::unique_ptr<decltype(awaited_), decltype(forget)> awaiting(&awaited_, forget);
+        if (until(lock, timeout_ns, [&] { return last_finished_ >= call; }) != TERN_OK)
+            return TERN_AGAIN;
+        if (take(result, [&](const Event& each) {
+                return each.kind == TERN_EVENT_RESULT && each.id == call;
+            }))
             return TERN_OK;
-        }
         refuse_argument("call", "has finished, and its result has already been taken");
     }
 
-    void call(ConstBytes command, tern_event& result) {
-        std::uint64_t id = 0;
-        begin_call(command, -1, id);
-        wait_call(id, -1, result);
-        if (result.status != TERN_CALL_OK) throw Error(taken_);
-    }
-
-  private:
     struct Event {
         tern_event_kind kind;
         std::int32_t status = 0;
@@ -152,6 +192,7 @@ class Client final : public HandleObject {
                  std::string(is_ok ? as_text(result.reply) : result.error)});
             last_finished_ = result.id;
         };
+        calls.on_reconnect = [this] { ++reconnects_; };
         set_unless_zero(calls.timeout_ns, options.call_timeout_ns);
         set_unless_zero(calls.max_calls, options.max_calls);
         return calls;
@@ -166,41 +207,42 @@ class Client final : public HandleObject {
     void add(Event event) {
         unread_bytes_ += sizeof(Event) + event.bytes.size();
         events_.push_back(std::move(event));
+        turns_.wake_others();
     }
 
-    tern_event take(std::size_t index) {
-        Event& event = events_[index];
-        unread_bytes_ -= sizeof(Event) + event.bytes.size();
-        taken_ = std::move(event.bytes);
-        const tern_event result{event.kind, event.status, event.id, output_bytes(taken_)};
-        if (index == 0) {
-            events_.pop_front();
-        } else {
-            events_.erase(events_.begin() + static_cast<std::ptrdiff_t>(index));
-        }
-        return result;
+    /// Takes the first event that `is_wanted` accepts.
+    bool take(tern_event& result, const auto& is_wanted) {
+        const auto event = std::ranges::find_if(events_, is_wanted);
+        if (event == events_.end()) return false;
+        std::string& bytes = taken_.of_this_thread();
+        unread_bytes_ -= sizeof(Event) + event->bytes.size();
+        bytes = std::move(event->bytes);
+        result = {event->kind, event->status, event->id, output_bytes(bytes)};
+        event == events_.begin() ? events_.pop_front() : static_cast<void>(events_.erase(event));
+        return true;
     }
 
     /// Works until `attempt` succeeds. Even without a timeout, it works once.
-    template <typename Attempt>
-    std::int32_t until(std::int64_t timeout_ns, const Attempt& attempt) {
+    std::int32_t until(Lock& lock, std::int64_t timeout_ns, const auto& attempt) {
         if (attempt()) return TERN_OK;
         const std::int64_t begin_ns = timeout_ns > 0 ? platform_.clock.nano_time() : 0;
-        idle_->reset();
-        while (true) {
-            const int work = do_work();
-            if (attempt()) return TERN_OK;
-            check_session();
-            if (timeout_ns == 0) return TERN_AGAIN;
-            if (timeout_ns > 0 && platform_.clock.nano_time() - begin_ns >= timeout_ns) {
-                return TERN_AGAIN;
+        for (int work = do_work() + 1;; work = do_work()) {
+            const bool is_done = attempt();
+            if (!is_done) check_session();
+            std::int64_t left_ns = timeout_ns < 0 ? INT64_MAX : timeout_ns;
+            if (!is_done && timeout_ns > 0) left_ns -= platform_.clock.nano_time() - begin_ns;
+            if (is_done || left_ns <= 0) {
+                turns_.wake_others();
+                return is_done ? TERN_OK : TERN_AGAIN;
             }
-            idle_->idle(work);
+            turns_.wait(lock, left_ns, [&] { idle_(work, left_ns); });
         }
     }
 
     int do_work() {
-        if (unread_bytes_ >= kMaxUnreadEventBytes) {
+        const bool is_closing =
+            session_ && session_->state() == cluster::AsyncClusterClient::State::closing;
+        if (unread_bytes_ >= kMaxUnreadEventBytes && !is_closing) {
             throw StatusError(TERN_ERROR_STATE,
                               "64 MiB of messages and results are unread: poll the client");
         }
@@ -221,16 +263,21 @@ class Client final : public HandleObject {
     }
 
     platform::Platform platform_ = platform::posix::make_platform();
-    std::unique_ptr<platform::IdleStrategy> idle_ = platform::make_idle_strategy("backoff");
+    cluster::PollingTurns turns_;
+    node::ClientDriver::Idle idle_ =
+        [backoff = std::shared_ptr(platform::make_idle_strategy("backoff"))](
+            int work, std::int64_t /*limit_ns*/) { backoff->idle(work); };
     std::deque<Event> events_;
     std::size_t unread_bytes_ = 0;
-    std::string taken_;  // the bytes of the event that the caller has
+    ThreadBuffers taken_;                   // the bytes of the event that each caller has
+    std::multiset<std::uint64_t> awaited_;  // poll() leaves their results for the waiting threads
+    std::atomic<std::uint64_t> reconnects_{0};
     std::uint64_t last_begun_ = 0;
     std::uint64_t last_finished_ = 0;
 
     // Each of these uses those above it. Exactly one of the last two is set.
     std::optional<node::ClientDriver> driver_;
-    std::unique_ptr<client::Aeron> aeron_;
+    std::unique_ptr<client::Aeron> own_aeron_;
     std::optional<cluster::AsyncClusterClient> session_;
     std::optional<cluster::ExactlyOnceClient> calls_;
 };
@@ -246,6 +293,10 @@ std::int32_t tern_client_open(const tern_client_options* options, tern_client* c
 
 std::int32_t tern_client_connect(tern_client client, std::int64_t timeout_ns) {
     return guarded([&] { return InUse<Client>(client)->connect(timeout_ns); });
+}
+
+std::int32_t tern_client_reconnects(tern_client client, std::uint64_t* count) {
+    return guarded([&] { required(count, "count") = InUse<Client>(client)->reconnects(); });
 }
 
 std::int32_t tern_client_poll(tern_client client, std::int64_t timeout_ns, tern_event* event) {

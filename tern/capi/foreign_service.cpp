@@ -47,9 +47,7 @@ tern_service checked_service(const tern_service* service) {
 }
 
 ForeignService::ForeignService(const tern_service& table, const void* owner)
-    : table_(table), owner_(owner) {
-    if (table.exactly_once != 0) enable_exactly_once(limits_of(table));
-}
+    : table_(table), owner_(owner) {}
 
 ForeignService::~ForeignService() {
     if (!is_created_ || table_.destroy == nullptr) return;
@@ -68,7 +66,7 @@ void ForeignService::check_not_failed() const {
 
 void ForeignService::fail(std::string_view callback, std::string_view why) {
     const std::string where =
-        is_created_ ? fmt::format(" at log position {}", cluster().log_position()) : "";
+        is_started_ ? fmt::format(" at log position {}", cluster().log_position()) : "";
     failure_ = fmt::format("the service failed in {}{}: {}", callback, where, why);
     throw CallbackError(failure_);
 }
@@ -162,10 +160,25 @@ cluster::ClientSession* ForeignService::find_session(std::int64_t id) {
     return subject_ != nullptr && subject_->id() == id ? subject_ : cluster().session(id);
 }
 
-void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot) {
+void ForeignService::create() {
     invoke({"create", Callback::Kind::read_only},
            [&](tern_context) { return table_.create(table_.user, &instance_); });
     is_created_ = true;
+}
+
+void ForeignService::create_and_configure() {
+    if (table_.configure == nullptr) return;
+    create();
+    tern_service table = table_;
+    invoke({"configure", Callback::Kind::read_only},
+           [&](tern_context) { return table_.configure(instance_, &table); });
+    table_ = checked_service(&table);
+}
+
+void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot) {
+    if (!is_created_) create();
+    if (table_.exactly_once != 0) enable_exactly_once(limits_of(table_));
+    is_started_ = true;
     StateMachine::on_start(cluster, snapshot);
 }
 

@@ -37,6 +37,9 @@ class ForeignService final : public cluster::StateMachine {
     ForeignService(const ForeignService&) = delete;
     ForeignService& operator=(const ForeignService&) = delete;
 
+    /// Creates the instance before on_start(), so that it can choose its options.
+    void create_and_configure();
+
     [[nodiscard]] void* instance() const noexcept { return instance_; }
     /// Why a callback has failed, or empty.
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
@@ -87,6 +90,7 @@ class ForeignService final : public cluster::StateMachine {
     void notify(const Site& site, Function* function, Arguments... arguments);
     /// Returns TERN_OK, or TERN_AGAIN from `save`. Any other result fails the service.
     std::int32_t invoke(const Site& site, FunctionRef<std::int32_t(tern_context)> call);
+    void create();
     void carry_out_requests(cluster::SnapshotWriter* snapshot);
     [[noreturn]] void fail(std::string_view callback, std::string_view why);
 
@@ -94,6 +98,7 @@ class ForeignService final : public cluster::StateMachine {
     const void* owner_;
     void* instance_ = nullptr;
     bool is_created_ = false;
+    bool is_started_ = false;
     std::string failure_;
 
     cluster::ClientSession* subject_ = nullptr;  // the session that the last callback was about

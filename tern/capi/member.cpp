@@ -30,11 +30,16 @@ class Member final : public HandleObject, private Agent {
 
     std::int32_t wait(std::int64_t timeout_ns, std::int32_t& exit_code) {
         check_may_close();
-        if (!ended_.wait(timeout_ns)) return TERN_AGAIN;
+        if (!has_result_.wait(timeout_ns)) return TERN_AGAIN;
+        if (!ended_.is_raised()) {
+            exit_code = 1;
+            set_last_error(blocked_stop_);
+            return TERN_ERROR_TIMEOUT;
+        }
         exit_code = end_.exit_code;
         if (exit_code == 0) return TERN_OK;
         set_last_error(end_.failure);
-        if (has_callback_failed_) return TERN_ERROR_CALLBACK;
+        if (!callback_failure_.empty()) return TERN_ERROR_CALLBACK;
         return exit_code == 2 ? TERN_ERROR_CONFIGURATION : TERN_ERROR_FAILED;
     }
 
@@ -53,6 +58,7 @@ class Member final : public HandleObject, private Agent {
     int do_work() override {
         if (guarded([&] { run(); }) != TERN_OK) end_ = {1, tern_last_error()};
         ended_.raise();
+        has_result_.raise();
         throw AgentTermination("the member has ended", true);
     }
     [[nodiscard]] std::string_view role_name() const override { return "tern-member"; }
@@ -61,21 +67,37 @@ class Member final : public HandleObject, private Agent {
         std::vector<const char*> argv;
         argv.reserve(arguments_.size());
         for (const std::string& word : arguments_) argv.push_back(word.c_str());
-        std::shared_ptr<ForeignService> service;
-        end_ = node::run_hosted_member(
-            [&] { return service = std::make_shared<ForeignService>(table_, this); },
-            static_cast<int>(argv.size()), argv.data(), stop_);
-        has_callback_failed_ = service && !service->failure().empty();
-        if (has_callback_failed_) end_ = {1, service->failure()};
+        const auto on_blocked_stop = [this](const std::string& failure) {
+            if (has_result_.is_raised()) return;
+            blocked_stop_ = failure;
+            has_result_.raise();
+        };
+        end_ = node::run_hosted_member([this] { return make_service(); },
+                                       static_cast<int>(argv.size()), argv.data(), stop_,
+                                       on_blocked_stop);
+        if (!callback_failure_.empty()) end_ = {1, callback_failure_};
+    }
+
+    /// Only the container keeps the service, so that it is destroyed on its own thread.
+    std::shared_ptr<ForeignService> make_service() {
+        std::shared_ptr<ForeignService> service(new ForeignService(table_, this),
+                                                [this](ForeignService* ended) {
+                                                    callback_failure_ = ended->failure();
+                                                    delete ended;
+                                                });
+        service->create_and_configure();
+        return service;
     }
 
     tern_service table_;
     std::vector<std::string> arguments_;
-    node::StopFlag stop_;
-    node::StopFlag ended_;
+    platform::StopFlag stop_;
+    platform::StopFlag has_result_;  // The member has ended, or `blocked_stop_` says why it cannot.
+    std::string blocked_stop_;
+    platform::StopFlag ended_;
     // These two are read only once ended_ is raised.
     node::MemberEnd end_;
-    bool has_callback_failed_ = false;
+    std::string callback_failure_;
     // This is last, so that its thread is joined before the rest is destroyed.
     platform::AgentRunner runner_{*this, platform::make_idle_strategy("noop"),
                                   [](const std::exception&) {}};

@@ -6,8 +6,8 @@
 //
 // Handles. A handle is a number that is never 0 and never reused. One that is closed, of another
 // type or inherited through fork() gives TERN_ERROR_HANDLE. A handle may move between threads. Only
-// a member may be used by two threads at once; for the others that gives TERN_ERROR_BUSY, as does
-// using one from its own callback.
+// a member or a client may be used by two threads at once; for the others that gives
+// TERN_ERROR_BUSY, as does using one from its own callback, or closing a client that is in use.
 //
 // Memory. The library copies what it is given before it returns. An input may be null if its length
 // is 0. Bytes that the library hands out are never null, and are not terminated by a zero byte.
@@ -92,7 +92,7 @@ enum tern_save_step { TERN_SAVE_FIRST = 0, TERN_SAVE_NEXT = 1, TERN_SAVE_CANCEL 
 
 /// A replicated state machine. Its state must follow from the log alone.
 ///
-/// The callbacks of one instance never overlap, but they may come from different threads. They
+/// The callbacks of one instance never overlap. In a member, they all come from one thread. They
 /// always run on the thread's own stack, also in a simulation. They must not unwind or longjmp.
 /// Their context and bytes are valid only until they return.
 ///
@@ -149,6 +149,10 @@ typedef struct tern_service {
     /// Not 0: equal states always give byte-identical snapshots, so a member whose snapshot differs
     /// from a quorum's restarts from theirs.
     int64_t canonical_snapshots;
+
+    /// Optional, for a member whose options are known only to an instance. It is called after
+    /// `create` with a copy of this table, in which it may change the versions and what follows.
+    int32_t (*configure)(void* instance, struct tern_service* service);
 } tern_service;
 
 typedef struct tern_cluster_info {
@@ -192,6 +196,8 @@ int32_t tern_member_start(const tern_service* service, int32_t argc, const char*
                           tern_member* member);
 /// Returns TERN_AGAIN while the member runs. Once it has ended, this sets the program's exit code
 /// and returns TERN_OK for 0, or else the error, which the member has already logged.
+/// TERN_ERROR_TIMEOUT means that a callback has kept the member from stopping for 10 s. Exit
+/// without tern_close() then, because that waits for the callback.
 int32_t tern_member_wait(tern_member member, int64_t timeout_ns, int32_t* exit_code);
 /// Asks the member to stop, and does not wait. Any thread may call it, but not a signal handler.
 int32_t tern_member_stop(tern_member member);
@@ -203,7 +209,7 @@ typedef struct tern_client_options {
     /// The members, as "alpha:9000,beta:9000,gamma:9000".
     const char* endpoints;
     /// Optional lines of "name=value". With aeron.dir, the client uses the media driver that runs
-    /// in that directory. Otherwise it starts one of its own.
+    /// in that directory. Otherwise the process's clients share an embedded one.
     const char* settings;
     /// 0: a plain client, which has tern_client_send(). Otherwise an exactly-once client, which has
     /// the three call functions and reconnects by itself.
@@ -232,8 +238,8 @@ typedef struct tern_event {
     int32_t kind;    ///< a tern_event_kind
     int32_t status;  ///< for a result: a tern_call_status
     uint64_t id;     ///< the call, for a result; the member, for a new leader
-    /// The message or the reply, or else the text of the error. It is valid until the next call
-    /// with this client.
+    /// The message or the reply, or else the text of the error. It is valid until this thread's
+    /// next call with this client, or until the thread ends and another one makes a call.
     tern_bytes bytes;
 } tern_event;
 
@@ -246,6 +252,9 @@ int32_t tern_client_open(const tern_client_options* options, tern_client* client
 /// Waits for a session with the leader, or returns TERN_AGAIN. A plain client gives up with
 /// TERN_ERROR_TIMEOUT after aeron.cluster.message.timeout (5 s). An exactly-once client goes on.
 int32_t tern_client_connect(tern_client client, int64_t timeout_ns);
+/// How often the client has got a new session or a new leader. It may have missed plain messages
+/// each time, and a service that pushes messages to a session may need a new subscription.
+int32_t tern_client_reconnects(tern_client client, uint64_t* count);
 /// Takes the next event, or returns TERN_AGAIN. The end of a plain client's session is reported
 /// after its last event.
 int32_t tern_client_poll(tern_client client, int64_t timeout_ns, tern_event* event);

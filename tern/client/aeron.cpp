@@ -78,7 +78,14 @@ void Aeron::close() {
 
 bool Aeron::is_closed() const noexcept { return conductor_->is_closed(); }
 
-int Aeron::do_work() { return invoker_ ? invoker_->invoke() : 0; }
+int Aeron::do_work() {
+    if (!invoker_ || is_invoking_.test_and_set(std::memory_order_acquire)) return 0;
+    const auto clear = [](std::atomic_flag* flag) { flag->clear(std::memory_order_release); };
+    const std::unique_ptr<std::atomic_flag, decltype(clear)> invoking(&is_invoking_, clear);
+    return invoker_->invoke();
+}
+
+void Aeron::keep_alive() { conductor_->keep_alive(); }
 
 const Context& Aeron::context() const noexcept { return conductor_->context(); }
 

@@ -34,6 +34,7 @@
 // waits when the client ends throws what the error handler is told, e.g. ClientTimeoutException.
 // What upstream's do: docs/protocol, chapter 30.
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -75,6 +76,9 @@ class Aeron {
     /// Invoker mode: one duty cycle of the conductor; returns work done. Does nothing when the
     /// conductor has its own thread, and after the end of the client.
     int do_work();
+    /// Invoker mode: keeps the client from timing out while its owner cannot call do_work(). Any
+    /// thread may call it. It runs no handler: the driver's events wait for the next do_work().
+    void keep_alive();
 
     [[nodiscard]] const Context& context() const noexcept;
     [[nodiscard]] std::int64_t client_id() const noexcept;
@@ -156,6 +160,8 @@ class Aeron {
     std::shared_ptr<ClientConductor> conductor_;
     std::unique_ptr<platform::AgentRunner> runner_;  // one of the two
     std::unique_ptr<platform::AgentInvoker> invoker_;
+    std::atomic_flag
+        is_invoking_;  // The clients of an embedded driver invoke it from several threads.
 };
 
 /// Connecting without waiting: for agents that start on the thread that also runs the driver.

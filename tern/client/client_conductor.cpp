@@ -39,6 +39,7 @@ ClientConductor::ClientConductor(Context context, platform::Platform platform,
       heartbeat_(proxy_.client_id(), context_.client_name),
       last_service_ns_(platform_.clock.nano_time()),
       last_keepalive_ns_(last_service_ns_) {
+    proxy_.after_send(context_.wake_driver);
     if (context_.available_counter_handler) {
         add_counter_handler(HandlerKind::available_counter, context_.available_counter_handler);
     }
@@ -61,7 +62,35 @@ int ClientConductor::do_work() {
     return work;
 }
 
+void ClientConductor::keep_alive() {
+    constexpr std::size_t kMaxDeferredEvents = 1 << 20;
+    const std::int64_t now_ns = platform_.clock.nano_time();
+    const std::int64_t now_ms = platform_.clock.epoch_ms();
+    const std::unique_lock lock(mutex_, std::try_to_lock);
+    if (!lock || is_closed()) return;
+    while (deferred_events_.size() < kMaxDeferredEvents) {
+        const auto result = receiver_.receive([this](std::int32_t type_id, ConstBytes record) {
+            deferred_events_.emplace_back(std::in_place, type_id, as_text(record));
+        });
+        if (result == memory::BroadcastResult::none) break;
+        if (result == memory::BroadcastResult::lost) deferred_events_.emplace_back();
+    }
+    try {
+        static_cast<void>(heartbeat_.beat(*cnc_, now_ms));
+        last_service_ns_ = now_ns;
+    } catch (const Error&) {
+        // The driver has timed this client out. The next do_work() reports that.
+    }
+}
+
 int ClientConductor::receive_events() {
+    constexpr const char* kLost =
+        "unable to keep up with broadcast: events from the driver were lost";
+    while (!deferred_events_.empty() && !is_terminated_) {
+        const auto event = std::move(deferred_events_.front());
+        deferred_events_.pop_front();
+        event ? on_event(event->first, as_bytes(event->second)) : terminate(Error(kLost));
+    }
     int received = 0;
     while (received < kEventsPerCycle && !is_terminated_) {
         const memory::BroadcastResult result = receiver_.receive(
@@ -70,7 +99,7 @@ int ClientConductor::receive_events() {
         ++received;
         if (result == memory::BroadcastResult::lost) {
             // What images and registrations there are is not known any more.
-            terminate(Error("unable to keep up with broadcast: events from the driver were lost"));
+            terminate(Error(kLost));
         }
     }
     return received;

@@ -58,6 +58,7 @@ class ClientConductor final : public Agent, public std::enable_shared_from_this<
     [[nodiscard]] bool is_closed() const noexcept {
         return is_closed_.load(std::memory_order_acquire);
     }
+    void keep_alive();
     std::int64_t next_correlation_id();
     std::int64_t async_add_publication(std::string_view channel, std::int32_t stream_id,
                                        RegistrationKind kind);
@@ -200,6 +201,9 @@ class ClientConductor final : public Agent, public std::enable_shared_from_this<
     std::recursive_mutex mutex_;  // guards all below
     DriverProxy proxy_;
     memory::BroadcastReceiver receiver_;
+    /// The events that keep_alive() has saved from being overwritten. No value means that some were
+    /// lost.
+    std::deque<std::optional<std::pair<std::int32_t, std::string>>> deferred_events_;
     DriverLiveness driver_liveness_;
     ClientHeartbeat heartbeat_;
     Registrations registrations_;

@@ -59,6 +59,10 @@ struct Context {
     CloseHandler close_handler;
     PublicationErrorFrameHandler publication_error_frame_handler;
 
+    /// For an embedded driver that sleeps. It is called after each command, and after each message
+    /// of a cluster client.
+    std::function<void()> wake_driver{};
+
     /// The properties aeron.dir, aeron.driver.timeout (ms), aeron.client.name,
     /// aeron.client.idle.sleep.duration, aeron.client.resource.linger.duration,
     /// aeron.pre.touch.mapped.memory, aeron.client.pre.touch.mapped.memory (as AERON_CLIENT_... of

@@ -5,7 +5,9 @@
 // Thread safety: any thread; the ring takes many producers.
 
 #include <cstdint>
+#include <functional>
 #include <string_view>
+#include <utility>
 
 #include "tern/memory/many_to_one_ring_buffer.hpp"
 #include "tern/wire/commands.hpp"
@@ -36,10 +38,14 @@ class DriverProxy {
         if (!claim) return false;
         static_cast<void>(command.encode(claim->payload()));
         claim->commit();
+        if (after_send_) after_send_();
         return true;
     }
 
+    void after_send(std::function<void()> action) { after_send_ = std::move(action); }
+
   private:
+    std::function<void()> after_send_;
     memory::ManyToOneRingBuffer ring_;
     std::int64_t client_id_;
 };

@@ -75,4 +75,13 @@ struct MemberStatusResponse {
     }
 };
 
+/// Follows a MemberStatusResponse in the same message, where older tools do not look.
+struct SlowCallbackNotice {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30009};
+
+    std::string_view text{};  ///< empty unless a callback has not returned
+
+    static constexpr void fields(auto& m, auto& visit) { visit.data("text", m.text); }
+};
+
 }  // namespace tern::cluster

@@ -188,6 +188,13 @@ struct DriverContext {
     std::int64_t re_resolution_check_interval_ns = 1'000'000'000;  ///< 0: never
     NameResolution name_resolution = {};
     SecurityOptions security = {};
+
+    /// The default of a channel's `lean` parameter (log_store.hpp).
+    bool lean_logs = false;
+    /// Lean publications are files in the driver's directory up to this total length.
+    std::int64_t lean_directory_length = 0;
+    /// An endpoint that has never replied moves on to the next address of its name.
+    bool tries_every_address = false;
 };
 
 /// Throws ConfigurationError, naming the setting, when the context cannot work (DRV-2.6, DRV-4.4).

@@ -61,6 +61,7 @@ void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns
         stream->endpoint = endpoint;
         endpoint->images.push_back(stream.get());
         build(*stream, request, matches, *peer, now_ns);
+        if (matches.front()->params.lean) stream->image->release_pages_of(*stream->mapping);
     } catch (...) {
         cancel_init(*endpoint, request.setup);
         free(*stream);
@@ -182,7 +183,7 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
                            .subscribers = {}};
     stream.channel = first.channel;
     LogFile file = services_.logs.create_image(
-        log_parameters(stream, setup, first, (*oldest)->params.sparse, group));
+        log_parameters(stream, setup, first, (*oldest)->params.sparse, group), first.params.lean);
     stream.mapping = std::move(file.mapping);
     stream.pages = file.pages;
     stream.stream.log_path = stream.mapping->path();

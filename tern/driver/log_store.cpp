@@ -31,30 +31,62 @@ LogStore::LogStore(const DriverContext& context, platform::Storage& storage,
       free_fails_(counters[memory::SystemCounter::free_fails]),
       errors_(errors) {}
 
-LogFile LogStore::create_publication(const logbuffer::LogParameters& parameters) {
-    return create("publications", parameters);
+std::int32_t max_lean_logs(const DriverContext& context) noexcept {
+    constexpr std::int32_t kMaxMappings = 16384;
+    constexpr std::int32_t kCountersPerLog = 12;
+    return std::min(kMaxMappings, context.counters_values_buffer_length /
+                                      static_cast<std::int32_t>(memory::kCounterValueLength) /
+                                      kCountersPerLog);
 }
 
-LogFile LogStore::create_image(const logbuffer::LogParameters& parameters) {
-    return create("images", parameters);
+std::int32_t LogStore::lean_window(std::int32_t wanted) const noexcept {
+    constexpr std::size_t kFewLogs = 32;
+    constexpr std::int32_t kShortWindow = 128 << 10;
+    return lean_logs_.size() <= kFewLogs ? wanted : std::min(wanted, kShortWindow);
 }
 
-LogFile LogStore::create(std::string_view directory, const logbuffer::LogParameters& parameters) {
+LogFile LogStore::create_publication(const logbuffer::LogParameters& parameters, bool is_lean) {
+    return create("publications", parameters, is_lean, context_.lean_directory_length);
+}
+
+LogFile LogStore::create_image(const logbuffer::LogParameters& parameters, bool is_lean) {
+    return create("images", parameters, is_lean, 0);
+}
+
+LogFile LogStore::create(std::string_view directory, const logbuffer::LogParameters& parameters,
+                         bool is_lean, std::int64_t lean_allowance) {
     const std::int64_t length =
         logbuffer::log_file_length(parameters.term_length, parameters.page_size);
     check_owner();
-    check_space(length);
+    if (is_lean && std::ssize(lean_logs_) >= max_lean_logs(context_)) {
+        throw control_error(wire::ErrorCode::storage_space,
+                            fmt::format("the driver has its maximum of {} lean streams; raise "
+                                        "aeron.counters.buffer.length to allow more",
+                                        lean_logs_.size()));
+    }
     const std::string path = fmt::format("{}/{}/{}.logbuffer", context_.aeron_directory, directory,
                                          parameters.correlation_id);
-    auto mapping = storage_.create_mapped(
-        path, length, {.sparse = parameters.sparse, .pre_touch = !parameters.sparse});
+    const bool is_sparse = parameters.sparse || is_lean;
+    auto mapping = is_lean && lean_length_ + length > lean_allowance
+                       ? storage_.create_linked_memory(path, length)
+                       : nullptr;
+    const std::int64_t taken = mapping ? 0 : length;
+    if (!mapping) {
+        check_space(length);
+        mapping =
+            storage_.create_mapped(path, length, {.sparse = is_sparse, .pre_touch = !is_sparse});
+    }
     bytes_mapped_.add(length);
-    if (parameters.sparse) {
+    if (is_lean) {
+        lean_logs_.emplace(path, taken);
+        lean_length_ += taken;
+    } else if (is_sparse) {
         promises_.emplace(path, length);
         promised_ += length;
     }
     const auto log = logbuffer::LogBuffers::initialise(mapping->bytes(), parameters);
-    const auto pages = parameters.sparse ? PagesAhead(*mapping, log.term_length()) : PagesAhead();
+    const auto pages =
+        is_sparse && !is_lean ? PagesAhead(*mapping, log.term_length()) : PagesAhead();
     return {std::move(mapping), log, pages};
 }
 
@@ -69,10 +101,10 @@ void LogStore::check_owner() const {
 void LogStore::check_space(std::int64_t length) {
     if (!context_.perform_storage_checks) return;
     const std::string& directory = context_.aeron_directory;
-    std::int64_t free = storage_.free_space(directory);
+    std::int64_t free = storage_.free_space(directory) - lean_length_;
     if (free - promised_ < length) {
         review_promises();  // first, so that what is written in between is not taken for free
-        free = storage_.free_space(directory);
+        free = storage_.free_space(directory) - lean_length_;
     }
     if (free - promised_ < length) {
         throw control_error(
@@ -102,6 +134,7 @@ void LogStore::review_promises() {
 
 void LogStore::free(std::unique_ptr<platform::Mapping> mapping) {
     if (!mapping) return;
+    if (const auto lean = lean_logs_.extract(mapping->path())) lean_length_ -= lean.mapped();
     if (const auto promise = promises_.find(mapping->path()); promise != promises_.end()) {
         promised_ -= promise->second;
         promises_.erase(promise);

@@ -6,6 +6,9 @@
 // with all that the logs there are may still take. Not with aeron.perform.storage.checks=false, nor
 // against what others than this driver write to the same file system.
 //
+// A lean log is for a unicast stream of which there may be thousands. Its pages are freed behind
+// the stream, and it is kept outside the file system, so that it cannot displace another log.
+//
 // Thread safety: the conductor's thread only.
 
 #include <cstdint>
@@ -31,6 +34,12 @@ struct LogFile {
     PagesAhead pages{};
 };
 
+/// Lean logs free their pages in pieces of this length.
+inline constexpr std::int64_t kLeanReleaseLength = std::int64_t{128} << 10;
+
+/// This leaves counters and mappings for the other streams.
+[[nodiscard]] std::int32_t max_lean_logs(const DriverContext& context) noexcept;
+
 class LogStore {
   public:
     /// `cnc` is the mapped CnC file, which says whose the directory is.
@@ -40,9 +49,14 @@ class LogStore {
     /// <directory>/publications/<registration_id>.logbuffer, initialised. Throws Error with code
     /// STORAGE_SPACE when there is no room, Error when another driver has taken over the directory;
     /// then no file is left behind.
-    [[nodiscard]] LogFile create_publication(const logbuffer::LogParameters& parameters);
+    [[nodiscard]] LogFile create_publication(const logbuffer::LogParameters& parameters,
+                                             bool is_lean = false);
     /// <directory>/images/<correlation_id>.logbuffer.
-    [[nodiscard]] LogFile create_image(const logbuffer::LogParameters& parameters);
+    [[nodiscard]] LogFile create_image(const logbuffer::LogParameters& parameters,
+                                       bool is_lean = false);
+    /// The window of a new lean publication. Only the first few get a long one, because a receiver
+    /// that stops reading keeps a whole window in memory.
+    [[nodiscard]] std::int32_t lean_window(std::int32_t wanted) const noexcept;
 
     /// Unmaps and deletes. A file that cannot be deleted is tried again by retry_deletions().
     void free(std::unique_ptr<platform::Mapping> mapping);
@@ -51,7 +65,8 @@ class LogStore {
 
   private:
     [[nodiscard]] LogFile create(std::string_view directory,
-                                 const logbuffer::LogParameters& parameters);
+                                 const logbuffer::LogParameters& parameters, bool is_lean,
+                                 std::int64_t lean_allowance);
     void check_owner() const;
     void check_space(std::int64_t length);
     void review_promises();
@@ -67,6 +82,9 @@ class LogStore {
     /// anything. And the sum.
     std::unordered_map<std::string, std::int64_t> promises_;
     std::int64_t promised_ = 0;
+    /// The length that each lean log takes in the directory, and the sum.
+    std::unordered_map<std::string, std::int64_t> lean_logs_;
+    std::int64_t lean_length_ = 0;
     std::vector<std::unique_ptr<platform::Mapping>> undeleted_;
 };
 

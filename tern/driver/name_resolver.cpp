@@ -33,6 +33,18 @@ class AnswerAtHand final : public platform::LookUp {
     Answer answer_;
 };
 
+/// Name servers shuffle their answers, so the order is our own. A socket cannot change its family.
+std::optional<SocketAddress> address_after(const SocketAddress& silent,
+                                           const std::vector<SocketAddress>& addresses) {
+    std::map<std::string, SocketAddress> ordered;
+    for (const SocketAddress& each : addresses) {
+        if (each.family() == silent.family()) ordered.emplace(each.host(), each);
+    }
+    if (ordered.empty()) return std::nullopt;
+    const auto next = ordered.upper_bound(silent.host());
+    return (next == ordered.end() ? ordered.begin() : next)->second;
+}
+
 /// Without a port, as upstream's event log has it.
 std::string address_text(const SocketAddress& address) {
     const std::string host = address.host();
@@ -117,8 +129,9 @@ NameResolver::Result SystemNames::find(const NameRequest& request) {
     TERN_ASSERT(work_ != nullptr, "ask_for");
     const std::int64_t now_ns = times_.now_ns();
     forget_old(now_ns);
-    NameQuestions::Question& question =
-        work_->ask(request.host, now_ns, [&] { return look_up(request.host); });
+    NameQuestions::Question& question = work_->ask(request.host, now_ns, [&] {
+        return request.after.empty() ? look_up(request.host) : network_.look_up(request.host);
+    });
     const auto* const answer = question.look_up->answer();
     if (answer == nullptr) throw NameNotYetKnown();
     if (!question.is_timed) {
@@ -127,7 +140,9 @@ NameResolver::Result SystemNames::find(const NameRequest& request) {
         if (*answer) fresh_.try_emplace(std::string(request.host), Fresh{**answer, now_ns});
     }
     if (!*answer) return std::unexpected(answer->error());
-    return (*answer)->with_port(request.port);
+    return address_after(request.after, question.look_up->addresses())
+        .value_or(**answer)
+        .with_port(request.port);
 }
 
 std::unique_ptr<platform::LookUp> SystemNames::look_up(std::string_view host) {

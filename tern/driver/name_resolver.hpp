@@ -62,7 +62,9 @@ class NameQuestions {
 struct NameRequest {
     std::string_view host;
     std::uint16_t port = 0;
-    bool is_re_resolution = false;  ///< it had one, where nobody answers
+    bool is_re_resolution = false;
+    /// An address that does not reply. The answer is the host's next one, if it has another.
+    platform::SocketAddress after{};
 };
 
 class NameResolver {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/driver/log_store.hpp"
 #include "tern/driver/send_channel_endpoint.hpp"
 #include "tern/logbuffer/log_unblocker.hpp"
 #include "tern/logbuffer/term_cleaner.hpp"
@@ -86,6 +87,13 @@ int NetworkPublication::move_publisher_limit(const WorkingPositions& spies) {
             max_spy_position_.store(spies.max, std::memory_order_release);
         }
     }
+    if (lean_mapping_ != nullptr) {
+        const std::int64_t acknowledged =
+            planted(Fault::sent_pages_released)
+                ? min_consumer
+                : acknowledged_position_.load(std::memory_order_acquire);
+        clean_towards(std::min(acknowledged, min_consumer) & -kLeanReleaseLength);
+    }
     const std::int64_t new_limit = min_consumer + params_.window_length;
     if (new_limit <= current_limit) return 0;
     clean_towards(min_consumer - log_.term_length());
@@ -103,7 +111,13 @@ void NetworkPublication::clean_towards(std::int64_t position) {
     const std::int32_t offset = logbuffer::term_offset_of(clean_position_, log_.term_length());
     const auto length = static_cast<std::int32_t>(
         std::min<std::int64_t>(position - clean_position_, log_.term_length() - offset));
-    logbuffer::clean_term(log_.term_at(clean_position_), offset, length);
+    if (lean_mapping_ != nullptr) {
+        lean_mapping_->release(
+            log_.term_at(clean_position_)
+                .subspan(static_cast<std::size_t>(offset), static_cast<std::size_t>(length)));
+    } else {
+        logbuffer::clean_term(log_.term_at(clean_position_), offset, length);
+    }
     clean_position_ += length;
 }
 

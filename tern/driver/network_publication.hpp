@@ -26,6 +26,7 @@
 #include "tern/memory/system_counters.hpp"
 #include "tern/platform/clock.hpp"
 #include "tern/platform/network.hpp"
+#include "tern/platform/storage.hpp"
 #include "tern/wire/udp_frames.hpp"
 
 namespace tern::driver {
@@ -128,6 +129,8 @@ class NetworkPublication final : private RetransmitSender {
     [[nodiscard]] std::int32_t references() const noexcept { return references_; }
     /// Marks the log; the state machine acts on it at the next time event.
     void revoke();
+    /// Makes the log lean: what the receiver has acknowledged is freed.
+    void release_pages_of(platform::Mapping& mapping) noexcept { lean_mapping_ = &mapping; }
 
     /// Whether a spy may join now, and where.
     [[nodiscard]] bool accepts_spies(const WorkingPositions& spies) const;
@@ -221,6 +224,7 @@ class NetworkPublication final : private RetransmitSender {
     // Conductor's.
     alignas(64) PublicationState state_ = PublicationState::active;
     std::int32_t references_ = 0;
+    platform::Mapping* lean_mapping_ = nullptr;
     std::int64_t clean_position_;
     std::int64_t time_of_last_activity_ns_;  // of the state, or of the last unblock progress
     std::int64_t last_checked_position_;
@@ -232,6 +236,7 @@ class NetworkPublication final : private RetransmitSender {
 
     // Sender writes, conductor reads.
     alignas(64) std::atomic<bool> has_receivers_{false};
+    std::atomic<std::int64_t> acknowledged_position_{0};
     std::atomic<bool> has_received_unicast_eos_{false};
     // Both write: something that the publisher's limit depends on may have changed.
     std::atomic<bool> own_news_{false};

@@ -295,6 +295,7 @@ void NetworkPublication::on_status_message(const wire::StatusMessage& message, s
     const std::int64_t position =
         logbuffer::compute_position(message.consumption_term_id, message.consumption_term_offset,
                                     log_.shift(), log_.initial_term_id());
+    acknowledged_position_.store(position, std::memory_order_release);
     wire::StatusMessage bounded = message;  // no receiver takes more than half a term
     bounded.receiver_window_length =
         std::min(message.receiver_window_length, log_.term_length() / 2);

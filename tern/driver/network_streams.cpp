@@ -216,7 +216,8 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         params, context, services_.platform.network.buffer_limits(), command, request.session_id,
         request.is_exclusive, services_.platform.random.next_i32());
     log.group = channel.has_group_semantics();
-    LogFile file = services_.logs.create_publication(log);
+    const bool is_lean = params.lean && !log.group;
+    LogFile file = services_.logs.create_publication(log, is_lean);
     stream.mapping = std::move(file.mapping);
     stream.pages = file.pages;
     stream.stream = Stream{.correlation_id = command.correlation_id,
@@ -239,7 +240,8 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         .session_id = request.session_id,
         .stream_id = command.stream_id,
         .mtu_length = params.mtu_length,
-        .window_length = params.window_length,
+        .window_length =
+            is_lean ? services_.logs.lean_window(params.window_length) : params.window_length,
         .start_position = params.start_position(),
         .is_exclusive = request.is_exclusive,
         .signal_end_of_stream = params.signal_eos,
@@ -271,6 +273,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         make_flow_control(flow_control, defaults, channel.has_group_semantics(),
                           stream.flow_control_receivers, receiver_listener(publication, channel)),
         services_.system_counters, now_ns);
+    if (is_lean) stream.publication->release_pages_of(*stream.mapping);
 }
 
 /// For the event log; empty when that is not to have it.

@@ -28,6 +28,7 @@
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/platform/storage.hpp"
 #include "tern/wire/udp_frames.hpp"
 
 namespace tern::driver {
@@ -162,7 +163,14 @@ class PublicationImage {
     /// From now on nothing is accepted, and the sender is told so by ERR frames.
     void reject(std::string reason);
 
+    /// For the conductor. It makes the log lean: what all subscribers have read is freed.
+    void release_pages_of(platform::Mapping& mapping) noexcept {
+        lean_mapping_ = &mapping;
+        released_position_ = params_.join_position;
+    }
+
   private:
+    void release_up_to(std::int64_t position) noexcept;
     static constexpr std::int64_t kNever = INT64_MIN;
     static constexpr std::int64_t kNoResponseSession = INT64_MIN;
     static constexpr std::int32_t kImageRejectedCode = 13;  // TRN-8
@@ -243,6 +251,8 @@ class PublicationImage {
 
     // Conductor's.
     alignas(64) LossDetector loss_detector_;
+    platform::Mapping* lean_mapping_ = nullptr;
+    std::int64_t released_position_ = 0;
     std::int64_t next_status_position_;
     std::int32_t next_window_length_;
     std::int64_t time_of_next_status_ns_;  // when next_status_position_ was set

@@ -14,10 +14,11 @@ namespace {
 
 /// What `parameter` of a channel resolves to now; empty, and an error recorded, when to nothing.
 platform::SocketAddress look_up(std::string_view parameter, const std::string& value,
-                                const DriverServices& services) {
+                                const DriverServices& services,
+                                const platform::SocketAddress& after = {}) {
     const auto parts = split_host_and_port(value);
     if (!parts) return {};  // it was good when the channel was added
-    const auto address = services.names.resolve({parts->host, parts->port, true});
+    const auto address = services.names.resolve({parts->host, parts->port, true, after});
     if (address) return *address;
     services.errors.record(
         Error(fmt::format("Unable to resolve host=({}): {}\n[driver] Unresolved - {}={}, "
@@ -40,8 +41,9 @@ void NetworkStreams::re_resolve(const ReResolveEndpointRequest& request) {
 }
 
 void NetworkStreams::re_resolve(SendEndpoint& endpoint) {
-    const auto address =
-        look_up(wire::uri_key::kEndpoint, endpoint.endpoint->channel().endpoint(), services_);
+    const auto address = look_up(
+        wire::uri_key::kEndpoint, endpoint.endpoint->channel().endpoint(), services_,
+        services_.context.tries_every_address ? endpoint.data_address : platform::SocketAddress());
     if (address.empty() || address == endpoint.data_address) return;
     endpoint.data_address = address;
     agents_.sender_commands.execute(

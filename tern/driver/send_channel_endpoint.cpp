@@ -187,6 +187,7 @@ void SendChannelEndpoint::on_status_message(ConstBytes datagram, const SocketAdd
         return;
     }
     time_of_last_status_ns_ = now_ns;
+    address_timeout_ns_ = kDestinationTimeoutNs;
     // Also without a publication: this is how receivers join a dynamic publisher.
     if (destinations_) destinations_->on_status_message(message->receiver_id, source, now_ns);
     if (publication == nullptr) return;
@@ -251,8 +252,8 @@ void SendChannelEndpoint::on_response_setup(ConstBytes datagram, ConductorReques
 
 // Re-resolution ---------------------------------------------------------------------------------
 
-void SendChannelEndpoint::check_for_re_resolution(std::int64_t now_ns,
-                                                  ConductorRequests& requests) {
+void SendChannelEndpoint::check_for_re_resolution(std::int64_t now_ns, ConductorRequests& requests,
+                                                  bool tries_every_address) {
     if (destinations_) {
         while (const auto silent = destinations_->next_silent(now_ns)) {
             // A refused request is made again when the next timeout has passed.
@@ -263,10 +264,13 @@ void SendChannelEndpoint::check_for_re_resolution(std::int64_t now_ns,
     if (channel_.is_multicast() || channel_.is_response() || !channel_.has_explicit_endpoint()) {
         return;
     }
-    if (now_ns > time_of_last_status_ns_ + kDestinationTimeoutNs) {
-        time_of_last_status_ns_ = now_ns;
-        static_cast<void>(requests.re_resolve_endpoint(id_, -1));
-    }
+    constexpr std::int64_t kAddressTimeoutStepNs = 300'000'000;
+    const std::int64_t timeout_ns =
+        tries_every_address ? address_timeout_ns_ : kDestinationTimeoutNs;
+    if (now_ns <= time_of_last_status_ns_ + timeout_ns) return;
+    time_of_last_status_ns_ = now_ns;
+    address_timeout_ns_ = std::min(timeout_ns + kAddressTimeoutStepNs, kDestinationTimeoutNs);
+    if (timeout_ns > 0) static_cast<void>(requests.re_resolve_endpoint(id_, -1));
 }
 
 }  // namespace tern::driver

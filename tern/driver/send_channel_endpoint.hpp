@@ -91,7 +91,8 @@ class SendChannelEndpoint {
         return data_address_;
     }
     /// Asks the conductor to resolve names again that nobody has answered from (DSR-14).
-    void check_for_re_resolution(std::int64_t now_ns, ConductorRequests& requests);
+    void check_for_re_resolution(std::int64_t now_ns, ConductorRequests& requests,
+                                 bool tries_every_address);
 
     /// Validates and dispatches one datagram. Public for tests of garbage.
     void on_control_datagram(ConstBytes datagram, const platform::SocketAddress& source,
@@ -127,6 +128,7 @@ class SendChannelEndpoint {
     std::optional<SendDestinations> destinations_;
     std::unordered_map<std::uint64_t, NetworkPublication*> publications_;  // never iterated
     std::int64_t time_of_last_status_ns_ = 0;
+    std::int64_t address_timeout_ns_ = 0;  // grows with each address that is tried
     int last_send_error_ = 0;
     const PeerIdentity* sender_ = nullptr;  // The sender of the current datagram.
     std::array<platform::Datagram, kControlBatch> received_;

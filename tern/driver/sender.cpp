@@ -97,7 +97,7 @@ void Sender::check_for_re_resolution(std::int64_t now_ns) {
     }
     re_resolution_deadline_ns_ = now_ns + context_.re_resolution_check_interval_ns;
     for (SendChannelEndpoint* endpoint : endpoints_) {
-        endpoint->check_for_re_resolution(now_ns, requests_);
+        endpoint->check_for_re_resolution(now_ns, requests_, context_.tries_every_address);
     }
 }
 

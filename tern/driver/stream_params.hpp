@@ -30,6 +30,7 @@ struct PublicationParams {
     std::int64_t response_correlation_id = -1;
     UntetheredTimeouts untethered;
     bool sparse = true;
+    bool lean = false;
     bool signal_eos = true;
     bool spies_simulate_connection = false;
 

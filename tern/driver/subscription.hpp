@@ -33,6 +33,7 @@ struct SubscriptionParams {
     std::optional<std::int32_t> session_id;  ///< absent: every session
     bool reliable = true;
     bool sparse = true;
+    bool lean = false;
     bool tether = true;
     bool rejoin = true;
     bool is_response = false;  ///< matches nothing until its session id is known

@@ -1,54 +1,124 @@
 #include "tern/node/client_driver.hpp"
 
 #include <fmt/format.h>
-#include <cstdio>
-#include <set>
+#include <pthread.h>
+
+#include <algorithm>
+#include <cstdlib>
+#include <map>
+#include <mutex>
 #include <utility>
 
-#include "tern/base/duration.hpp"
-#include "tern/client/context.hpp"
 #include "tern/cluster/client/ingress_members.hpp"
 #include "tern/driver/configuration.hpp"
-#include "tern/memory/counter_types.hpp"
-#include "tern/platform/idle_strategy.hpp"
+#include "tern/node/driver_thread.hpp"
+#include "tern/platform/posix/thread.hpp"
 
 namespace tern::node {
 namespace {
 
-bool has_publications(const memory::CountersReader& counters) {
-    bool has_any = false;
-    counters.for_each([&](std::int32_t id) {
-        has_any = has_any || counters.type_id(id) == memory::counter_type::kSenderPosition;
-    });
-    return has_any;
-}
+class RunningDrivers {
+  public:
+    /// It is never destroyed, because other threads may go on while the process exits. A forked
+    /// child has none of the drivers' threads, so it starts with an empty table.
+    static RunningDrivers& of_process() {
+        static RunningDrivers* table = [] {
+            pthread_atfork(nullptr, nullptr, [] { table = new RunningDrivers; });
+            return new RunningDrivers;
+        }();
+        return *table;
+    }
+
+    std::shared_ptr<DriverThread> find_or_start(const Properties& properties,
+                                                const platform::Platform& platform) {
+        auto driver = driver::driver_context_from(properties, platform);
+        auto client = client::Context::from_properties(properties);
+        const bool is_sealed = driver.security.is_enabled();
+        std::string key =
+            fmt::format("{} {} {} {}", fmt::ptr(&platform.clock), fmt::ptr(&platform.network),
+                        fmt::ptr(&platform.storage),
+                        is_sealed ? platform.storage.absolute(driver.security.directory) : "");
+        const auto asked = properties.asked();
+        for (const auto& setting : asked) {
+            if (const auto value = properties.find(setting.name))
+                key += fmt::format("\n{}={}", setting.name, *value);
+        }
+        const std::scoped_lock lock(mutex_);
+        std::erase_if(drivers_, [](const auto& each) { return each.second.thread.expired(); });
+        if (auto running = drivers_[key].thread.lock()) return running;
+        auto started =
+            std::make_shared<DriverThread>(std::move(driver), std::move(client), platform);
+        drivers_[key] = {started, is_sealed};
+        // OpenSSL frees its state in an exit handler. This one is registered later, so it runs
+        // first.
+        if (is_sealed && !std::exchange(has_exit_handler_, true)) {
+            static_cast<void>(std::atexit([] { of_process().stop_sealed(); }));
+        }
+        return started;
+    }
+
+  private:
+    struct Entry {
+        std::weak_ptr<DriverThread> thread;
+        bool is_sealed = false;
+    };
+
+    void stop_sealed() {
+        const std::scoped_lock lock(mutex_);
+        for (const auto& [key, entry] : drivers_) {
+            if (auto running = entry.thread.lock(); running && entry.is_sealed)
+                stopped_.emplace_back(std::move(running))->stop();
+        }
+    }
+
+    std::mutex mutex_;
+    std::map<std::string, Entry> drivers_;
+    std::vector<std::shared_ptr<DriverThread>> stopped_;  // Destroying them would use OpenSSL.
+    bool has_exit_handler_ = false;
+};
+
+class ClientIdle {
+  public:
+    explicit ClientIdle(DriverThread& driver) : driver_(driver) {}
+
+    void operator()(int work_count, std::int64_t limit_ns) {
+        const std::int64_t now_ns = driver_.platform().clock.nano_time();
+        // Work without news, such as a keep-alive, is no reason to expect more.
+        if (work_count > 0) worked_ns_ = now_ns;
+        const bool is_busy = now_ns - worked_ns_ < DriverThread::kPollingNs &&
+                             now_ns - news_ns_ < DriverThread::kPollingNs;
+        if (work_count > 0 || is_busy) {
+            backoff_->idle(work_count);
+        } else if (now_ns - news_ns_ < kLeastSleepNs &&
+                   now_ns - worked_ns_ > DriverThread::kLongestSleepNs) {
+            platform::posix::park_thread(
+                std::min(limit_ns, kLeastSleepNs));  // The news is for other clients.
+        } else {
+            driver_.await_news(seen_, std::min(limit_ns, DriverThread::kLongestSleepNs));
+        }
+        if (const auto news = driver_.news(); std::exchange(seen_, news) != news)
+            news_ns_ = driver_.platform().clock.nano_time();
+    }
+
+  private:
+    static constexpr std::int64_t kLeastSleepNs = kNanosPerMilli;
+
+    DriverThread& driver_;
+    std::shared_ptr<platform::IdleStrategy> backoff_ = platform::make_idle_strategy("backoff");
+    std::uint64_t seen_ = 0;  // from before the caller's last poll
+    std::int64_t worked_ns_ = 0;
+    std::int64_t news_ns_ = 0;
+};
 
 }  // namespace
 
-ClientDriver::ClientDriver(Properties properties, const platform::Platform& platform)
-    : clock_(platform.clock) {
-    properties.set("aeron.dir", client::random_aeron_directory(platform));
-    properties.set("aeron.threading.mode", "SHARED");
-    properties.set("aeron.dir.delete.on.shutdown", "true");
-    // With these two, a closed publication disappears as soon as it has been sent.
-    properties.set("aeron.timer.interval", "10ms");
-    properties.set("aeron.publication.linger.timeout", "0");
-    auto context = driver::driver_context_from(properties, platform);
-    // The directory is deleted at the end, so nobody could read a refusal in its error log.
-    context.error_handler =
-        [printed = std::make_shared<std::set<std::string>>()](const std::exception& error) {
-            const auto* const known = dynamic_cast<const driver::SecurityWarning*>(&error);
-            if (known != nullptr && printed->insert(known->what()).second)
-                std::fputs(fmt::format("tern: warning: {}\n", known->what()).c_str(), stderr);
-        };
-    driver_ = driver::MediaDriver::launch(std::move(context), platform);
-}
+ClientDriver::ClientDriver(const Properties& properties, const platform::Platform& platform)
+    : thread_(RunningDrivers::of_process().find_or_start(properties, platform)) {}
 
-ClientDriver::~ClientDriver() {
-    const auto idle = platform::make_idle_strategy("backoff");
-    const std::int64_t deadline_ns = clock_.nano_time() + kNanosPerSecond;
-    while (has_publications(driver_->counters()) && clock_.nano_time() < deadline_ns) idle->idle(0);
-}
+client::Aeron& ClientDriver::aeron() const { return thread_->aeron(); }
+client::Context ClientDriver::context() const { return aeron().context(); }
+platform::Platform ClientDriver::platform() const { return thread_->platform(); }
+ClientDriver::Idle ClientDriver::make_idle() const { return ClientIdle(*thread_); }
 
 std::string egress_endpoint_for(std::string_view ingress_endpoints, platform::Network& network) {
     const auto members = cluster::parse_ingress_endpoints(ingress_endpoints);

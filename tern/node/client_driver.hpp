@@ -1,31 +1,40 @@
 #pragma once
-// The private media driver of a cluster client. Thread safety: none.
+// The embedded media driver of cluster clients. It uses private memory, is shared by the process's
+// clients, and sleeps while they are idle. Thread safety: any thread.
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 
 #include "tern/base/properties.hpp"
+#include "tern/client/aeron.hpp"
 #include "tern/cluster/client/cluster_client_context.hpp"
-#include "tern/driver/media_driver.hpp"
 
 namespace tern::node {
 
+class DriverThread;
+
 class ClientDriver {
   public:
-    /// Starts a driver in a new directory, whatever aeron.dir says.
-    ClientDriver(Properties properties, const platform::Platform& platform);
-    /// Waits up to a second until the closed client's last messages have been sent, so that the
-    /// cluster frees its session. Then stops the driver and deletes the directory.
-    ~ClientDriver();
-    ClientDriver(const ClientDriver&) = delete;
-    ClientDriver& operator=(const ClientDriver&) = delete;
+    /// Takes the work done, and the longest time that it may wait. One thread at a time may call
+    /// it.
+    using Idle = std::function<void(int work_count, std::int64_t limit_ns)>;
 
-    [[nodiscard]] const std::string& directory() const { return driver_->aeron_directory(); }
+    /// Uses the running driver that has the same settings, or starts one. It ignores aeron.dir. The
+    /// last user stops the driver, after up to a second in which its last messages are sent.
+    ClientDriver(const Properties& properties, const platform::Platform& platform);
+
+    /// The Aeron client that all users share. They need not invoke it, and must not close it.
+    [[nodiscard]] client::Aeron& aeron() const;
+    /// These two connect another Aeron client, in invoker mode.
+    [[nodiscard]] client::Context context() const;
+    [[nodiscard]] platform::Platform platform() const;
+    /// Backs off briefly, and then sleeps until the driver has news.
+    [[nodiscard]] Idle make_idle() const;
 
   private:
-    const platform::Clock& clock_;
-    std::unique_ptr<driver::MediaDriver> driver_;
+    std::shared_ptr<DriverThread> thread_;
 };
 
 /// Returns "address:0", with the address from which this machine reaches the members. Throws Error

@@ -7,10 +7,12 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/service/service_watcher.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/node/damaged_files.hpp"
 #include "tern/node/resting_idle.hpp"
+#include "tern/node/shared_duty.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/thread.hpp"
@@ -170,15 +172,35 @@ class ClusteredNode::Part final : public Agent {
     std::atomic<bool> is_still_{false};
 };
 
-/// All parts as one agent, for a node on one thread. Closing is not its business.
+/// All parts as one agent, for a node on one thread. It closes only the container, so that the
+/// service never changes its thread.
 class ClusteredNode::SingleAgent final : public Agent {
   public:
     explicit SingleAgent(ClusteredNode& node) : node_(node) {}
-    int do_work() override { return node_.invoke(); }
+    int do_work() override {
+        if (!must_pause_.load(std::memory_order_relaxed)) return node_.invoke();
+        paused_.raise();
+        finishing_.wait();
+        throw AgentTermination("the node closes", true);
+    }
+    void on_close() override {
+        const SharedDuty::Scope offered(*node_.duty_, true);
+        if (node_.container_part_) node_.container_part_->close();
+    }
     [[nodiscard]] std::string_view role_name() const override { return "tern-node"; }
+
+    /// Returns at the end of a duty cycle. The caller may use the parts until finish().
+    void pause() {
+        must_pause_ = true;
+        paused_.wait();
+    }
+    void finish() { finishing_.raise(); }
 
   private:
     ClusteredNode& node_;
+    std::atomic<bool> must_pause_{false};
+    platform::StopFlag paused_;
+    platform::StopFlag finishing_;
 };
 
 /// One part as an agent, for an owner that chooses the order of turns. Closing is not its business.
@@ -217,7 +239,7 @@ NodeContext NodeContext::from_properties(const Properties& properties,
 }
 
 ClusteredNode::ClusteredNode(NodeContext context, platform::Platform platform)
-    : context_(std::move(context)), platform_(platform) {}
+    : context_(std::move(context)), platform_(platform), duty_(std::make_unique<SharedDuty>()) {}
 
 ClusteredNode::~ClusteredNode() { close(); }
 
@@ -261,7 +283,10 @@ void ClusteredNode::prepare_threads() {
         context_.archive.threading_mode = archive::ArchiveThreadingMode::invoker;
         context_.module.close_idle = [this] { idle_beside(module_part_.get()); };
         if (context_.container) {
-            context_.container->idle = [this](int) { idle_beside(container_part_.get()); };
+            context_.container->idle = [this](int) {
+                const SharedDuty::Scope taken_back(*duty_, false);
+                idle_beside(container_part_.get());
+            };
         }
         return;
     }
@@ -305,15 +330,26 @@ void ClusteredNode::start() {
     });
     give_module_client();
     start_cluster();
+    is_started_ = true;
+    if (container_ && !context_.is_owner_driven) start_watcher();
     if (context_.threading == NodeThreading::single && !context_.is_owner_driven) {
         single_agent_ = std::make_unique<SingleAgent>(*this);
-        single_runner_ = std::make_unique<platform::AgentRunner>(
+        auto runner = std::make_unique<platform::AgentRunner>(
             *single_agent_, make_single_idle_strategy(),
             context_.error_handler ? context_.error_handler : [](const std::exception&) {});
-        single_runner_->start(
+        runner->start(
             context_.driver.threads.place("aeron-node", context_.driver.conductor_cpu_affinity));
+        single_runner_ = std::move(runner);
     }
-    is_started_ = true;
+}
+
+void ClusteredNode::start_watcher() {
+    watcher_ = std::make_unique<cluster::ServiceWatcher>(
+        *container_, platform_.clock,
+        cluster::ServiceWatcher::Hooks{
+            .on_warning = context_.error_handler,
+            .on_blocked_close = context_.on_blocked_close,
+            .stand_in = [this] { return duty_->stand_in([this] { return invoke(); }); }});
 }
 
 std::unique_ptr<platform::IdleStrategy> ClusteredNode::make_single_idle_strategy() {
@@ -393,8 +429,9 @@ int ClusteredNode::invoke_others(const Part* waiting) {
     work += invoke(module_part_);
     if (archive_) work += archive_->invoke();
     work += invoke(module_part_);
-    work += invoke(container_part_);
-    return work;
+    if (duty_->is_standing_in()) return work;
+    const SharedDuty::Scope offered(*duty_, true);
+    return work + invoke(container_part_);
 }
 
 void ClusteredNode::on_part_ended(const AgentTermination& termination) {
@@ -459,8 +496,7 @@ void ClusteredNode::stop_cluster() {
         container_->interrupt_after(cluster::kCallbackTimeoutNs);
         container_part_->hold();
     }
-    // The one thread of a node holds no part still before it has ended.
-    if (single_runner_) single_runner_->close();
+    if (single_runner_) single_agent_->pause();
     if (container_part_) container_->quiesce();
     // One that has failed answers nobody, and its open streams would have the module wait for it.
     if (archive_ && !archive_->failure().empty()) archive_->close();
@@ -490,7 +526,12 @@ void ClusteredNode::await_services() {
 
 void ClusteredNode::close_container() {
     if (container_) container_->interrupt_after(cluster::kCallbackTimeoutNs);  // on_terminate
+    if (single_runner_) {
+        single_agent_->finish();
+        single_runner_->close();
+    }
     if (container_part_) container_part_->close();
+    watcher_.reset();
     container_part_.reset();
     container_.reset();
 }

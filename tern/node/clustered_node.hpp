@@ -44,7 +44,13 @@
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/posix/platform.hpp"
 
+namespace tern::cluster {
+class ServiceWatcher;
+}
+
 namespace tern::node {
+
+class SharedDuty;
 
 enum class NodeThreading : std::uint8_t { single, shared, dedicated };
 
@@ -75,6 +81,8 @@ struct NodeContext {
     /// Takes the exceptions of the service's callbacks instead of error_handler, with the callback
     /// and the log position in their text. It is called on the container's thread.
     ErrorHandler callback_error_handler{};
+    /// Called from another thread, repeatedly, while a callback of the service blocks close().
+    std::function<void(const std::string& failure)> on_blocked_close{};
 
     /// Everything that upstream's ClusteredMediaDriver reads, and tern.node.threading. The
     /// container is left out. Throws ConfigurationError.
@@ -134,6 +142,7 @@ class ClusteredNode {
     void prepare_threads();
     void give_module_client();
     void start_cluster();
+    void start_watcher();
     [[nodiscard]] std::unique_ptr<platform::IdleStrategy> make_single_idle_strategy();
     void stop_cluster();
     void await_services();
@@ -158,6 +167,8 @@ class ClusteredNode {
     std::vector<std::unique_ptr<Turn>> turns_;
     std::unique_ptr<SingleAgent> single_agent_;
     std::unique_ptr<platform::AgentRunner> single_runner_;
+    std::unique_ptr<SharedDuty> duty_;
+    std::unique_ptr<cluster::ServiceWatcher> watcher_;
 
     bool is_started_ = false;
     std::size_t close_steps_done_ = 0;

@@ -10,14 +10,11 @@ namespace {
 
 template <typename Client>
 struct ClientWithDriver {
-    ClientWithDriver(Properties properties, const platform::Platform& platform)
-        : driver(std::move(properties), platform) {}
-
     ClientDriver driver;
     std::unique_ptr<Client> client;  // closes before the driver
 };
 
-/// `connect` makes the client from the Aeron context of the new driver.
+/// `connect` makes the client from the driver and an idle function.
 template <typename Client, typename Connect>
 std::shared_ptr<Client> with_embedded_driver(cluster::ClusterClientContext& context,
                                              const platform::Platform& platform,
@@ -25,16 +22,11 @@ std::shared_ptr<Client> with_embedded_driver(cluster::ClusterClientContext& cont
     Properties properties;
     properties.set_from_environment(platform.system.environment());
     read_credentials(context.credentials, properties, platform.storage);
-    client::Context aeron = client::Context::from_properties(properties);
-    auto both = std::make_shared<ClientWithDriver<Client>>(std::move(properties), platform);
-    aeron.aeron_directory = both->driver.directory();
-    try {
-        both->client = connect(aeron);
-    } catch (...) {
-        // If the program does not catch this, no destructor runs and the directory would remain.
-        both.reset();
-        throw;
-    }
+    auto both =
+        std::make_shared<ClientWithDriver<Client>>(ClientDriver(properties, platform), nullptr);
+    both->client = connect(both->driver, [idle = both->driver.make_idle()](int work_count) {
+        idle(work_count, INT64_MAX);
+    });
     return {both, both->client.get()};
 }
 
@@ -45,8 +37,11 @@ std::shared_ptr<cluster::ClusterClient> connect_with_embedded_driver(
     choose_default_channels(context, platform.network);
     context.validate();
     return with_embedded_driver<cluster::ClusterClient>(
-        context, platform, [&](const client::Context& aeron) {
-            return cluster::ClusterClient::connect(std::move(context), aeron, platform);
+        context, platform, [&](const ClientDriver& driver, const auto& /*idle*/) {
+            // Its owner can use and close its Aeron client, and can wait for other threads in
+            // poll_until().
+            return cluster::ClusterClient::connect(std::move(context), driver.context(),
+                                                   driver.platform());
         });
 }
 
@@ -55,9 +50,9 @@ std::shared_ptr<cluster::ExactlyOnceClient> exactly_once_client(
     platform::Platform platform) {
     choose_default_channels(context, platform.network);
     return with_embedded_driver<cluster::ExactlyOnceClient>(
-        context, platform, [&](const client::Context& aeron) {
+        context, platform, [&](const ClientDriver& driver, const auto& idle) {
             return std::make_unique<cluster::ExactlyOnceClient>(
-                std::move(context), std::move(options), aeron, platform);
+                std::move(context), std::move(options), driver.aeron(), platform, idle);
         });
 }
 

@@ -15,8 +15,8 @@
 
 namespace tern::node {
 
-/// Starts a driver on one thread, and connects as ClusterClient::connect does. The driver stops,
-/// and its directory is deleted, when the client is destroyed.
+/// Connects as ClusterClient::connect does. The process's clients share one driver, which has one
+/// thread, uses no shared memory, and stops when the last client is destroyed.
 ///
 /// `ingress_channel` defaults to UDP. `egress_channel` defaults to a free port on the address from
 /// which this machine reaches the members. The driver takes its settings from the environment,

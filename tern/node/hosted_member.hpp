@@ -4,7 +4,7 @@
 #include <string>
 
 #include "tern/node/run_member.hpp"
-#include "tern/node/stop_flag.hpp"
+#include "tern/platform/stop_flag.hpp"
 
 namespace tern::node {
 
@@ -13,8 +13,10 @@ struct MemberEnd {
     std::string failure{};  ///< the error that ended the member, which it has also logged
 };
 
-/// Installs no signal handler. `stop` ends the member, or a replay.
-[[nodiscard]] MemberEnd run_hosted_member(const ServiceFactory& make_service, int argc,
-                                          const char* const* argv, StopFlag& stop);
+/// Installs no signal handler. `stop` ends the member, or a replay. `on_blocked_stop` is that of
+/// MemberProgram.
+[[nodiscard]] MemberEnd run_hosted_member(
+    const ServiceFactory& make_service, int argc, const char* const* argv, platform::StopFlag& stop,
+    const std::function<void(const std::string&)>& on_blocked_stop);
 
 }  // namespace tern::node

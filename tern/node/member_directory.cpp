@@ -131,7 +131,7 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
             found.agreed_members = member_list_of(state->configuration.member_list);
     }
     MemberRecord member = choose_member(request, found, this_machine(platform));
-    derive_member_properties(member, properties);
+    derive_endpoints(member, properties);
     MemberDirectory directory(std::move(found), std::move(member),
                               {cluster_directory, properties.get("aeron.archive.dir", "")},
                               platform);

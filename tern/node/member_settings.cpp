@@ -74,6 +74,8 @@ void set_default(Properties& properties, std::string_view name, const std::strin
     if (!properties.find(name)) properties.set(name, value);
 }
 
+}  // namespace
+
 void derive_endpoints(const MemberRecord& member, Properties& properties) {
     const auto set_identity = [&](std::string_view name, const std::string& value) {
         if (properties.find_word(name).value_or(value) != value) {
@@ -105,6 +107,7 @@ void derive_safe_defaults(Properties& properties) {
                 properties.get("aeron.archive.file.sync.level", ""));
     set_default(properties, "tern.cluster.founding.needs.all", "true");
     set_default(properties, "aeron.dir.delete.on.shutdown", "true");
+    set_default(properties, "tern.cluster.lean.sessions", "true");
     // Freeing a snapshot's log buffers blocks the driver, for about 100 ms with 64 MiB terms.
     set_default(properties, "aeron.ipc.term.buffer.length", "8m");
     // Deleting a segment can block every fsync, for about a millisecond for each MiB.
@@ -120,8 +123,6 @@ void derive_safe_defaults(Properties& properties) {
     set_default(properties, "aeron.cluster.startup.canvass.timeout",
                 format_duration_ns(kStartupCanvassHeartbeats * heartbeat_ns));
 }
-
-}  // namespace
 
 MemberRecord choose_member(const MemberRequest& request, const DataDirectoryState& directory,
                            const ThisMachine& machine) {
@@ -157,11 +158,6 @@ MemberRecord choose_member(const MemberRequest& request, const DataDirectoryStat
         member.id = find_own_id(member.members, machine);
     }
     return member;
-}
-
-void derive_member_properties(const MemberRecord& member, Properties& properties) {
-    derive_endpoints(member, properties);
-    derive_safe_defaults(properties);
 }
 
 }  // namespace tern::node

@@ -43,8 +43,10 @@ struct ThisMachine {
                                          const DataDirectoryState& directory,
                                          const ThisMachine& machine);
 
-/// Sets the member's endpoints and the safe defaults. Properties that are already set keep their
-/// values. Throws ConfigurationError if they name another id or member list.
-void derive_member_properties(const MemberRecord& member, Properties& properties);
+// In both, properties that are already set keep their values.
+
+/// Throws ConfigurationError if the properties name another id or member list.
+void derive_endpoints(const MemberRecord& member, Properties& properties);
+void derive_safe_defaults(Properties& properties);
 
 }  // namespace tern::node

@@ -88,7 +88,8 @@ TEST(ChooseMember, TheIdFollowsFromTheHostNameOrElseFromAnAddress) {
 
 TEST(MemberProperties, TheDefaultsAreSafeAndThePortsAreTheDocumentedOnes) {
     Properties properties;
-    derive_member_properties(second_of_two(), properties);
+    derive_endpoints(second_of_two(), properties);
+    derive_safe_defaults(properties);
     const auto module = cluster::ConsensusModuleContext::from_properties(properties);
     EXPECT_EQ(module.member_id, 1);
     EXPECT_EQ(module.cluster_members,
@@ -104,7 +105,8 @@ TEST(MemberProperties, AnOverrideWinsAndTheSettingsThatDependOnItFollow) {
     Properties properties;
     properties.set("AERON_ARCHIVE_FILE_SYNC_LEVEL", "2");
     properties.set("aeron.cluster.leader.heartbeat.timeout", "40s");
-    derive_member_properties(second_of_two(), properties);
+    derive_endpoints(second_of_two(), properties);
+    derive_safe_defaults(properties);
     const auto module = cluster::ConsensusModuleContext::from_properties(properties);
     EXPECT_EQ(module.file_sync_level, 2);
     EXPECT_EQ(properties.find("aeron.archive.catalog.file.sync.level"), "2");

@@ -14,8 +14,8 @@
 
 namespace tern::node {
 
-/// Returns a service in its initial state. It is called again whenever the member restarts itself
-/// to load a snapshot from its peers.
+/// Returns a service in its initial state. It is called on the thread that will run the service,
+/// and again whenever the member restarts itself to load a snapshot from its peers.
 using ServiceFactory = std::function<std::shared_ptr<cluster::ClusteredService>()>;
 
 /// Runs the member until the cluster is shut down or aborted, or until SIGINT, SIGTERM or SIGHUP.

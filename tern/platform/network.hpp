@@ -132,6 +132,8 @@ class LookUp {
     virtual ~LookUp() = default;
     /// Port 0, or why there is none; null until it is known.
     [[nodiscard]] virtual const Answer* answer() noexcept = 0;
+    /// Every address of the host, once the answer is known. It may be empty if there is only one.
+    [[nodiscard]] virtual std::vector<SocketAddress> addresses() const { return {}; }
 };
 
 class Network {

@@ -8,6 +8,7 @@
 // (mapped memory itself is shared; its users order their accesses).
 
 #include <cstdint>
+#include <cstring>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -51,6 +52,8 @@ class Mapping {
     /// Has the pages of this part of bytes() in memory before their first use. Advice: it changes
     /// no byte, and may do nothing.
     virtual void bring_in(Bytes /*part*/) noexcept {}
+    /// Sets this part of bytes() to zero, and frees its memory where that is possible.
+    virtual void release(Bytes part) noexcept { std::memset(part.data(), 0, part.size()); }
     [[nodiscard]] std::int64_t size() noexcept { return static_cast<std::int64_t>(bytes().size()); }
 };
 
@@ -140,6 +143,12 @@ class Storage {
     /// run the job itself.
     [[nodiscard]] virtual std::unique_ptr<BackgroundWorker> make_worker(
         const std::string& /*name*/, const BackgroundJob& /*job*/) {
+        return nullptr;
+    }
+    /// Like create_mapped() for a sparse file, but `path` becomes a link to memory of this process,
+    /// which takes no space in the file system. Returns null if the storage cannot do that.
+    [[nodiscard]] virtual std::unique_ptr<Mapping> create_linked_memory(const std::string& /*path*/,
+                                                                        std::int64_t /*size*/) {
         return nullptr;
     }
 };

@@ -80,10 +80,9 @@ class SimulatedCluster {
   private:
     void add_member(platform::sim::Host& host, sim::NodeActorOptions node,
                     const SimulationOptions& options) {
+        node.has_data_defaults = true;
         node.settings.insert(node.settings.end(),
-                             {{"aeron.archive.file.sync.level", "1"},
-                              {"aeron.archive.catalog.file.sync.level", "1"},
-                              {"aeron.archive.catalog.capacity", "64k"},
+                             {{"aeron.archive.catalog.capacity", "64k"},
                               {"aeron.cluster.leader.heartbeat.timeout", "500ms"},
                               {"aeron.cluster.leader.heartbeat.interval", "60ms"},
                               {"aeron.cluster.startup.canvass.timeout", "1500ms"},

@@ -4,21 +4,21 @@
 #include <fmt/format.h>
 
 #include "tern/node/archiving_driver.hpp"
+#include "tern/node/runtime/buffer_room.hpp"
+#include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/service_process.hpp"
+#include "tern/node/runtime/thread_room.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
-#include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
-#include "tern/tools/own_hosts.hpp"
-#include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
-#include "tern/tools/thread_room.hpp"
 
 namespace tern::tools {
 namespace {
@@ -61,7 +61,7 @@ Launched launch(const node::ArchivingDriverContext& context, bool is_driver_else
 }
 
 /// Until asked to stop, or until the archive has failed.
-void serve(const Launched& launched, ServiceProcess& process) {
+void serve(const Launched& launched, node::ServiceProcess<>& process) {
     const archive::ArchiveContext& context = launched.archive().context();
     if (context.threading_mode != archive::ArchiveThreadingMode::invoker) {
         process.wait();
@@ -83,24 +83,24 @@ void complete_channels(Properties& properties) {
 
 void run(const ArchiveCommandOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
-    ServiceProcess process(platform);
+    node::ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_configuration(options.configuration, platform);
     const int cpus = platform::posix::usable_cpus();
     const std::string profile = apply_driver_profile(properties, cpus);
-    choose_archive_threads(properties, cpus);
+    node::choose_archive_threads(properties, cpus);
     if (!options.is_driver_elsewhere) {
-        tell_of_short_buffers(
-            choose_driver_buffers(properties, room_for_driver(properties, platform)));
+        node::tell_of_short_buffers(
+            node::choose_driver_buffers(properties, node::room_for_driver(properties, platform)));
     }
     complete_channels(properties);
     auto context = node::ArchivingDriverContext::from_properties(properties, platform);
     ErrorLines errors(platform.clock, fallback_logger(properties));
-    DriverNetwork network(properties);
+    node::DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
-    OwnHosts hosts(properties);
-    refuse_unknown_settings(properties);
-    warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
+    node::OwnHosts hosts(properties);
+    node::refuse_unknown_settings(properties);
+    node::warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
     context.driver.termination_hook = [&stop] { stop.raise(); };
     context.on_end = [&stop] { stop.raise(); };
     context.archive.error_handler = [&errors](const std::exception& error) { errors(error); };
@@ -166,7 +166,7 @@ std::string archive_help() {
         "  tern archive archive.properties\n"
         "  AERON_ARCHIVE_DIR=/data/archive tern archive -Daeron.archive.threading.mode=SHARED "
         "archive.properties\n",
-        configuration_help(), kCpusForThreads);
+        configuration_help(), node::kCpusForThreads);
 }
 
 }  // namespace

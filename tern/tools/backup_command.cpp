@@ -7,20 +7,20 @@
 
 #include "tern/archive/archive_context.hpp"
 #include "tern/node/backup_node.hpp"
+#include "tern/node/runtime/buffer_room.hpp"
+#include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/service_process.hpp"
+#include "tern/node/runtime/thread_room.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
-#include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
-#include "tern/tools/own_hosts.hpp"
-#include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
-#include "tern/tools/thread_room.hpp"
 
 namespace tern::tools {
 namespace {
@@ -28,9 +28,9 @@ namespace {
 node::BackupNodeContext make_backup_context(const Properties& properties,
                                             const platform::Platform& platform) {
     auto context = node::BackupNodeContext::from_properties(properties, platform);
-    refuse_unknown_settings(properties);
-    warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
-    warn_of_unknown(cluster::unknown_backup_settings(properties), "a backup", properties);
+    node::refuse_unknown_settings(properties);
+    node::warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
+    node::warn_of_unknown(cluster::unknown_backup_settings(properties), "a backup", properties);
     context.archive.validate();
     context.backup.validate();
     return context;
@@ -60,17 +60,18 @@ cluster::BackupListener say_progress() {
 
 void run_backup(const ConfigurationArguments& configuration) {
     const platform::Platform platform = platform::posix::make_platform();
-    ServiceProcess process(platform);
+    node::ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_configuration(configuration, platform);
     const int cpus = platform::posix::usable_cpus();
     const std::string profile = apply_driver_profile(properties, cpus);
-    choose_archive_threads(properties, cpus);
-    tell_of_short_buffers(choose_driver_buffers(properties, room_for_driver(properties, platform)));
-    DriverNetwork network(properties);
+    node::choose_archive_threads(properties, cpus);
+    node::tell_of_short_buffers(
+        node::choose_driver_buffers(properties, node::room_for_driver(properties, platform)));
+    node::DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
     ErrorLines errors(platform.clock, fallback_logger(properties));
-    OwnHosts hosts(properties);
+    node::OwnHosts hosts(properties);
     auto context = make_backup_context(properties, platform);
     context.error_handler = [&errors](const std::exception& error) { errors(error); };
     context.on_end = [&stop] { stop.raise(); };

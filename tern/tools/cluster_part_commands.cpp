@@ -8,8 +8,12 @@
 #include "tern/cluster/consensus/consensus_module.hpp"
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/service/service_container.hpp"
+#include "tern/cluster/service/service_watcher.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/builtin_services.hpp"
+#include "tern/node/runtime/member_log.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/service_process.hpp"
 #include "tern/node/service_replay.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/agent_runner.hpp"
@@ -18,9 +22,6 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/error_lines.hpp"
-#include "tern/tools/member_log.hpp"
-#include "tern/tools/own_hosts.hpp"
-#include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -71,13 +72,13 @@ class PartProcess {
     }
 
   private:
-    ServiceProcess process_;
+    node::ServiceProcess<> process_;
     ErrorLines errors_;
 };
 
 struct ClusterParts {
     driver::DriverContext driver;
-    OwnHosts hosts;
+    node::OwnHosts hosts;
     cluster::ConsensusModuleContext module;
     cluster::ServiceContainerContext container;
 };
@@ -92,12 +93,13 @@ ClusterParts read_parts(const Properties& properties, const platform::Platform& 
           "tern.driver.socket.busy.poll"}) {
         static_cast<void>(properties.find(name));
     }
-    ClusterParts parts{driver::driver_context_from(properties, platform), OwnHosts(properties),
+    ClusterParts parts{driver::driver_context_from(properties, platform),
+                       node::OwnHosts(properties),
                        cluster::ConsensusModuleContext::from_properties(properties),
                        cluster::ServiceContainerContext::from_properties(properties)};
-    refuse_unknown_settings(properties);
-    warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
-    warn_of_unknown(cluster::unknown_cluster_settings(properties), "a cluster", properties);
+    node::refuse_unknown_settings(properties);
+    node::warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
+    node::warn_of_unknown(cluster::unknown_cluster_settings(properties), "a cluster", properties);
     return parts;
 }
 
@@ -110,7 +112,7 @@ void run_module(const PartOptions& options) {
     context.validate();
     context.error_handler = process.error_handler();
     context.termination_hook = process.termination_hook();
-    log_elections(context);
+    node::log_elections(context);
     parts.hosts.add(parts.driver);
     parts.hosts.use_separate_driver(parts.driver.aeron_directory);
     parts.hosts.add(context);
@@ -140,6 +142,7 @@ void run_service(const PartOptions& options) {
     });
     say("service {} started for {}, pid {}", options.service, context.cluster_directory,
         platform.system.process_id());
+    const cluster::ServiceWatcher watcher(*container, platform.clock, context.error_handler);
     const auto let_go = [&] {  // it may still wait for somebody
         container->interrupt_after(cluster::kCallbackTimeoutNs);
     };

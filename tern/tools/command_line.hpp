@@ -20,18 +20,14 @@
 #include <string>
 #include <vector>
 
+#include "tern/tools/exit_codes.hpp"
+
 namespace CLI {
 class App;
 class Option;
 }  // namespace CLI
 
 namespace tern::tools {
-
-/// Exit codes of every command.
-inline constexpr int kExitSuccess = 0;
-inline constexpr int kExitFailure = 1;    ///< an operating error
-inline constexpr int kExitUsage = 2;      ///< a mistake in the command line or configuration
-inline constexpr int kExitRefused = 255;  ///< of upstream's tools: -1
 
 /// Each returns the option, so that one can follow another.
 class Option {

@@ -7,7 +7,7 @@
 
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/memory/cnc_file.hpp"
-#include "tern/tools/directory_argument.hpp"
+#include "tern/node/member_directory.hpp"
 
 namespace tern::tools {
 namespace {
@@ -80,6 +80,25 @@ std::vector<ComponentFiles> find_components(const std::vector<std::string>& dire
         search.look_into(directory);
     }
     return search.take();
+}
+
+std::vector<std::string> component_directories(const std::vector<std::string>& directories,
+                                               platform::Storage& storage) {
+    std::vector<std::string> components;
+    for (const std::string& directory : directories) {
+        components.push_back(cluster_directory_of(directory, storage));
+        const std::string archive = platform::join_path(directory, cluster::kArchiveSubdirectory);
+        // It is missing if aeron.archive.dir names another directory.
+        if (components.back() != directory && storage.is_directory(archive)) {
+            components.push_back(archive);
+        }
+    }
+    return components;
+}
+
+std::string cluster_directory_of(const std::string& directory, platform::Storage& storage) {
+    if (!node::is_data_directory(directory, storage)) return directory;
+    return platform::join_path(directory, cluster::kClusterSubdirectory);
 }
 
 }  // namespace tern::tools

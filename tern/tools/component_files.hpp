@@ -28,4 +28,12 @@ class NoComponentError : public Error {
 [[nodiscard]] std::vector<ComponentFiles> find_components(
     const std::vector<std::string>& directories, platform::Storage& storage);
 
+/// Replaces each data directory (`tern node --data`) by the member's cluster and archive
+/// directories.
+[[nodiscard]] std::vector<std::string> component_directories(
+    const std::vector<std::string>& directories, platform::Storage& storage);
+/// The cluster directory of a data directory. Any other directory is returned as it is.
+[[nodiscard]] std::string cluster_directory_of(const std::string& directory,
+                                               platform::Storage& storage);
+
 }  // namespace tern::tools

@@ -6,13 +6,11 @@
 #include <array>
 
 #include "tern/base/error.hpp"
-#include "tern/driver/configuration.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/platform/property_text.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/misspelling.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/tools/upstream_profiles.hpp"
 
@@ -20,41 +18,6 @@ namespace tern::tools {
 namespace {
 
 constexpr std::string_view kFileScheme = "file://";
-
-/// Beginnings of the folded names of our own settings; other variables TERN_... are for building
-/// and testing.
-constexpr std::array<std::string_view, 4> kOwn{"TERN_ARCHIVE_", "TERN_CLUSTER_", "TERN_DRIVER_",
-                                               "TERN_NODE_"};
-
-bool is_own(std::string_view name) {
-    const std::string folded = Properties::fold(name);
-    return name.starts_with("tern.") ||
-           std::ranges::any_of(kOwn, [&](auto prefix) { return folded.starts_with(prefix); });
-}
-
-constexpr std::array<std::string_view, 7> kChannels{"aeron.archive.control.channel",
-                                                    "aeron.archive.replication.channel",
-                                                    "aeron.archive.recording.events.channel",
-                                                    "aeron.cluster.ingress.channel",
-                                                    "aeron.cluster.log.channel",
-                                                    "aeron.cluster.replication.channel",
-                                                    "aeron.cluster.consensus.channel"};
-
-std::string did_you_mean(const std::optional<std::string>& meant) {
-    return meant ? fmt::format(": did you mean {}?", *meant) : "";
-}
-
-/// Of components that this command does not have; on stdout, where the log would be.
-void tell_of_event_logs(const Properties& properties) {
-    const std::vector<std::string> unused = properties.unused();
-    for (const std::string_view name : {"aeron.event.archive.log", "aeron.event.cluster.log"}) {
-        const bool is_asked_for = std::ranges::any_of(unused, [&](const std::string& other) {
-            return Properties::fold(other) == Properties::fold(name);
-        });
-        if (!is_asked_for) continue;
-        say("{}={}: no event log is written", name, printable(properties.get(name, "")));
-    }
-}
 
 /// What people put in the place of a property file, with the form that they want.
 void refuse_other_than_file(const std::string& word, const platform::Platform& platform) {
@@ -128,34 +91,6 @@ Properties read_configuration(const ConfigurationArguments& arguments,
         }
     }
     return properties;
-}
-
-void refuse_unknown_settings(const Properties& properties) {
-    for (const std::string& warning : properties.warnings()) warn("{}", printable_lines(warning));
-    tell_of_event_logs(properties);
-    for (const std::string& name : properties.unused()) {
-        const bool is_upstreams = Properties::fold(name).starts_with("AERON_");
-        if (is_upstreams && !is_own(name)) continue;  // of another component, as it may well be
-        const auto meant = meant_setting(name, properties);
-        if (is_own(name)) {
-            throw ConfigurationError(
-                fmt::format("{} is not a setting of this command (--help lists its settings){}",
-                            name, did_you_mean(meant)));
-        }
-        if (meant) warn("{} is not a setting{}", name, did_you_mean(meant));
-    }
-    warn_of_unknown(driver::unknown_driver_settings(properties), "a driver", properties);
-    for (const std::string_view name : kChannels) {
-        warn_of_misspelt_parameters(Properties(properties).get(name, ""));
-    }
-}
-
-void warn_of_unknown(const std::vector<std::string>& names, std::string_view component,
-                     const Properties& properties) {
-    for (const std::string& name : names) {
-        warn("{} is not a setting of {}; it has no effect{}", name, component,
-             did_you_mean(meant_setting(name, properties)));
-    }
 }
 
 std::string_view configuration_help() {

@@ -17,6 +17,7 @@
 
 #include "tern/base/properties.hpp"
 #include "tern/memory/launch_once_free.hpp"
+#include "tern/node/runtime/unknown_settings.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 
@@ -45,16 +46,6 @@ void add_credentials_option(Command& command, std::optional<std::string>& file);
 /// set follow from tern.node.data, if that is.
 [[nodiscard]] Properties read_configuration(const ConfigurationArguments& arguments,
                                             const platform::Platform& platform);
-
-/// Once all is read. Prints the properties' warnings on stderr. A `tern.*` setting, or its
-/// variable, that nobody asked for is a slip of the pen, and throws ConfigurationError. Upstream's
-/// names pass with a warning on stderr, or without one where they belong to another component: a
-/// file may be shared with upstream's processes.
-void refuse_unknown_settings(const Properties& properties);
-
-/// A warning for each name, with what may have been meant; `component` with its article.
-void warn_of_unknown(const std::vector<std::string>& names, std::string_view component,
-                     const Properties& properties);
 
 using memory::launch_once_free;
 

@@ -69,23 +69,4 @@ std::vector<std::string> node_directories(const DirectoryArgument& argument,
     return named;
 }
 
-std::vector<std::string> component_directories(const std::vector<std::string>& directories,
-                                               platform::Storage& storage) {
-    std::vector<std::string> components;
-    for (const std::string& directory : directories) {
-        components.push_back(cluster_directory_of(directory, storage));
-        const std::string archive = platform::join_path(directory, cluster::kArchiveSubdirectory);
-        // It is missing if aeron.archive.dir names another directory.
-        if (components.back() != directory && storage.is_directory(archive)) {
-            components.push_back(archive);
-        }
-    }
-    return components;
-}
-
-std::string cluster_directory_of(const std::string& directory, platform::Storage& storage) {
-    if (!node::is_data_directory(directory, storage)) return directory;
-    return platform::join_path(directory, cluster::kClusterSubdirectory);
-}
-
 }  // namespace tern::tools

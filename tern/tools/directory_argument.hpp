@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "tern/platform/platform.hpp"
+#include "tern/tools/component_files.hpp"
 
 namespace tern::tools {
 
@@ -44,13 +45,5 @@ void add_directory_options(Command& command, DirectoryArgument& argument,
 /// driver's default.
 [[nodiscard]] std::vector<std::string> node_directories(const DirectoryArgument& argument,
                                                         platform::Platform& platform);
-
-/// Replaces each data directory (`tern node --data`) by the member's cluster and archive
-/// directories.
-[[nodiscard]] std::vector<std::string> component_directories(
-    const std::vector<std::string>& directories, platform::Storage& storage);
-/// The cluster directory of a data directory. Any other directory is returned as it is.
-[[nodiscard]] std::string cluster_directory_of(const std::string& directory,
-                                               platform::Storage& storage);
 
 }  // namespace tern::tools

@@ -6,24 +6,24 @@
 
 #include "tern/driver/configuration.hpp"
 #include "tern/driver/media_driver.hpp"
+#include "tern/node/runtime/buffer_room.hpp"
+#include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/service_process.hpp"
+#include "tern/node/runtime/thread_room.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
-#include "tern/tools/buffer_room.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
-#include "tern/tools/own_hosts.hpp"
-#include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
-#include "tern/tools/thread_room.hpp"
 
 namespace tern::tools {
 namespace {
 
-void serve(driver::MediaDriver& media_driver, ServiceProcess& process) {
+void serve(driver::MediaDriver& media_driver, node::ServiceProcess<>& process) {
     const driver::DriverContext& context = media_driver.context();
     if (context.threading_mode != driver::ThreadingMode::invoker) {
         process.wait();
@@ -41,18 +41,19 @@ struct DriverOptions {
 
 void run(const DriverOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
-    ServiceProcess process(platform);
+    node::ServiceProcess process(platform);
     Properties properties = read_configuration(options.configuration, platform);
     if (!options.profile.empty()) properties.set(kProfileProperty, options.profile);
     const int cpus = platform::posix::usable_cpus();
     const std::string profile = apply_driver_profile(properties, cpus);
-    choose_driver_threads(properties, cpus);
-    tell_of_short_buffers(choose_driver_buffers(properties, room_for_driver(properties, platform)));
+    node::choose_driver_threads(properties, cpus);
+    node::tell_of_short_buffers(
+        node::choose_driver_buffers(properties, node::room_for_driver(properties, platform)));
     driver::DriverContext context = driver::driver_context_from(properties, platform);
-    DriverNetwork network(properties);
+    node::DriverNetwork network(properties);
     metrics::OwnMetrics own_metrics(properties);
-    OwnHosts hosts(properties);
-    refuse_unknown_settings(properties);
+    node::OwnHosts hosts(properties);
+    node::refuse_unknown_settings(properties);
     context.termination_hook = [&process] { process.stop().raise(); };
 
     const platform::Platform drivers = network.start(platform);
@@ -95,7 +96,7 @@ std::string driver_help() {
         "  tern driver --profile low-jitter\n"
         "  tern driver -Daeron.dir=/dev/shm/aeron-me -Daeron.threading.mode=SHARED\n"
         "  AERON_TERM_BUFFER_LENGTH=64k tern driver low-latency.properties\n",
-        configuration_help(), kProfileProperty, kCpusForThreads);
+        configuration_help(), kProfileProperty, node::kCpusForThreads);
 }
 
 }  // namespace

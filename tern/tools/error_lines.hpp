@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <cstdio>
 #include <exception>
@@ -49,7 +50,9 @@ class ErrorLines {
 
     void operator()(const std::exception& error) noexcept {
         if (stream_ == nullptr) return;
-        std::string text = one_line(error.what());
+        std::string text = printable_lines(error.what());
+        std::ranges::replace(text, '\n', ' ');
+        while (text.ends_with(' ')) text.pop_back();
         const std::scoped_lock lock(mutex_);
         const std::int64_t now_ns = clock_.nano_time();
         Kind& kind = error_kind(text, now_ns);

@@ -9,6 +9,7 @@
 
 #include "tern/cluster/backup/cluster_backup.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/service/callback_watch.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/tools/component_files.hpp"
@@ -267,7 +268,10 @@ class Examination {
             if (component == ClusterComponent::backup) {
                 return verdict_of_backup({platform_.storage, fields});
             }
-            return verdict_of(Life::alive);
+            auto slow = cluster::find_slow_callback(
+                DriverFiles(platform_.storage, fields.aeron_directory).cnc().counters(),
+                fields.cluster_id, fields.service_id);
+            return slow.empty() ? verdict_of(Life::alive) : Verdict{false, printable(slow)};
         } catch (const Error& error) {  // its driver has gone
             return {false, error.what()};
         }
@@ -297,19 +301,6 @@ std::vector<ComponentHealth> health_of(const std::vector<std::string>& directori
         found.push_back(examination.look_at(files));
     }
     return found;
-}
-
-bool is_alive(const std::vector<std::string>& directories,
-              const platform::Platform& platform) noexcept {
-    try {
-        const std::int64_t pid = platform.system.process_id();
-        StallWatch stalls;
-        return std::ranges::all_of(
-            health_of(directories, platform, stalls),
-            [&](const ComponentHealth& part) { return part.is_alive || part.pid != pid; });
-    } catch (const std::exception&) {  // its files are gone
-        return false;
-    }
 }
 
 bool are_alive(const std::vector<ComponentHealth>& components) {

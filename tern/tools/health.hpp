@@ -41,9 +41,6 @@ struct ComponentHealth {
                                                      const platform::Platform& platform,
                                                      StallWatch& stalls);
 
-/// Whether all that this process runs there shows life.
-[[nodiscard]] bool is_alive(const std::vector<std::string>& directories,
-                            const platform::Platform& platform) noexcept;
 [[nodiscard]] bool are_alive(const std::vector<ComponentHealth>& components);
 [[nodiscard]] bool are_healthy(const std::vector<ComponentHealth>& components);
 /// A line for each.

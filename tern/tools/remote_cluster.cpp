@@ -12,12 +12,8 @@ namespace tern::tools {
 RemoteCluster::RemoteCluster(const ServiceOptions& options)
     : platform_(platform::posix::make_platform()),
       stop_(platform::posix::ShutdownSignal::of_process()),
-      setup_(options, platform_) {
-    client::Context context;
-    context.aeron_directory = setup_.aeron_directory();
-    context.use_conductor_invoker = true;
-    aeron_ = client::Aeron::connect(std::move(context), platform_);
-}
+      setup_(options, platform_),
+      aeron_(client::Aeron::connect(setup_.aeron_context(), setup_.platform())) {}
 
 std::int32_t RemoteCluster::consensus_stream_id() const {
     return static_cast<std::int32_t>(setup_.properties().get_int(
@@ -31,6 +27,7 @@ bool RemoteCluster::await(double timeout_s,
         platform_.clock.nano_time() + static_cast<std::int64_t>(timeout_s * kNanosPerSecond);
     while (!is_done(platform_.clock.nano_time())) {
         if (stop_.is_raised() || platform_.clock.nano_time() >= end_ns) return false;
+        if (const auto& wake = aeron_->context().wake_driver) wake();
         idle->idle(aeron_->do_work());
     }
     return true;

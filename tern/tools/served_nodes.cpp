@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "tern/node/runtime/service_process.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/service_process.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -37,7 +37,7 @@ std::vector<std::string> directories_of(const ServedNodes& nodes, platform::Plat
 
 void serve(const ServedNodes& nodes, metrics::ExporterOptions exporter,
            const platform::Platform& platform, std::string_view what, std::string_view path) {
-    ServiceProcess process(platform);
+    node::ServiceProcess process(platform);
     metrics::MetricsService service(nodes.service, std::move(exporter), platform);
     tell_of(service, what, path);
     process.ready({});

@@ -61,7 +61,8 @@ int run_confirmed(const std::function<int()>& action) {
     }
 }
 
-ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform& platform) {
+ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform& platform)
+    : platform_(platform) {
     properties_.set_from_environment(platform.system.environment());
     for (const std::string& define : options.where.defines) properties_.set_from_define(define);
     if (!options.endpoints.empty()) properties_.set(kEndpointsSetting, options.endpoints);
@@ -96,14 +97,15 @@ ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform
 
 void ClientSetup::start_driver(const platform::Platform& platform) {
     if (const auto directory = properties_.find("aeron.dir")) {
-        aeron_directory_ = *directory;
+        aeron_.aeron_directory = *directory;
+        aeron_.use_conductor_invoker = true;
         const auto presence = memory::check_driver_presence(
             platform.storage, *directory, platform.clock.epoch_ms(), kNamedDriverTimeoutMs);
         if (presence == memory::DriverPresence::absent) throw Error(no_driver_text(*directory));
         if (presence != memory::DriverPresence::active) throw Error(dead_driver_text(*directory));
         return;
     }
-    aeron_directory_ = driver_.emplace(properties_, platform).directory();
+    aeron_ = driver_.emplace(properties_, platform).context();
 }
 
 ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answer)
@@ -125,17 +127,15 @@ ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answ
 ServiceClient::~ServiceClient() { session_.reset(); }
 
 client::Context ServiceClient::aeron_context() {
-    client::Context aeron;
-    aeron.aeron_directory = setup_.aeron_directory();
+    client::Context aeron = setup_.aeron_context();
     aeron.await_idle = [this] { idle(0); };
     aeron.error_handler = [](const std::exception&) {};  // what matters makes a call fail
-    aeron.use_conductor_invoker = true;
     return aeron;
 }
 
 void ServiceClient::connect() {
     session_.reset();
-    session_ = cluster::ClusterClient::connect(context_, aeron_context(), platform_,
+    session_ = cluster::ClusterClient::connect(context_, aeron_context(), setup_.platform(),
                                                [this](int work_count) { idle(work_count); });
     changes_.reset();
 }

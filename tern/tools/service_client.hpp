@@ -66,14 +66,19 @@ class ClientSetup {
 
     [[nodiscard]] const Properties& properties() const { return properties_; }
     [[nodiscard]] const cluster::ClusterClientContext& context() const { return context_; }
-    [[nodiscard]] const std::string& aeron_directory() const { return aeron_directory_; }
+    /// These two connect an Aeron client in invoker mode to the chosen driver.
+    [[nodiscard]] const client::Context& aeron_context() const { return aeron_; }
+    [[nodiscard]] platform::Platform platform() const {
+        return driver_ ? driver_->platform() : platform_;
+    }
 
   private:
     void start_driver(const platform::Platform& platform);
 
     Properties properties_;
     cluster::ClusterClientContext context_;
-    std::string aeron_directory_;
+    platform::Platform platform_;
+    client::Context aeron_;
     std::optional<node::ClientDriver> driver_;  // empty if the driver is another process's
 };
 

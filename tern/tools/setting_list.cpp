@@ -18,14 +18,14 @@
 #include "tern/node/builtin_services.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/node/member_directory.hpp"
+#include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/tools/cluster_tool.hpp"
-#include "tern/tools/driver_network.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
-#include "tern/tools/own_hosts.hpp"
 
 namespace tern::tools {
 namespace {
@@ -124,8 +124,8 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     add("driver", [&](Properties& p) {
         (void)apply_driver_profile(p, kAnyCpus);
         const metrics::OwnMetrics own_metrics(p);
-        const DriverNetwork network(p);
-        const OwnHosts hosts(p);
+        const node::DriverNetwork network(p);
+        const node::OwnHosts hosts(p);
         (void)driver::driver_context_from(p, platform);  // has some that do nothing
     });
     add("archive", [](const Properties& p) {
@@ -135,7 +135,7 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     });
     add("module", [](const Properties& p) {
         (void)cluster::ConsensusModuleContext::from_properties(p);
-        const OwnHosts hosts(p);
+        const node::OwnHosts hosts(p);
     });
     add("service", [](const Properties& p) {
         (void)cluster::ServiceContainerContext::from_properties(p);

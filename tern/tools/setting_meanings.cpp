@@ -559,7 +559,12 @@ constexpr SettingMeaning kCluster[] = {
     {"aeron.cluster.session.timeout",
      "The cluster closes a client's session after this long without a message or keep-alive from "
      "it."},
-    {"aeron.cluster.max.sessions", "Limits the number of concurrent client sessions."},
+    {"aeron.cluster.max.sessions",
+     "Limits the number of concurrent client sessions. With `--data` the default is 1,000, or "
+     "fewer if the driver has few counters."},
+    {"tern.cluster.lean.sessions",
+     "Keeps the clients' log buffers outside the driver's directory, and frees their pages once "
+     "they have been read. `--data` turns it on."},
     {"aeron.cluster.termination.timeout",
      "Sets how long the leader waits for a silent member to acknowledge a cluster shutdown or "
      "abort. It waits longer for a member that is still catching up."},
@@ -718,8 +723,7 @@ constexpr SettingMeaning kService[] = {
     {"aeron.cluster.service.responder",
      "If false, the service opens no response streams and never sends to clients."},
     {"tern.cluster.service.slow.session.limit",
-     "Sets how long a client that does not read its responses may block the service before its "
-     "session is closed."},
+     "Sets how long a client may leave its queued responses unread before its session is closed."},
     {"tern.cluster.builtin.exactly.once",
      "If true, a built-in service accepts new exactly-once clients. Set it only when every member "
      "runs a release that has this setting."},

@@ -43,6 +43,9 @@ ordered_json figures_json(const MemberStatus& status, const MemberFigures* leade
                                              0, leader->commit_position - figures.commit_position);
     return {{"condition", condition_word(figures, leader == nullptr ? -1 : leader->member_id)},
             {"release", status.release},
+            {"slow_callback", status.slow_callback.empty()
+                                  ? ordered_json()
+                                  : ordered_json(printable(status.slow_callback))},
             {"leadership_term_id", figures.leadership_term_id},
             {"commit_position", figures.commit_position},
             {"lag_bytes", unless_negative(lag)},
@@ -76,6 +79,7 @@ std::string status_headline(const ordered_json& report) {
     if (report["tolerated_failures"].is_null())
         return "The cluster has a leader, but too few voters have replied that they follow it. " +
                quorum;
+    if (report["serving"] == false) return "The cluster is waiting for the leader's service.";
     const int failures = report["tolerated_failures"];
     if (failures == 0) return "The cluster is serving. One more failure could stop it. " + quorum;
     return fmt::format("The cluster is serving. It can tolerate {} member failure{}. {}", failures,
@@ -133,10 +137,11 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
     }
     const auto quorum = static_cast<int>(
         cluster::quorum_threshold(static_cast<std::size_t>(best.figures.voter_count)));
+    const bool is_blocked = leader != nullptr && !best.slow_callback.empty();
     const bool is_suspended =
         best.figures.state == std::to_underlying(cluster::ModuleState::suspended);
     return {
-        {"serving", available >= quorum && !is_suspended},
+        {"serving", available >= quorum && !is_suspended && !is_blocked},
         {"suspended", is_suspended},
         {"tolerated_failures",
          available >= quorum ? ordered_json(available - quorum) : ordered_json()},
@@ -160,6 +165,12 @@ std::string status_text(const ordered_json& report) {
             text += fmt::format("{:<{}}  ", row[column], width(std::ranges::max(rows, {}, width)));
         }
         text += row.back() + "\n";
+    }
+    for (const auto& member : report["members"]) {
+        const auto slow = member.value("slow_callback", ordered_json());
+        if (slow.is_string())
+            text += fmt::format("\nOn member {}, {}.\n", member["member_id"].dump(),
+                                slow.get<std::string>());
     }
     return text;
 }

@@ -12,7 +12,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/timestamp.hpp"
 #include "tern/platform/posix/clock.hpp"
-#include "tern/tools/command_line.hpp"
+#include "tern/tools/exit_codes.hpp"
 #include "tern/tools/utf8.hpp"
 
 namespace tern::tools {

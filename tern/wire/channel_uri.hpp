@@ -54,6 +54,7 @@ inline constexpr std::string_view kSocketSndbuf = "so-sndbuf";
 inline constexpr std::string_view kSocketRcvbuf = "so-rcvbuf";
 inline constexpr std::string_view kTrafficClass = "so-tos";
 inline constexpr std::string_view kCountUnreachable = "count-unreachable";  ///< Tern only
+inline constexpr std::string_view kLean = "lean";                           ///< Tern only
 inline constexpr std::string_view kPeers = "peers";                         ///< Tern only
 inline constexpr std::string_view kTransportSecurity = "ats";
 inline constexpr std::string_view kReceiverWindow = "rcv-wnd";

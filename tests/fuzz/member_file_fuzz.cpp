@@ -17,7 +17,7 @@ void use(const node::MemberRecord& record) {
         cluster::parse_ingress_endpoints(node::format_member_list(record.members));
     fuzz::require(endpoints.size() == record.members.size());
     Properties properties;
-    node::derive_member_properties(record, properties);
+    node::derive_endpoints(record, properties);
     cluster::ConsensusModuleContext::from_properties(properties).validate();
     fuzz::require(node::SourcePorts::from_properties(properties).low > record.own().first_port);
 }

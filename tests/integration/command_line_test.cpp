@@ -10,9 +10,9 @@
 
 #include "tern/cluster/consensus/control_toggle.hpp"
 #include "tern/memory/cnc_file.hpp"
+#include "tern/node/runtime/thread_room.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
-#include "tern/tools/thread_room.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/tern_process.hpp"
 

@@ -9,7 +9,7 @@ use crate::{sys, Error, ErrorKind, Result};
 #[derive(Clone, Debug, Eq, PartialEq)]
 pub struct ClientOptions {
     /// Lines of `name=value`. With `aeron.dir`, the client uses the media driver that runs in that
-    /// directory. Otherwise it starts one of its own.
+    /// directory. Otherwise the process's clients share an embedded one.
     pub settings: String,
     /// Sent to the cluster's authenticator with the request to connect.
     pub credentials: Vec<u8>,
@@ -63,6 +63,11 @@ impl Client {
     /// Sends a command and waits for its reply. The [kind](Error::kind) of an error says whether the
     /// command was applied, and the client stays usable.
     pub fn call(&mut self, command: impl AsRef<[u8]>) -> Result<Vec<u8>> {
+        self.call_shared(command)
+    }
+
+    /// Like [`call`](Self::call), for threads that share the client. Their calls are in flight together.
+    pub fn call_shared(&self, command: impl AsRef<[u8]>) -> Result<Vec<u8>> {
         let (command, mut event) = (command.as_ref(), sys::tern_event::zeroed());
         // SAFETY: The library copies the command, and the output is writable.
         let status = unsafe {
@@ -71,8 +76,17 @@ impl Client {
         if event.status == sys::TERN_CALL_OK as i32 {
             ffi::check(status)?;
         }
-        // SAFETY: The bytes are valid until the client is used again.
+        // SAFETY: The bytes are valid until this thread uses the client again.
         outcome(event.status, unsafe { event.bytes.as_slice() }).map(<[u8]>::to_vec)
+    }
+
+    /// How often the client has got a new session or a new leader. It may have missed an
+    /// [`Event::Message`] each time.
+    pub fn reconnects(&self) -> Result<u64> {
+        let mut count = 0;
+        // SAFETY: The library validates the handle, and the output is writable.
+        ffi::check(unsafe { sys::tern_client_reconnects(self.0.raw(), &mut count) })?;
+        Ok(count)
     }
 
     /// Queues a command without waiting. [`poll`](Self::poll) sends it and returns its result.

@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::callbacks::Hosted;
-use crate::{ffi, signals, sys, Error, Result, StateMachine};
+use crate::{ffi, signals, sys, Error, ErrorKind, Result, StateMachine};
 
 /// How soon `run_service` notices a signal.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
@@ -43,6 +43,10 @@ pub fn run_service<S: StateMachine + Send>(factory: impl Fn() -> S + Send + 'sta
         }
         match member.wait_for_exit(SIGNAL_INTERVAL) {
             (Ok(false), _) => {}
+            (Err(error), code) if error.kind() == ErrorKind::Timeout => {
+                std::mem::forget(member); // Dropping it would wait for a stuck callback.
+                return ExitCode::from(code);
+            }
             (_, code) => return ExitCode::from(code), // The member has logged any error.
         }
     }

@@ -144,6 +144,12 @@ pub struct tern_service {
     pub max_bytes_per_client: u64,
     pub max_bytes: u64,
     pub canonical_snapshots: i64,
+    pub configure: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            service: *mut tern_service,
+        ) -> i32,
+    >,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]
@@ -251,6 +257,9 @@ extern "C" {
 }
 extern "C" {
     pub fn tern_client_connect(client: tern_client, timeout_ns: i64) -> i32;
+}
+extern "C" {
+    pub fn tern_client_reconnects(client: tern_client, count: *mut u64) -> i32;
 }
 extern "C" {
     pub fn tern_client_poll(client: tern_client, timeout_ns: i64, event: *mut tern_event) -> i32;

@@ -393,7 +393,10 @@ template <typename Message>
 std::int64_t AsyncClusterClient::Impl::send_once(const Message& message) {
     encode(message);
     const ConstBytes bytes(buffer_);
-    return ingress_ ? ingress_->offer({&bytes, 1}) : client::kPublicationClosed;
+    if (!ingress_) return client::kPublicationClosed;
+    const bool is_routine =
+        Message::kId == msg::SessionKeepAlive::kId && state_ == State::connected;
+    return is_routine ? ingress_->offer_without_waking({&bytes, 1}) : ingress_->offer({&bytes, 1});
 }
 
 template <typename Message>

@@ -50,6 +50,9 @@ struct CallOptions {
     /// The window is full when it holds this many unfinished calls, or this many bytes of them.
     std::uint32_t max_calls = 4096;
     std::size_t max_bytes = std::size_t{4} << 20;
+    /// The client has a new session or a new leader, so it may have missed plain messages. A
+    /// service that pushes messages to a session may need a new subscription.
+    std::function<void()> on_reconnect{};
 };
 
 }  // namespace tern::cluster

@@ -101,6 +101,7 @@ void ClusterClient::close() {
 }
 
 int ClusterClient::poll() {
+    if (has_other_streams_ && aeron_.context().wake_driver) aeron_.context().wake_driver();
     const int work = aeron_.do_work();
     return work + async_.do_work();
 }

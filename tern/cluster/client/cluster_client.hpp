@@ -63,7 +63,10 @@ class ClusterClient {
     void close();
     [[nodiscard]] bool is_closed() const noexcept { return async_.is_closed(); }
     [[nodiscard]] AsyncClusterClient& async() noexcept { return async_; }
-    [[nodiscard]] client::Aeron& aeron() noexcept { return aeron_; }
+    [[nodiscard]] client::Aeron& aeron() noexcept {
+        has_other_streams_ = true;
+        return aeron_;
+    }
 
     /// One round: conductor, egress, leader changes, keep-alive. Returns work done. Does not throw
     /// when the session has ended: is_closed() tells.
@@ -99,6 +102,7 @@ class ClusterClient {
 
     std::unique_ptr<client::Aeron> owned_aeron_;  // null: not ours
     client::Aeron& aeron_;
+    bool has_other_streams_ = false;  // Their messages would not wake an embedded driver.
     platform::Clock& clock_;
     Idle idle_;
     std::int64_t message_timeout_ns_;

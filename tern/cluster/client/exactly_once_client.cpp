@@ -4,15 +4,19 @@
 
 #include <algorithm>
 #include <charconv>
+#include <map>
 #include <utility>
 
 #include "tern/base/retry_delay.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/call_window.hpp"
+#include "tern/cluster/client/polling_turns.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::cluster {
 namespace {
+
+constexpr std::string_view kSessionLimitText = "concurrent session limit";
 
 /// The length of the message that an ERROR event refuses as too long for the log.
 std::optional<std::size_t> refused_length(const wire::cluster::SessionEvent& event) {
@@ -31,14 +35,17 @@ class ExactlyOnceClient::Impl {
     Impl(ClusterClientContext context, CallOptions options, client::Aeron& aeron,
          platform::Platform platform, ClusterClient::Idle idle);
 
-    std::string call(ConstBytes command);
+    /// Every other method needs it.
+    [[nodiscard]] PollingTurns::Lock lock() const { return turns_.lock(); }
+
+    std::string call(ConstBytes command, PollingTurns::Lock& lock);
     std::optional<CallId> call_async(ConstBytes command);
     int poll();
     [[nodiscard]] std::size_t pending() const noexcept { return window_.size(); }
     [[nodiscard]] bool is_connected() const noexcept {
         return session_ && session_->is_connected();
     }
-    void close();
+    void close(PollingTurns::Lock& lock);
     void abandon_calls() noexcept { on_result_ = nullptr; }
 
   private:
@@ -57,6 +64,14 @@ class ExactlyOnceClient::Impl {
         bool& is_busy_;
     };
 
+    struct Outcome {
+        std::optional<CallStatus> status;
+        std::string text;  // the reply or the error
+    };
+
+    void wait(PollingTurns::Lock& lock, int work) {
+        turns_.wait(lock, INT64_MAX, [&] { idle_(work); });
+    }
     CallOptions intercept(CallOptions options);
     void intercept(EgressListener& listener);
     void refuse_callback() const;
@@ -70,18 +85,23 @@ class ExactlyOnceClient::Impl {
     platform::Platform platform_;
     ClusterClient::Idle idle_;
     std::function<void(const CallResult&)> on_result_;
+    std::function<void()> on_reconnect_;
+    std::int64_t timeout_ns_ = 0;
     CallWindow window_;
+    PollingTurns turns_;
     bool is_busy_ = false;
     bool is_closed_ = false;
 
-    CallId awaited_id_ = 0;  // of the blocking call, until it has its result
-    CallStatus awaited_status_ = CallStatus::ok;
-    std::string awaited_text_;  // its reply or its error
+    /// The unfinished blocking calls. A callback's exception can end such a call early.
+    std::map<CallId, std::shared_ptr<Outcome>> awaited_;
 
     std::string obstacle_ = "no leader was reached";
     bool is_refused_ = false;  // Only a new call is a reason to connect again.
     std::int64_t connect_ns_ = INT64_MIN;
     RetryDelay connect_delay_{100 * kNanosPerMilli, kNanosPerSecond};
+    RetryDelay refusal_delay_{500 * kNanosPerMilli, 4 * kNanosPerSecond};
+    bool was_connected_ = false;
+    bool is_reconnecting_ = false;
     std::optional<AsyncClusterClient> session_;
 };
 
@@ -102,6 +122,8 @@ ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
 }
 
 CallOptions ExactlyOnceClient::Impl::intercept(CallOptions options) {
+    on_reconnect_ = options.on_reconnect;
+    timeout_ns_ = options.timeout_ns;
     on_result_ =
         std::exchange(options.on_result, [this](const CallResult& result) { on_result(result); });
     return options;
@@ -117,6 +139,7 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
     };
     listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
         window_.resend();
+        is_reconnecting_ = true;
         if (next) next(event);
     };
     listener.on_session_event = [this, next = listener.on_session_event](const auto& event) {
@@ -140,20 +163,30 @@ std::optional<CallId> ExactlyOnceClient::Impl::call_async(ConstBytes command) {
     return add(command);
 }
 
-std::string ExactlyOnceClient::Impl::call(ConstBytes command) {
+std::string ExactlyOnceClient::Impl::call(ConstBytes command, PollingTurns::Lock& lock) {
     refuse_callback();
-    while (window_.is_full() && !is_closed_) idle_(poll());
-    awaited_id_ = add(command).value();
-    for (int work = poll(); awaited_id_ != 0; work = poll()) idle_(work);
-    if (awaited_status_ != CallStatus::ok) throw CallError(awaited_text_, awaited_status_);
-    return std::move(awaited_text_);
+    const std::int64_t begin_ns = window_.is_full() ? platform_.clock.nano_time() : 0;
+    while (window_.is_full() && !is_closed_) {
+        if (platform_.clock.nano_time() - begin_ns > timeout_ns_) {
+            throw CallError("the call timed out behind too many unfinished calls",
+                            CallStatus::not_applied);
+        }
+        wait(lock, poll());
+    }
+    const auto outcome = std::make_shared<Outcome>();
+    awaited_.emplace(add(command).value(), outcome);
+    for (int work = poll(); !outcome->status; work = poll()) wait(lock, work);
+    turns_.wake_others();
+    if (*outcome->status != CallStatus::ok) throw CallError(outcome->text, *outcome->status);
+    return std::move(outcome->text);
 }
 
 void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
-    if (result.id == awaited_id_) {
-        awaited_id_ = 0;
-        awaited_status_ = result.status;
-        awaited_text_ = result.status == CallStatus::ok ? as_text(result.reply) : result.error;
+    turns_.wake_others();
+    if (const auto awaited = awaited_.extract(result.id)) {
+        *awaited.mapped() = {
+            result.status,
+            std::string(result.status == CallStatus::ok ? as_text(result.reply) : result.error)};
     } else if (on_result_) {
         on_result_(result);
     }
@@ -165,6 +198,10 @@ int ExactlyOnceClient::Impl::poll() {
     const std::int64_t now_ns = platform_.clock.nano_time();
     int work = aeron_.do_work();
     work += keep_session(now_ns);
+    if (is_connected()) {
+        was_connected_ = true;
+        if (std::exchange(is_reconnecting_, false) && on_reconnect_) on_reconnect_();
+    }
     window_.advance(now_ns, is_connected() ? std::string_view() : obstacle_);
     return session_ ? work + send() : work;
 }
@@ -183,6 +220,17 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     is_refused_ = reason == EndReason::authentication_rejected || reason == EndReason::aeron_closed;
     connect_ns_ = now_ns + connect_delay_.next(now_ns);
     const std::string error = session_->error();
+    if (error == kSessionLimitText) {
+        obstacle_ = fmt::format(
+            "the cluster refused this client: {}. Close other clients, or raise "
+            "aeron.cluster.max.sessions",
+            error);
+        // The random part keeps a crowd of refused clients from returning together.
+        const auto delay_ns = static_cast<std::uint64_t>(refusal_delay_.next(now_ns));
+        connect_ns_ = now_ns + static_cast<std::int64_t>(delay_ns / 2 +
+                                                         platform_.random.next_u64() % delay_ns);
+    }
+    is_reconnecting_ = was_connected_;
     session_.reset();
     window_.resend();
     if (is_refused_) window_.fail_all(fmt::format("cannot connect to the cluster: {}", error));
@@ -205,20 +253,21 @@ int ExactlyOnceClient::Impl::send() {
     return count;
 }
 
-void ExactlyOnceClient::Impl::close() {
-    const Busy busy(*this);
+void ExactlyOnceClient::Impl::close(PollingTurns::Lock& lock) {
+    refuse_callback();
     is_closed_ = true;
     if (session_) {
         // One attempt is enough: if it fails, the service evicts this client later.
         const ConstBytes farewell = window_.farewell();
         if (!farewell.empty()) static_cast<void>(session_->offer(farewell));
         session_->begin_close();
-        while (!session_->is_closed()) {
-            const int work = aeron_.do_work();
-            idle_(work + session_->do_work());
-        }
-        session_.reset();
     }
+    while (session_ && !session_->is_closed()) {
+        const int work = aeron_.do_work();
+        wait(lock, work + session_->do_work());
+    }
+    session_.reset();
+    const Busy busy(*this);
     window_.fail_all("the client was closed");
 }
 
@@ -237,19 +286,35 @@ ExactlyOnceClient::ExactlyOnceClient(ClusterClientContext context, CallOptions o
 ExactlyOnceClient::~ExactlyOnceClient() {
     impl_->abandon_calls();
     try {
-        impl_->close();
+        close();
     } catch (const std::exception&) {
         // The idle function has refused to wait. The session's destructor makes a last attempt.
     }
 }
 
-std::string ExactlyOnceClient::call(ConstBytes command) { return impl_->call(command); }
+std::string ExactlyOnceClient::call(ConstBytes command) {
+    auto lock = impl_->lock();
+    return impl_->call(command, lock);
+}
 std::optional<CallId> ExactlyOnceClient::call_async(ConstBytes command) {
+    const auto lock = impl_->lock();
     return impl_->call_async(command);
 }
-int ExactlyOnceClient::poll() { return impl_->poll(); }
-std::size_t ExactlyOnceClient::pending() const noexcept { return impl_->pending(); }
-bool ExactlyOnceClient::is_connected() const noexcept { return impl_->is_connected(); }
-void ExactlyOnceClient::close() { impl_->close(); }
+int ExactlyOnceClient::poll() {
+    const auto lock = impl_->lock();
+    return impl_->poll();
+}
+std::size_t ExactlyOnceClient::pending() const noexcept {
+    const auto lock = impl_->lock();
+    return impl_->pending();
+}
+bool ExactlyOnceClient::is_connected() const noexcept {
+    const auto lock = impl_->lock();
+    return impl_->is_connected();
+}
+void ExactlyOnceClient::close() {
+    auto lock = impl_->lock();
+    impl_->close(lock);
+}
 
 }  // namespace tern::cluster

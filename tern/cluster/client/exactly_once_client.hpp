@@ -15,7 +15,8 @@
 //
 // Callbacks run inside call(), poll() and close(). They may use call_async(), but not those three.
 // Their exceptions leave through those calls, and the unfinished calls go on.
-// Thread safety: none; one thread. Spec: chapter 54.
+// Thread safety: any thread. The calls of several threads are in flight together. Callbacks never
+// overlap, but can run on any of those threads. Spec: chapter 54.
 
 #include <cstddef>
 #include <memory>

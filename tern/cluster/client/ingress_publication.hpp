@@ -3,6 +3,7 @@
 // Thread safety: none; the client's.
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 
@@ -18,6 +19,7 @@ class IngressPublication {
     /// `aeron` outlives this object, or its close().
     void begin(client::Aeron& aeron, const std::string& channel, std::int32_t stream_id) {
         channel_ = channel;
+        wake_driver_ = aeron.context().wake_driver;
         if (is_exclusive_) {
             exclusive_.begin(aeron, aeron.async_add_exclusive_publication(channel, stream_id));
         } else {
@@ -41,11 +43,18 @@ class IngressPublication {
 
     /// As a publication's; kNotConnected while it is being added, kPublicationClosed when closed.
     std::int64_t offer(std::span<const ConstBytes> parts) {
+        const std::int64_t result = offer_without_waking(parts);
+        if (wake_driver_) wake_driver_();
+        return result;
+    }
+    /// An embedded driver sends the message when its next heartbeat is due.
+    std::int64_t offer_without_waking(std::span<const ConstBytes> parts) {
         if (!is_present()) return absent();
         return is_exclusive_ ? exclusive_.get()->offer(parts) : shared_.get()->offer(parts);
     }
     std::int64_t try_claim(std::int32_t length, client::BufferClaim& claim) {
         if (!is_present()) return absent();
+        if (wake_driver_) wake_driver_();
         return is_exclusive_ ? exclusive_.get()->try_claim(length, claim)
                              : shared_.get()->try_claim(length, claim);
     }
@@ -72,6 +81,7 @@ class IngressPublication {
     }
     bool is_exclusive_;
     std::string channel_;
+    std::function<void()> wake_driver_;
     client::AsyncResource<client::ExclusivePublication> exclusive_;  // one of the two
     client::AsyncResource<client::Publication> shared_;
 };

@@ -9,7 +9,9 @@
 #include "tern/base/version.hpp"
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/checked_record.hpp"
+#include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/consensus/member_figures.hpp"
+#include "tern/cluster/service/callback_watch.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -247,7 +249,9 @@ void BackupSessions::connect(Request& request) {
     auto& session = request.session;
     auto& aeron = *core_.aeron;
     session.response.begin(
-        aeron, aeron.async_add_publication(session.response_channel, session.response_stream_id));
+        aeron, aeron.async_add_publication(
+                   session_channel(session.response_channel, core_.ctx.has_lean_sessions),
+                   session.response_stream_id));
     if (!session.counter.is_idle()) return;
     const auto label = fmt::format("cluster-session: {}", request_name(request.template_id).label);
     session.counter.begin(aeron,
@@ -346,9 +350,11 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
         return true;
     }
     if (request.template_id == MemberStatusRequest::kId) {
-        return egress_.status_response(*session.connected_response(),
-                                       {session.correlation_id, figures_of(core_), label_commit(),
-                                        encode_cluster_members(core_.members)});
+        return egress_.status_response(
+            *session.connected_response(),
+            {session.correlation_id, figures_of(core_), label_commit(),
+             encode_cluster_members(core_.members)},
+            find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id));
     }
     if (request.template_id == msg::BackupQuery::kId) return answer_query(request);
     return egress_.heartbeat_response(*session.connected_response(),

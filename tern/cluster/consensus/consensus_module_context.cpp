@@ -169,6 +169,7 @@ void read_limits(ConsensusModuleContext& ctx, const Properties& p) {
     duration("aeron.cluster.total.snapshot.threshold", ctx.total_snapshot_threshold_ns);
     duration("aeron.cluster.wheel.tick.resolution", ctx.wheel_tick_resolution_ns);
     duration("tern.cluster.founding.delay", ctx.founding_delay_ns);
+    ctx.has_lean_sessions = p.get_bool("tern.cluster.lean.sessions", false);
     duration("tern.cluster.scrub.interval", ctx.scrub_interval_ns);
     duration("tern.cluster.snapshot.interval", ctx.snapshot_interval_ns);
     ctx.is_snapshot_on_follower = p.get_bool("tern.cluster.snapshot.on.follower", false);

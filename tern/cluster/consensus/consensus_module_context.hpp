@@ -175,6 +175,8 @@ struct ConsensusModuleContext {
     std::string auth_file{};
     /// An empty member listens this long for a running cluster before it may found a new one.
     std::int64_t founding_delay_ns = 500'000'000;
+    /// Adds `lean=true` to the clients' channels, so that they take little memory.
+    bool has_lean_sessions = false;
     /// An empty member founds a cluster only when `cluster-tool bootstrap` asks for it.
     bool only_joins = false;
     /// After every start, the member waits for admission as if it had been restored from a copy.

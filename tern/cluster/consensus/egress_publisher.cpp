@@ -26,9 +26,12 @@ bool EgressPublisher::change_reply(client::Publication& to, const ChangeReply& r
     return send(to, reply);
 }
 
-bool EgressPublisher::status_response(client::Publication& to,
-                                      const MemberStatusResponse& response) {
-    return send(to, response);
+bool EgressPublisher::status_response(client::Publication& to, const MemberStatusResponse& response,
+                                      std::string_view slow_callback) {
+    const SlowCallbackNotice notice{slow_callback};
+    std::vector<std::byte> trailer(wire::encoded_length(notice));
+    (void)wire::encode(trailer, notice);
+    return send(to, response, trailer);
 }
 
 bool EgressPublisher::new_leader_event(client::Publication& to, std::int64_t leadership_term_id,

@@ -36,7 +36,8 @@ class EgressPublisher {
                          ConstBytes stamp);
     bool heartbeat_response(client::Publication& to,
                             const wire::cluster::HeartbeatResponse& response);
-    bool status_response(client::Publication& to, const MemberStatusResponse& response);
+    bool status_response(client::Publication& to, const MemberStatusResponse& response,
+                         std::string_view slow_callback);
     bool change_reply(client::Publication& to, const ChangeReply& reply);
 
   private:

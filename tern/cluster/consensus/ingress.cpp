@@ -41,7 +41,8 @@ void Ingress::connect() {
     const auto address = platform::SocketAddress::parse(uri.get_or(wire::uri_key::kEndpoint, ""));
     // Only the leader listens to a multicast group: a follower would redirect every client.
     if (!is_leader() && address && address->is_multicast()) return;
-    network_.channel = client::with_default_peers(channel, "any", core_.aeron->counters_reader());
+    network_.channel = client::with_default_peers(session_channel(channel, ctx.has_lean_sessions),
+                                                  "any", core_.aeron->counters_reader());
     open(network_);
     if (is_leader() && ctx.is_ipc_ingress_allowed &&
         !network_.channel.starts_with(wire::kIpcChannel)) {

@@ -131,6 +131,13 @@ std::string refine_response_channel(std::string_view response_channel,
     return ChannelUri::parse(joined).to_string();
 }
 
+std::string session_channel(std::string channel, bool is_lean) {
+    if (!is_lean || !channel.starts_with("aeron:udp?")) return channel;
+    // The last value of a repeated key counts.
+    return fmt::format("{}{}{}=true", channel, channel.ends_with('|') ? "" : "|",
+                       wire::uri_key::kLean);
+}
+
 std::string with_port_zero(std::string_view endpoint) {
     const auto colon = endpoint.rfind(':');
     if (colon == std::string_view::npos) return {};

@@ -78,4 +78,8 @@ struct ReplicationChannels {
 /// The cluster id in the alias of a recording's channel, or 0 if there is none.
 [[nodiscard]] std::int32_t cluster_id_in_alias(std::string_view channel);
 
+/// With `is_lean`, a UDP channel gets `lean=true`. A malformed one is left for the driver to
+/// refuse.
+[[nodiscard]] std::string session_channel(std::string channel, bool is_lean);
+
 }  // namespace tern::cluster

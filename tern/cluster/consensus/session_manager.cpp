@@ -137,6 +137,7 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
                                                      ctx_.is_ipc_ingress_allowed),
                              request.image, aeron_->counters_reader()),
                          request.client_host);
+    session->response_channel = session_channel(session->response_channel, ctx_.has_lean_sessions);
     connect_response(*session,
                      fmt::format("{}{}sourceIdentity={} sessionId={}", request.client_info,
                                  request.client_info.empty() ? "" : " ", request.source_identity,

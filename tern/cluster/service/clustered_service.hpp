@@ -97,9 +97,8 @@ class Cluster {
     virtual void idle(int work_count = 0) = 0;
 
     /// To be called instead of idle() when a session's client did not have room for a message.
-    /// False: do not try again. Then the client has not read its answers for as long as the
-    /// container waits (ServiceContainerContext::slow_session_limit_ns), its session is being
-    /// closed, and nothing more is sent to it.
+    /// If it returns true, try again: that offer is queued if there is still no room. If it returns
+    /// false, the session is closing.
     virtual bool wait_for(ClientSession& /*session*/) {
         idle();
         return true;
@@ -110,9 +109,8 @@ class Cluster {
     [[nodiscard]] virtual std::int32_t service_version() const { return 0; }
 };
 
-/// Sends a message to a client as a service should: waits for one that is slow, but neither for one
-/// that is gone nor, beyond the container's limit, for one that does not read. A negative result
-/// needs no action: the client is lost.
+/// Sends a message to a client, or queues it if the client is behind. A negative result needs no
+/// action: the client is lost.
 std::int64_t answer(Cluster& cluster, ClientSession& session, ConstBytes message);
 /// The same, of one message made of several parts.
 std::int64_t answer(Cluster& cluster, ClientSession& session, std::span<const ConstBytes> parts);

@@ -28,12 +28,19 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
 }
 
 [[gnu::noinline]] std::int64_t ContainerSession::send(std::span<const ConstBytes> parts) {
-    if (!publication_ || has_missed_answers_) return client::kNotConnected;
+    if (!publication_) return client::kNotConnected;
+    const bool may_queue = std::exchange(may_queue_, false);
+    if (has_backlog_) {
+        const auto standing = host_.backlog().catch_up(id_);
+        if (standing == ResponseBacklog::Standing::dropped) return client::kNotConnected;
+        has_backlog_ = standing == ResponseBacklog::Standing::behind;
+        if (has_backlog_ && !may_queue) return client::kBackPressured;
+    }
     const auto stamp = host_.stamp();
     const wire::cluster::SessionMessageHeader header{.leadership_term_id = stamp.leadership_term_id,
                                                      .cluster_session_id = id_,
                                                      .timestamp = stamp.cluster_time};
-    if (parts.size() == 1 && fits_frame(*publication_, parts.front().size())) {
+    if (!may_queue && parts.size() == 1 && fits_frame(*publication_, parts.front().size())) {
         return offer_in_place(*publication_, header, parts.front());
     }
     std::size_t length = 0;
@@ -52,22 +59,19 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
     (void)wire::encode(Bytes(encoded), header);
     parts_.assign(1, ConstBytes(encoded));
     parts_.insert(parts_.end(), parts.begin(), parts.end());
-    return publication_->offer(std::span<const ConstBytes>(parts_));
+    const std::int64_t result = has_backlog_
+                                    ? client::kBackPressured
+                                    : publication_->offer(std::span<const ConstBytes>(parts_));
+    if (!may_queue || result != client::kBackPressured) return result;
+    host_.backlog().add(id_, *publication_, parts_);
+    has_backlog_ = true;
+    return kMockedOffer;  // as on the followers
 }
 
 bool ContainerSession::close() {
     host_.check_may_send();
     if (!is_closing_) is_closing_ = host_.request_close(id_);
     return is_closing_;
-}
-
-std::int64_t ContainerSession::add_wait(std::int64_t duration_ns) {
-    const std::int64_t position = publication_ ? publication_->position() : 0;
-    if (position - waited_from_position_ >= kTakenPerWait) {
-        waited_from_position_ = position;
-        waited_ns_ = 0;
-    }
-    return waited_ns_ += duration_ns;
 }
 
 void ContainerSession::begin_connect(client::Aeron& aeron) {
@@ -95,8 +99,8 @@ bool ContainerSession::is_connect_complete(client::Aeron& aeron) {
 
 void ContainerSession::disconnect(client::Aeron& aeron) noexcept {
     if (publication_id_ != kNullValue) aeron.abandon(std::exchange(publication_id_, kNullValue));
+    host_.backlog().forget(id_);
     publication_.reset();
-    waited_ns_ = waited_from_position_ = 0;
 }
 
 }  // namespace tern::cluster

@@ -12,6 +12,7 @@
 #include "tern/base/error.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
+#include "tern/cluster/service/response_backlog.hpp"
 
 namespace tern::cluster {
 
@@ -41,6 +42,7 @@ class SessionHost {
     [[nodiscard]] virtual Stamp stamp() const = 0;
     /// Waits until the module has the request.
     virtual bool request_close(std::int64_t session_id) = 0;
+    [[nodiscard]] virtual ResponseBacklog& backlog() = 0;
     /// Counts and logs.
     virtual void report(const std::exception& error) noexcept = 0;
 };
@@ -64,18 +66,11 @@ class ContainerSession final : public ClientSession {
     /// True once the publication is there or has been refused (which is reported).
     [[nodiscard]] bool is_connect_complete(client::Aeron& aeron);
     void disconnect(client::Aeron& aeron) noexcept;
-    void clear_closing() noexcept { is_closing_ = has_missed_answers_ = false; }
-
-    /// Adds to the time that the service has waited for this client, and returns it. It counts from
-    /// the last time that the client had taken kTakenPerWait bytes meanwhile.
-    std::int64_t add_wait(std::int64_t duration_ns);
-    /// An answer was left out: no later one may be sent.
-    void miss_answers() noexcept { has_missed_answers_ = true; }
+    void clear_closing() noexcept { is_closing_ = false; }
+    /// If the client has no room for the next message, it is queued instead of refused.
+    void queue_next_offer() noexcept { may_queue_ = true; }
 
   private:
-    /// The least window that a publication has.
-    static constexpr std::int64_t kTakenPerWait = 32 * 1024;
-
     std::int64_t send(std::span<const ConstBytes> parts);
 
     SessionHost& host_;
@@ -86,10 +81,9 @@ class ContainerSession final : public ClientSession {
     std::int64_t publication_id_ = kNullValue;  // while it is being added
     std::unique_ptr<client::Publication> publication_;
     std::vector<ConstBytes> parts_;  // scratch
-    std::int64_t waited_ns_ = 0;
-    std::int64_t waited_from_position_ = 0;  // of the publication
     bool is_closing_ = false;
-    bool has_missed_answers_ = false;
+    bool may_queue_ = false;
+    bool has_backlog_ = false;
 };
 
 /// In ascending order of ids, which is the same on every member.

@@ -12,6 +12,7 @@
 #include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/service/program_arguments.hpp"
 #include "tern/cluster/service/service_container.hpp"
+#include "tern/cluster/service/service_watcher.hpp"
 #include "tern/memory/launch_once_free.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -27,8 +28,7 @@ constexpr std::int64_t kSilentAfterMs = 10'000;  // as for tools that look at th
 
 void complain(const std::exception& error) { fmt::print(stderr, "{}\n", error.what()); }
 
-/// Until it is to stop. Systemd's watchdog is told as long as the container shows life: a callback
-/// that does not return makes it fall silent.
+/// Until it is to stop. Systemd's watchdog is told as long as the container shows life.
 void wait_for_end(const ServiceContainer& container, platform::posix::ShutdownSignal& stop,
                   const platform::posix::ServiceManager& manager, platform::Clock& clock) {
     const std::int64_t interval_ns = manager.watchdog_interval_ns();
@@ -54,6 +54,7 @@ void run_container(ServiceContainerContext context, const platform::Platform& pl
     const auto container = memory::launch_once_free(
         platform, stop, [&] { return std::make_unique<ServiceContainer>(context, platform); });
     container->set_callback_error_handler(complain);
+    const ServiceWatcher watcher(*container, platform.clock, complain);
     platform::AgentRunner runner(*container, platform::make_idle_strategy(context.idle_strategy),
                                  on_error);
     const platform::posix::ServiceManager manager(platform.system);

@@ -85,6 +85,7 @@ std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
 
 bool ServiceContainer::Impl::request_close(std::int64_t session_id) {
     if (!sessions_.contains(session_id)) return true;  // called from its on_session_close
+    if (backlog_.close_when_sent(session_id)) return true;
     return hand_over("session close", [&] { return module_->close_session(session_id); });
 }
 
@@ -99,7 +100,8 @@ void ServiceContainer::Impl::idle(int work_count) {
         throw AgentTermination(
             "interrupted: the container is closing and its service was still waiting", false);
     }
-    wait_idle(work_count);
+    if (state_ != State::active) watch_.note_progress();  // A snapshot may be of any size.
+    wait_idle(work_count + flush_responses());
     if (work_count > 0) return;
     tick();
     if (is_active_) {
@@ -108,22 +110,18 @@ void ServiceContainer::Impl::idle(int work_count) {
     }
 }
 
+int ServiceContainer::Impl::flush_responses() {
+    if (backlog_.is_idle()) return 0;
+    return backlog_.poll(platform_.clock.nano_time(),
+                         [&](std::int64_t id) { return module_->close_session(id); });
+}
+
 bool ServiceContainer::Impl::wait_for(ClientSession& waiting) {
     const auto found = sessions_.find(waiting.id());
     if (found == sessions_.end() || found->second->is_closing()) return false;
-    ContainerSession& session = *found->second;
-    const std::int64_t waited_ns = session.add_wait(timed_idle());
-    const std::int64_t now_ns = platform_.clock.nano_time();
-    const std::int64_t limit_ns = patience_.limit_ns(now_ns);
-    if (waited_ns < limit_ns) return true;
-    patience_.gave_up(now_ns);
-    report(Error(fmt::format("closing session {}: its client has not read its responses for {} and "
-                             "is blocking the service (tern.cluster.service.slow.session.limit)",
-                             session.id(), format_duration_ns(limit_ns)),
-                 kGenericError, Severity::warn));
-    session.miss_answers();
-    session.close();
-    return false;
+    while (!backlog_.make_room(log_position_)) idle(0);
+    found->second->queue_next_offer();
+    return true;
 }
 
 std::int64_t answer(Cluster& cluster, ClientSession& session, ConstBytes message) {

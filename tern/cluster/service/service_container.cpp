@@ -23,7 +23,7 @@ constexpr std::int64_t kTerminationAckTimeoutNs = kNanosPerSecond;
 }  // namespace
 
 ServiceContainer::Impl::Impl(ServiceContainerContext context, platform::Platform platform)
-    : context_(std::move(context)), platform_(platform), patience_(context_.slow_session_limit_ns) {
+    : context_(std::move(context)), platform_(platform) {
     context_.conclude();
     name_ = context_.name();
     idle_strategy_ = platform::make_idle_strategy(context_.idle_strategy);
@@ -140,7 +140,7 @@ int ServiceContainer::Impl::do_state() {
     const State before = state_;
     const bool is_in_transition = before != State::active || join_step_ != JoinStep::none;
     const bool has_ticked = tick();
-    int work = 0;
+    int work = flush_responses();
     if (is_in_transition && !has_ticked) work += aeron_->do_work();
     switch (state_) {
         case State::open_streams:
@@ -189,6 +189,7 @@ bool ServiceContainer::Impl::tick() {
     const std::int64_t now_ns = platform_.clock.nano_time();
     if (last_tick_ns_ != 0 && now_ns - last_tick_ns_ <= kTickIntervalNs) return false;
     last_tick_ns_ = now_ns;
+    watch_.note_tick();
     aeron_->do_work();
     if (aeron_->is_closed()) throw AgentTermination("unexpected Aeron close", false);
     if (is_commit_position_lost_ && state_ != State::terminate) {
@@ -225,7 +226,19 @@ int ServiceContainer::Impl::open_streams() {
     counters_.errors->set(error_count_);
     mark_file_->signal_ready(platform_.clock.epoch_ms());
     state_ = State::await_commit_position;
+    watch_.attach(aeron_, *mark_file_);
+    if (context_.make_service) create_service();
     return 1;
+}
+
+void ServiceContainer::Impl::create_service() {
+    try {
+        const CallbackWatch::Scope watched(watch_, "its constructor", log_position_);
+        context_.service = context_.make_service();
+        if (!context_.service) throw Error("its factory returned null");
+    } catch (const std::exception& error) {
+        throw AgentTermination(fmt::format("cannot create the service: {}", error.what()), false);
+    }
 }
 
 bool ServiceContainer::Impl::are_streams_open() {
@@ -501,6 +514,11 @@ void ServiceContainer::Impl::close() noexcept {
     if (aeron_) aeron_->remove_unavailable_counter_handler(counter_handler_id_);
     if (std::exchange(is_active_, false)) call_on_terminate();
     quiesce();
+    if (context_.make_service) {
+        const CallbackWatch::Scope watched(watch_, "its destructor", log_position_);
+        context_.service.reset();
+    }
+    watch_.detach();
     log_image_.reset();
     if (log_subscription_id_ != kNullValue) aeron_->abandon(log_subscription_id_);
     log_subscription_.reset();
@@ -567,6 +585,7 @@ ServiceContainer::~ServiceContainer() = default;
 
 int ServiceContainer::do_work() { return impl_->do_work(); }
 void ServiceContainer::quiesce() noexcept { impl_->quiesce(); }
+SlowCallback ServiceContainer::watch() { return impl_->watch(); }
 void ServiceContainer::on_close() { impl_->close(); }
 void ServiceContainer::interrupt_after(std::int64_t timeout_ns) noexcept {
     impl_->interrupt_after(timeout_ns);

@@ -39,6 +39,15 @@ inline constexpr std::string_view kUnexplainedTermination = "unexpected terminat
 /// What a callback of the service is given to end when the container is to be closed.
 inline constexpr std::int64_t kCallbackTimeoutNs = 5'000'000'000;
 
+inline constexpr std::int64_t kServiceWatchIntervalNs = 50'000'000;
+
+/// A callback that has not returned within kCallbackTimeoutNs.
+struct SlowCallback {
+    std::string text;           ///< names it and its log position; empty if there is none
+    bool is_new = false;        ///< This is the first report of it.
+    bool blocks_close = false;  ///< It has also outlasted interrupt_after() by that time.
+};
+
 /// What a test or a tool in the same process may want to know.
 struct ServiceContainerStatus {
     bool is_active = false;  ///< started and not yet ended
@@ -69,6 +78,10 @@ class ServiceContainer final : public Agent {
     /// For whoever is about to close the container: a service that still waits in Cluster::idle()
     /// when the time has passed is thrown out of it, so that its thread can be joined.
     void interrupt_after(std::int64_t timeout_ns) noexcept;
+
+    /// Keeps the container alive during a long callback. Call it from another thread, every
+    /// kServiceWatchIntervalNs. run_service(), run_member() and ClusteredNode do that.
+    SlowCallback watch();
 
     /// From now on `handler` receives the exceptions of the service's callbacks, as an Error whose
     /// text names the callback, the log position and the session or timer. Without it, the

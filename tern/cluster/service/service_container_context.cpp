@@ -72,7 +72,7 @@ void ServiceContainerContext::conclude() {
     };
     require(service_id >= 0 && service_id < kMaxServiceCount,
             fmt::format("service id outside allowed range [0,9]: {}", service_id));
-    require(service != nullptr, "a service must be provided");
+    require(service || make_service, "a service must be provided");
     require(log_fragment_limit > 0, "aeron.cluster.log.fragment.limit must be positive");
     if (archive.control_response_stream_id == 0) {
         archive.control_response_stream_id =

@@ -46,8 +46,7 @@ struct ServiceContainerContext {
     bool is_responding_service = true;  ///< false: never opens publications to clients
     std::int64_t cycle_threshold_ns = 100'000'000;
     std::int64_t snapshot_threshold_ns = 1'000'000'000;
-    /// How long a client that does not read its answers may hold up the service, and with it
-    /// everybody; then its session is closed (Cluster::wait_for()).
+    /// A session is closed when its client has not read its queued responses for this long.
     std::int64_t slow_session_limit_ns = 1'000'000'000;
     // For whoever runs the agent.
     std::string idle_strategy = "backoff";
@@ -61,7 +60,7 @@ struct ServiceContainerContext {
     /// clusterId * 100 + 121 + serviceId.
     archive::ArchiveClientContext archive;
 
-    /// Required.
+    /// Required, unless there is `make_service`.
     std::shared_ptr<ClusteredService> service;
 
     // Collaborators, may be empty.
@@ -74,6 +73,8 @@ struct ServiceContainerContext {
     /// An Aeron client in invoker mode to be used and not closed; empty: the container connects its
     /// own and closes it. A given one must be driven by this container alone while it runs.
     std::shared_ptr<client::Aeron> aeron;
+    /// With this, the service is created and destroyed on the thread that runs its callbacks.
+    std::function<std::shared_ptr<ClusteredService>()> make_service{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive.
     [[nodiscard]] static ServiceContainerContext from_properties(const Properties& properties);

@@ -10,8 +10,9 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/callback_errors.hpp"
-#include "tern/cluster/service/client_patience.hpp"
+#include "tern/cluster/service/callback_watch.hpp"
 #include "tern/cluster/service/module_link.hpp"
+#include "tern/cluster/service/response_backlog.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/cluster/service/service_snapshot.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
@@ -34,6 +35,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void interrupt_after(std::int64_t timeout_ns) noexcept {
         interrupt_ns_.store(platform_.clock.nano_time() + timeout_ns, std::memory_order_relaxed);
     }
+    SlowCallback watch() { return watch_.check(interrupt_ns_.load(std::memory_order_relaxed)); }
     void set_callback_error_handler(ErrorHandler handler) {
         callback_error_handler_ = std::move(handler);
     }
@@ -67,6 +69,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     }
     [[nodiscard]] Stamp stamp() const override { return {leadership_term_id_, cluster_time_}; }
     bool request_close(std::int64_t session_id) override;
+    ResponseBacklog& backlog() override { return backlog_; }
     void report(const std::exception& error) noexcept override;
 
   private:
@@ -110,6 +113,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void update_mark_file(std::int64_t now_ns);
     int do_state();
     int open_streams();
+    void create_service();
     [[nodiscard]] bool are_streams_open();
     int await_commit_position();
     int await_recovery_state();
@@ -138,6 +142,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     bool hand_over(std::string_view request, const Attempt& attempt);
     /// Idles once, and returns the time that counts as waited.
     std::int64_t timed_idle();
+    int flush_responses();
 
     // service_log.cpp
     template <typename Action>
@@ -170,6 +175,10 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
             Callback before;
             ~Restore() { current = before; }
         } restore{callback_, std::exchange(callback_, callback)};
+        static constexpr std::array kNames{"", "on_start", "on_terminate", "on_role_change",
+                                           "do_background_work"};
+        const CallbackWatch::Scope watched(watch_, kNames[static_cast<std::size_t>(callback)],
+                                           log_position_);
         action();
     }
 
@@ -188,6 +197,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t error_count_ = 0;
     CallbackErrorBudget callback_errors_;
     ErrorHandler callback_error_handler_;
+    CallbackWatch watch_{platform_.clock, context_.cluster_id, context_.service_id};
+    bool was_callback_slow_ = false;  // in the current poll of the log
 
     State state_ = State::open_streams;
     Callback callback_ = Callback::none;
@@ -231,7 +242,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // Cluster state.
     SessionMap sessions_;
     ContainerSession* last_speaker_ = nullptr;  // of these: messages come in runs
-    ClientPatience patience_;
+    ResponseBacklog backlog_{context_.slow_session_limit_ns,
+                             [this](const std::exception& error) { report(error); }};
     std::int32_t member_id_ = -1;
     Role role_ = Role::follower;
     std::int64_t log_position_ = kNullPosition;

@@ -31,6 +31,7 @@ Message decode_logged(ConstBytes bytes) {
 template <typename Action>
 void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action& action) {
     try {
+        const CallbackWatch::Scope watched(watch_, site.callback.data(), log_position_);
         action();
     } catch (const AgentTermination&) {
         throw;
@@ -41,6 +42,10 @@ void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action
         }
         report_callback_error(site, error);
     }
+    if (!watch_.is_tick_overdue()) return;
+    // The log's image may have closed meanwhile. Its position counter must then not be written.
+    was_callback_slow_ = true;
+    tick();
 }
 
 void ServiceContainer::Impl::begin_join() {
@@ -133,6 +138,7 @@ int ServiceContainer::Impl::poll_log() {
     const std::int64_t limit = planted(Fault::service_reads_past_commit)
                                    ? INT64_MAX
                                    : aeron_->counters_reader().value(commit_position_id_);
+    was_callback_slow_ = false;
     const int fragments = read_for_a_turn(platform_.clock, context_.log_fragment_limit, [&] {
         if (state_ != State::active || !log_image_) return 0;  // a snapshot is to be taken here
         return log_image_->bounded_controlled_poll(log_assembler_, limit,
@@ -162,6 +168,7 @@ void ServiceContainer::Impl::close_responses() noexcept {
 
 client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes,
                                                                 const client::Header& header) {
+    if (was_callback_slow_) return client::ControlledAction::abort;  // Ends the duty cycle.
     if (!is_session_message(bytes)) return on_log_event(bytes, header);
     on_session_message(session_header_of(bytes), bytes, header);
     return client::ControlledAction::continue_;
@@ -292,6 +299,7 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
             .service_version = std::max(service_version_, versions_.oldest),
             .sessions = sessions_,
             .write_state = [this](client::ExclusivePublication& publication) {
+                const CallbackWatch::Scope watched(watch_, "on_take_snapshot", log_position_);
                 context_.service->on_take_snapshot(publication);
             }});
     state_ = State::take_snapshot;

@@ -31,6 +31,9 @@ std::optional<MemberStatus> read_member_status(ConstBytes message) {
     const auto response = wire::decode<MemberStatusResponse>(message);
     if (!response) return std::nullopt;
     MemberStatus status{response->figures, std::string(response->release), {}};
+    const auto trailer = message.subspan(std::min(message.size(), wire::encoded_length(*response)));
+    if (const auto notice = wire::decode<SlowCallbackNotice>(trailer))
+        status.slow_callback = notice->text;
     try {
         status.members = parse_cluster_members(response->member_list);
     } catch (const ConfigurationError&) {

@@ -25,6 +25,7 @@ struct MemberStatus {
     MemberFigures figures;
     std::string release;
     ClusterMembers members;  ///< as this member knows them
+    std::string slow_callback{};
 };
 
 /// Empty if the message is no response, or holds values that no member sends.

@@ -9,10 +9,10 @@
 namespace tern::platform::posix {
 
 PosixLookUp::PosixLookUp(std::string_view host) {
-    std::packaged_task<Answer()> task([name = std::string(host)] {
+    std::packaged_task<Addresses()> task([name = std::string(host)] {
         name_thread("look-up");
         unpin_thread();
-        return PosixNetwork().resolve(name, 0, false);
+        return resolve_all(name, false);
     });
     pending_ = task.get_future();
     try {
@@ -27,7 +27,9 @@ PosixLookUp::PosixLookUp(std::string_view host) {
 const LookUp::Answer* PosixLookUp::answer() noexcept {
     using std::chrono::seconds;
     if (!answer_ && pending_.wait_for(seconds(0)) == std::future_status::ready) {
-        answer_ = pending_.get();
+        Addresses found = pending_.get();
+        answer_ = found ? Answer(found->front()) : std::unexpected(found.error());
+        if (found) addresses_ = *std::move(found);
     }
     return answer_ ? &*answer_ : nullptr;
 }

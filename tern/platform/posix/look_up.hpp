@@ -20,8 +20,13 @@ class PosixLookUp final : public LookUp {
     explicit PosixLookUp(std::string_view host);
     [[nodiscard]] const Answer* answer() noexcept override;
 
+    [[nodiscard]] std::vector<SocketAddress> addresses() const override { return addresses_; }
+
   private:
-    std::future<Answer> pending_;
+    using Addresses = std::expected<std::vector<SocketAddress>, std::string>;
+
+    std::future<Addresses> pending_;
+    std::vector<SocketAddress> addresses_;
     std::optional<Answer> answer_;
 };
 

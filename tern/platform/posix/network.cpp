@@ -5,6 +5,7 @@
 #include <net/if.h>
 #include <netdb.h>
 
+#include <algorithm>
 #include <bit>
 #include <cerrno>
 #include <cstdio>
@@ -71,13 +72,20 @@ std::unique_ptr<SocketPoller> PosixNetwork::make_poller() {
 std::expected<SocketAddress, std::string> PosixNetwork::resolve(std::string_view host,
                                                                 std::uint16_t port,
                                                                 bool prefer_ipv6) {
+    const auto addresses = resolve_all(host, prefer_ipv6);
+    if (!addresses) return std::unexpected(addresses.error());
+    return addresses->front().with_port(port);
+}
+
+std::expected<std::vector<SocketAddress>, std::string> resolve_all(std::string_view host,
+                                                                   bool prefer_ipv6) {
     if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
     const std::string name(host);
     if (name.empty()) return std::unexpected("cannot resolve an empty host name");
     if (name.contains(
             ':')) {  // no name has one; the system's resolver knows fewer forms of a scope
-        const auto numeric = SocketAddress::parse(fmt::format("[{}]:{}", name, port));
-        if (numeric) return *numeric;
+        const auto numeric = SocketAddress::parse(fmt::format("[{}]:0", name));
+        if (numeric) return std::vector{*numeric};
     }
 
     addrinfo hints{};
@@ -91,16 +99,16 @@ std::expected<SocketAddress, std::string> PosixNetwork::resolve(std::string_view
         return std::unexpected(fmt::format("cannot resolve host {}: {}", name, reason));
     }
     const auto preferred = prefer_ipv6 ? SocketAddress::Family::ipv6 : SocketAddress::Family::ipv4;
-    SocketAddress chosen;
+    std::vector<SocketAddress> addresses;
     for (const addrinfo* answer = answers; answer != nullptr; answer = answer->ai_next) {
-        const SocketAddress address = from_system(answer->ai_addr);
-        if (chosen.empty() || (chosen.family() != preferred && address.family() == preferred)) {
-            chosen = address;
-        }
+        if (const auto address = from_system(answer->ai_addr); !address.empty())
+            addresses.push_back(address);
     }
     ::freeaddrinfo(answers);
-    if (chosen.empty()) return std::unexpected(fmt::format("host {} has no IP address", name));
-    return chosen.with_port(port);
+    if (addresses.empty()) return std::unexpected(fmt::format("host {} has no IP address", name));
+    std::ranges::stable_partition(addresses,
+                                  [&](const auto& each) { return each.family() == preferred; });
+    return addresses;
 }
 
 std::unique_ptr<LookUp> PosixNetwork::look_up(std::string_view host) {

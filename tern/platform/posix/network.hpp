@@ -14,6 +14,10 @@ struct Offload {
 /// Whether the kernel may tell by itself that a socket has something.
 enum class Readiness : std::uint8_t { told, asked };
 
+/// Returns at least one address, with port 0. Those of the preferred family come first.
+[[nodiscard]] std::expected<std::vector<SocketAddress>, std::string> resolve_all(
+    std::string_view host, bool prefer_ipv6);
+
 class PosixNetwork final : public Network {
   public:
     explicit PosixNetwork(Offload offload = {}, Readiness readiness = Readiness::told)

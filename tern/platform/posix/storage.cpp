@@ -24,8 +24,10 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/platform/posix/block_reservation.hpp"
+#include "tern/platform/posix/descriptor_limit.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/file_pages.hpp"
+#include "tern/platform/posix/page_release.hpp"
 #include "tern/platform/posix/system.hpp"
 #include "tern/platform/posix/thread_worker.hpp"
 #include "tern/platform/split_mix.hpp"
@@ -215,6 +217,8 @@ class PosixMapping final : public Mapping {
         const auto before = static_cast<std::size_t>(part.data() - bytes().data()) % page_length;
         ::madvise(part.data() - before, before + part.size(), MADV_POPULATE_READ);
     }
+    void release(Bytes part) noexcept override { release_pages(part, MADV_REMOVE); }
+    void keep_open(FileDescriptor fd) noexcept { kept_ = std::move(fd); }
     bool is_in_place() const override {  // its inode is nobody else's as long as it is mapped
         struct stat info {};
         return ::stat(path_.c_str(), &info) == 0 && info.st_dev == file_.st_dev &&
@@ -224,6 +228,7 @@ class PosixMapping final : public Mapping {
   private:
     std::string path_;
     struct stat file_;
+    FileDescriptor kept_;
     std::shared_ptr<MappedMemory> memory_;
 };
 
@@ -319,6 +324,25 @@ std::unique_ptr<Mapping> PosixStorage::create_mapped(const std::string& path, st
         ::unlink(path.c_str());  // half a file would be taken for a whole one
         throw;
     }
+}
+
+std::unique_ptr<Mapping> PosixStorage::create_linked_memory(const std::string& path,
+                                                            std::int64_t size) {
+    constexpr std::int64_t kReservedDescriptors = 256;
+    std::error_code error;
+    const fs::path pid =
+        fs::read_symlink("/proc/self", error);  // /proc may be another namespace's.
+    if (error || descriptor_limit() < 2 * kReservedDescriptors) return nullptr;
+    FileDescriptor fd(::memfd_create("tern-log", MFD_CLOEXEC));
+    if (!fd.valid()) return nullptr;
+    if (fd.get() > descriptor_limit() - kReservedDescriptors) fail("create", path, EMFILE);
+    const std::string target = fmt::format("/proc/{}/fd/{}", pid.string(), fd.get());
+    if (!FileDescriptor(::open(target.c_str(), O_RDWR | O_CLOEXEC)).valid()) return nullptr;
+    if (::ftruncate(fd.get(), size) != 0) fail("size", path, errno);
+    auto mapping = std::make_unique<PosixMapping>(fd.get(), path, size, Access::read_write, false);
+    if (::symlink(target.c_str(), path.c_str()) != 0) return nullptr;
+    mapping->keep_open(std::move(fd));
+    return mapping;
 }
 
 std::unique_ptr<Mapping> PosixStorage::open_mapped(const std::string& path, Access access) {

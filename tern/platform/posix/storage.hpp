@@ -10,6 +10,8 @@ class PosixStorage final : public Storage {
   public:
     [[nodiscard]] std::unique_ptr<Mapping> create_mapped(const std::string& path, std::int64_t size,
                                                          const CreateOptions& options) override;
+    [[nodiscard]] std::unique_ptr<Mapping> create_linked_memory(const std::string& path,
+                                                                std::int64_t size) override;
     [[nodiscard]] std::unique_ptr<Mapping> open_mapped(const std::string& path,
                                                        Access access) override;
     [[nodiscard]] std::unique_ptr<File> open(const std::string& path, Access access) override;

@@ -21,9 +21,7 @@ class ThreadWorker final : public BackgroundWorker {
     ThreadWorker(std::string name, BackgroundJob job, FileDescriptor signal)
         : job_(std::move(job)),
           signal_(std::move(signal)),
-          thread_([this, name = std::move(name)] { run(name); }) {
-        WakeSet::of_this_thread().add(signal_.get());
-    }
+          thread_([this, name = std::move(name)] { run(name); }) {}
     ~ThreadWorker() override {
         set(is_closing_);
         thread_.join();
@@ -33,6 +31,8 @@ class ThreadWorker final : public BackgroundWorker {
     ThreadWorker& operator=(const ThreadWorker&) = delete;
 
     void start() override {
+        WakeSet& owner = WakeSet::of_this_thread();  // An agent can move to another thread.
+        if (std::exchange(woken_, owner.number()) != owner.number()) owner.add(signal_.get());
         ++unread_signals_;
         set(is_busy_);
     }
@@ -75,6 +75,7 @@ class ThreadWorker final : public BackgroundWorker {
     BackgroundJob job_;
     FileDescriptor signal_;
     eventfd_t unread_signals_ = 0;
+    std::uint64_t woken_ = 0;
     std::mutex mutex_;
     std::condition_variable changed_;
     std::atomic<bool> is_busy_{false};

@@ -4,6 +4,7 @@
 #include <xdp/libxdp.h>
 
 #include "tern/platform/xdp/card.hpp"
+#include "tern/platform/xdp/libraries.hpp"
 #include "tern/platform/xdp/next_hops.hpp"
 #include "tern/platform/xdp/packet_poller.hpp"
 #include "tern/platform/xdp/stream_sockets.hpp"
@@ -12,8 +13,8 @@ namespace tern::platform::xdp {
 
 XdpNetwork::XdpNetwork(const std::vector<std::string>& interfaces, Network& real, Notice notice)
     : WrappedNetwork(real) {
-    ::libbpf_set_print(nullptr);  // what they would tell is in what they return
-    ::libxdp_set_print(nullptr);
+    libraries().libbpf_set_print(nullptr);  // what they would tell is in what they return
+    libraries().libxdp_set_print(nullptr);
     for (const std::string& interface : interfaces) {
         auto card = Card::open(interface);
         if (!card) {

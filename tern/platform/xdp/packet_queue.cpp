@@ -11,6 +11,7 @@
 
 #include "tern/base/assert.hpp"
 #include "tern/base/prefetch.hpp"
+#include "tern/platform/xdp/libraries.hpp"
 #include "tern/platform/xdp/rights.hpp"
 
 namespace tern::platform::xdp {
@@ -33,10 +34,10 @@ std::uint32_t reserve_entry(xsk_ring_prod& ring) noexcept {
 }
 
 struct MemoryOwner {
-    void operator()(xsk_umem* memory) const noexcept { ::xsk_umem__delete(memory); }
+    void operator()(xsk_umem* memory) const noexcept { libraries().xsk_umem__delete(memory); }
 };
 struct SocketOwner {
-    void operator()(xsk_socket* socket) const noexcept { ::xsk_socket__delete(socket); }
+    void operator()(xsk_socket* socket) const noexcept { libraries().xsk_socket__delete(socket); }
 };
 
 }  // namespace
@@ -79,8 +80,8 @@ std::expected<std::unique_ptr<PacketQueue>, std::string> PacketQueue::open(
                                          .frame_headroom = 0,
                                          .flags = 0};
     xsk_umem* memory = nullptr;
-    int result =
-        ::xsk_umem__create(&memory, frames, size, &rings.fill, &rings.completed, &memory_options);
+    int result = libraries().xsk_umem__create(&memory, frames, size, &rings.fill, &rings.completed,
+                                              &memory_options);
     if (result == -ENOBUFS) {
         return std::unexpected(fmt::format(
             "each queue needs {} MiB of locked memory, which exceeds the limit; grant the process "
@@ -106,12 +107,12 @@ std::expected<std::unique_ptr<PacketQueue>, std::string> PacketQueue::open(
                                     .xdp_flags = 0,
                                     .bind_flags = bind_flags};
     xsk_socket* socket = nullptr;
-    result = ::xsk_socket__create(&socket, interface.c_str(), queue, memory, &rings.received,
-                                  nullptr, &options);
+    result = libraries().xsk_socket__create(&socket, interface.c_str(), queue, memory,
+                                            &rings.received, nullptr, &options);
     if (result != 0) return setup_failure("cannot bind an AF_XDP socket for receiving", -result);
     rings.receiver.reset(socket);
-    result = ::xsk_socket__create(&socket, interface.c_str(), queue, memory, nullptr, &rings.sent,
-                                  &options);
+    result = libraries().xsk_socket__create(&socket, interface.c_str(), queue, memory, nullptr,
+                                            &rings.sent, &options);
     if (result != 0) return setup_failure("cannot bind an AF_XDP socket for sending", -result);
     rings.sender.reset(socket);
     opened->wake_receiver();
@@ -123,7 +124,9 @@ PacketQueue::~PacketQueue() {
     if (frames_ != nullptr) ::munmap(frames_, std::size_t{2} * kFrames * frame_length_);
 }
 
-int PacketQueue::descriptor() const noexcept { return ::xsk_socket__fd(rings_->receiver.get()); }
+int PacketQueue::descriptor() const noexcept {
+    return libraries().xsk_socket__fd(rings_->receiver.get());
+}
 
 Bytes PacketQueue::receive() noexcept {
     std::uint32_t index = 0;
@@ -180,7 +183,7 @@ void PacketQueue::flush() noexcept {
     const std::uint32_t waiting =
         kProducerEntries - ::xsk_prod_nb_free(&rings_->sent, kProducerEntries);
     const std::uint32_t calls = (waiting + kSentAtOnce - 1) / kSentAtOnce;
-    const int sender = ::xsk_socket__fd(rings_->sender.get());
+    const int sender = libraries().xsk_socket__fd(rings_->sender.get());
     for (std::uint32_t i = 0; i < calls && ::xsk_ring_prod__needs_wakeup(&rings_->sent) != 0; ++i) {
         const bool is_done = ::sendto(sender, nullptr, 0, MSG_DONTWAIT, nullptr, 0) == 0;
         if (is_done || (errno != EAGAIN && errno != EBUSY)) break;  // these two: there may be more

@@ -10,6 +10,7 @@
 #include <span>
 #include <vector>
 
+#include "tern/platform/xdp/libraries.hpp"
 #include "tern/platform/xdp/packet.hpp"
 #include "tern/platform/xdp/rights.hpp"
 
@@ -199,20 +200,20 @@ std::expected<std::unique_ptr<PortFilter>, std::string> PortFilter::open(
     bpf_map_create_opts map_options{};
     map_options.sz = sizeof(map_options);
     map_options.map_flags = BPF_F_NO_PREALLOC;
-    filter->ports_ =
-        posix::FileDescriptor(::bpf_map_create(BPF_MAP_TYPE_HASH, "tern_ports", kKeyLength,
-                                               sizeof(std::uint8_t), kMaxPorts, &map_options));
+    filter->ports_ = posix::FileDescriptor(
+        libraries().bpf_map_create(BPF_MAP_TYPE_HASH, "tern_ports", kKeyLength,
+                                   sizeof(std::uint8_t), kMaxPorts, &map_options));
     if (!filter->ports_.valid()) return setup_failure("cannot create a BPF map", errno);
-    filter->queues_ = posix::FileDescriptor(::bpf_map_create(
+    filter->queues_ = posix::FileDescriptor(libraries().bpf_map_create(
         BPF_MAP_TYPE_XSKMAP, "tern_queues", sizeof(int), sizeof(int), kMaxQueues, nullptr));
     if (!filter->queues_.valid()) return setup_failure("cannot create a BPF map", errno);
 
     const Program program = make_program(filter->ports_, filter->queues_, interface_index,
                                          static_cast<int>(kEthernetHeaderLength + mtu));
     const auto instructions = program.instructions();
-    filter->program_ =
-        posix::FileDescriptor(::bpf_prog_load(BPF_PROG_TYPE_XDP, "tern_filter", "Apache-2.0",
-                                              instructions.data(), instructions.size(), nullptr));
+    filter->program_ = posix::FileDescriptor(
+        libraries().bpf_prog_load(BPF_PROG_TYPE_XDP, "tern_filter", "Apache-2.0",
+                                  instructions.data(), instructions.size(), nullptr));
     if (!filter->program_.valid()) return setup_failure("cannot load the XDP program", errno);
     return filter;
 }
@@ -221,32 +222,34 @@ int PortFilter::attach(Hook hook) noexcept {
     bpf_link_create_opts options{};
     options.sz = sizeof(options);
     options.flags = hook == Hook::generic ? XDP_FLAGS_SKB_MODE : XDP_FLAGS_DRV_MODE;
-    const int link =
-        ::bpf_link_create(program_.get(), static_cast<int>(interface_index_), BPF_XDP, &options);
+    const int link = libraries().bpf_link_create(program_.get(), static_cast<int>(interface_index_),
+                                                 BPF_XDP, &options);
     if (link < 0) return errno;
     attached_ = posix::FileDescriptor(link);
     return 0;
 }
 
 int PortFilter::give_queue(std::uint32_t queue, int packet_queue) noexcept {
-    return ::bpf_map_update_elem(queues_.get(), &queue, &packet_queue, BPF_ANY) == 0 ? 0 : errno;
+    return libraries().bpf_map_update_elem(queues_.get(), &queue, &packet_queue, BPF_ANY) == 0
+               ? 0
+               : errno;
 }
 
 void PortFilter::pass_everything(std::uint32_t queues) noexcept {
     for (std::uint32_t queue = 0; queue < queues; ++queue) {
-        (void)::bpf_map_delete_elem(queues_.get(), &queue);
+        (void)libraries().bpf_map_delete_elem(queues_.get(), &queue);
     }
 }
 
 void PortFilter::add(const SocketAddress& address) noexcept {
     const PortKey key = key_of(address);
     const std::uint8_t value = 1;
-    (void)::bpf_map_update_elem(ports_.get(), &key, &value, BPF_ANY);
+    (void)libraries().bpf_map_update_elem(ports_.get(), &key, &value, BPF_ANY);
 }
 
 void PortFilter::remove(const SocketAddress& address) noexcept {
     const PortKey key = key_of(address);
-    (void)::bpf_map_delete_elem(ports_.get(), &key);
+    (void)libraries().bpf_map_delete_elem(ports_.get(), &key);
 }
 
 }  // namespace tern::platform::xdp

@@ -55,7 +55,7 @@ void SampleSession::start_driver(const std::string& directory) {
     properties.set_from_environment(platform_.system.environment());
     properties.set("aeron.dir", directory);
     if (!properties.find("aeron.threading.mode")) properties.set("aeron.threading.mode", "SHARED");
-    network_ = std::make_unique<DriverNetwork>(properties);
+    network_ = std::make_unique<node::DriverNetwork>(properties);
     const driver::DriverContext context = driver::driver_context_from(properties, platform_);
     is_invoked_ = context.threading_mode == driver::ThreadingMode::invoker;
     driver_ = driver::MediaDriver::launch(context, network_->start(platform_));

@@ -11,10 +11,10 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/driver/media_driver.hpp"
+#include "tern/node/runtime/driver_network.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
-#include "tern/tools/driver_network.hpp"
 #include "tern/tools/samples/sample_options.hpp"
 #include "tern/tools/text.hpp"
 
@@ -77,7 +77,7 @@ class SampleSession {
     platform::posix::ShutdownSignal& stop_;
     bool json_;
     std::unique_ptr<platform::IdleStrategy> idle_;
-    std::unique_ptr<DriverNetwork> network_;  // of the embedded driver
+    std::unique_ptr<node::DriverNetwork> network_;  // of the embedded driver
     std::unique_ptr<driver::MediaDriver> driver_;
     bool is_invoked_ = false;
     std::unique_ptr<client::Aeron> aeron_;  // closed before the driver

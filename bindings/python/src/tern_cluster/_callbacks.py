@@ -2,6 +2,7 @@
 
 import dataclasses
 import inspect
+import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator
 
@@ -43,9 +44,13 @@ _instances: set[CData] = set()
 
 
 class Service:
-    """Owns a tern_service. It must outlive the handle that it is used for."""
+    """Owns a tern_service. It must outlive the handle that it is used for.
 
-    def __init__(self, factory: Callable[[], StateMachine]) -> None:
+    A member's instances are all made on the service's thread, because Python ties state such as the
+    decimal context and SQLite connections to a thread.
+    """
+
+    def __init__(self, factory: Callable[[], StateMachine], *, for_member: bool = False) -> None:
         if not callable(factory):
             raise TypeError(
                 "the service must be a StateMachine class or a function that returns a new "
@@ -54,15 +59,33 @@ class Service:
         self._factory = factory
         self._made = weakref.WeakValueDictionary[int, StateMachine]()
         self._unused: StateMachine | None = None
-        # The table needs the options of an instance. The library gets that instance first.
-        self._unused = self.make()
-        self.table = _make_table(self._unused)
+        self.first_made = threading.Event()
+        self.failure: Exception | None = None
+        self.table = ffi.new("tern_service*", {"size": ffi.sizeof("tern_service")})
+        for name in ("create", "configure", "destroy", "save", *_EVENTS):
+            setattr(self.table, name, getattr(lib, f"py_{name}"))
         self.table.user = self._pointer = ffi.new_handle(self)
+        if not for_member:
+            # The table needs the options of an instance. The library gets that instance first.
+            self._unused = self.make()
 
     def make(self) -> StateMachine:
         if self._unused is not None:
             machine, self._unused = self._unused, None
             return machine
+        if self.first_made.is_set():
+            return self._call_factory()
+        try:
+            machine = self._call_factory()
+            _set_options(self.table, machine)
+        except Exception as error:
+            self.failure = error
+            raise
+        finally:
+            self.first_made.set()
+        return machine
+
+    def _call_factory(self) -> StateMachine:
         machine = self._factory()
         if not isinstance(machine, StateMachine):
             raise TypeError(f"the service must be a StateMachine, not {type(machine).__name__}")
@@ -78,10 +101,7 @@ def machine_at(instance: CData) -> StateMachine:
     return machine
 
 
-def _make_table(machine: StateMachine) -> CData:
-    table = ffi.new("tern_service*", {"size": ffi.sizeof("tern_service")})
-    for name in ("create", "destroy", "save", *_EVENTS):
-        setattr(table, name, getattr(lib, f"py_{name}"))
+def _set_options(table: CData, machine: StateMachine) -> None:
     for name in _EVENTS:
         _require_plain_function(getattr(machine, name), name)
 
@@ -99,7 +119,6 @@ def _make_table(machine: StateMachine) -> CData:
         table.client_timeout_ns = to_positive_nanos(limits.client_timeout, "client_timeout")
         for name in ("max_clients", "max_bytes_per_client", "max_bytes"):
             setattr(table, name, to_integer(getattr(limits, name), name, low=1))
-    return table
 
 
 def _require_plain_function(method: object, name: str) -> None:
@@ -116,6 +135,12 @@ def _run(context: int, method: Callable[..., None], *arguments: object) -> int:
         method(*arguments)
     finally:
         running.context = outer
+    return _OK
+
+
+@callback
+def py_configure(instance: CData, table: CData) -> int:
+    _set_options(table, machine_at(instance))
     return _OK
 
 

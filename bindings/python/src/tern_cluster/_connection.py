@@ -54,7 +54,7 @@ class Inbox:
 
 
 class Connection:
-    """`call_timeout_ns` is None for a plain client. Use a connection from one thread at a time."""
+    """`call_timeout_ns` is None for a plain client. Each method serves one thread at a time."""
 
     def __init__(
         self,
@@ -82,6 +82,7 @@ class Connection:
         self._handle = Handle(handle[0], "client")
         self._event = ffi.new("tern_event*")
         self._call = ffi.new("uint64_t*")
+        self._reconnects = ffi.new("uint64_t*")
 
     def connect(self, timeout_ns: int) -> bool:
         return check(lib.tern_client_connect(self._handle.value, timeout_ns))
@@ -101,6 +102,12 @@ class Connection:
         if not check(lib.tern_client_poll(self._handle.value, timeout_ns, event)):
             return None
         return Event(event.kind, event.status, event.id, copy_bytes(event.bytes))
+
+    def has_reconnected(self) -> bool:
+        """Whether it has got a new session or a new leader since the last time that it said so."""
+        before: int = self._reconnects[0]
+        check(lib.tern_client_reconnects(self._handle.value, self._reconnects))
+        return bool(self._reconnects[0] != before)
 
     def close(self) -> None:
         self._handle.close()

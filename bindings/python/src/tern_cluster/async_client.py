@@ -2,7 +2,7 @@
 
 import asyncio
 import collections
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Self
 
 from ._abi import Data, to_bytes, to_positive_nanos
@@ -32,7 +32,9 @@ class AsyncClient:
         timeout: float = 30,
         settings: Mapping[str, str] | None = None,
         credentials: Data = b"",
+        on_reconnect: Callable[[], object] | None = None,
     ) -> None:
+        self._on_reconnect = on_reconnect
         timeout_ns = to_positive_nanos(timeout, "timeout")
         self._connection = Connection(endpoints, settings, credentials, timeout_ns)
         self._queued = collections.deque[tuple[bytes, asyncio.Future[bytes]]]()
@@ -98,6 +100,8 @@ class AsyncClient:
     def _poll(self, loop: asyncio.AbstractEventLoop) -> None:
         try:
             work = self._begin_calls() + self._take_events()
+            if self._on_reconnect is not None and self._connection.has_reconnected():
+                loop.call_soon(self._on_reconnect)
         except BaseException as error:
             # A result may have been lost, so no caller may be left waiting for one.
             self._shut_down(f"the client was closed by {error!r}")

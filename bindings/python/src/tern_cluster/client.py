@@ -1,25 +1,36 @@
 """The blocking clients."""
 
+import abc
+import collections
 import threading
-from collections.abc import Iterator, Mapping
-from typing import Self
+from collections.abc import Callable, Iterator, Mapping
+from typing import Self, TypeVar
 
 from ._abi import Data, decode, to_bytes, to_positive_nanos, wait_slices
 from ._connection import Connection, Event, Inbox
 from ._native import lib
-from .errors import ClosedError, Error, OutcomeUnknownError, RejectedError
+from .errors import ClosedError, Error, NotAppliedError, OutcomeUnknownError, RejectedError
+
+_T = TypeVar("_T")
 
 
-class _BlockingClient:
-    def __init__(self, connection: Connection) -> None:
+class _BlockingClient(abc.ABC):
+    """One of the waiting threads polls the connection, and delivers the events for all."""
+
+    def __init__(
+        self, connection: Connection, on_reconnect: Callable[[], object] | None = None
+    ) -> None:
         self._connection = connection
-        self._lock = threading.RLock()  # reentrant, so that a signal handler can call close()
+        self._on_reconnect = on_reconnect
+        self._changed = threading.Condition()  # reentrant, so that a signal handler can close()
+        self._poller: int | None = None
         self._closing = False
 
     def close(self) -> None:
         """Closes the session. It interrupts other threads that are waiting in this client."""
         self._closing = True
-        with self._lock:
+        with self._changed:
+            self._changed.wait_for(self._may_poll)
             self._connection.close()
 
     def __enter__(self) -> Self:
@@ -34,15 +45,51 @@ class _BlockingClient:
                 raise ClosedError("the client is closed")
             yield slice_ns
 
+    def _may_poll(self) -> bool:
+        return self._poller in (None, threading.get_ident())
+
+    def _await(self, take: Callable[[], _T | None], timeout: float | None) -> _T | None:
+        """Returns the first result of `take`, which runs under the lock, or None at the timeout."""
+        for slice_ns in self._slices(timeout):
+            with self._changed:
+                if (result := take()) is not None:
+                    return result
+                if not self._may_poll():
+                    self._changed.wait(slice_ns / 1e9)
+                    continue
+                self._poller = threading.get_ident()
+            self._poll(slice_ns)
+        with self._changed:
+            return take()
+
+    def _poll(self, timeout_ns: int) -> None:
+        event = None
+        try:
+            event = self._connection.poll(timeout_ns)
+            has_reconnected = self._on_reconnect and self._connection.has_reconnected()
+        finally:
+            with self._changed:
+                self._poller = None
+                self._changed.notify_all()
+                if event is not None:
+                    self._deliver(event)
+        if has_reconnected and self._on_reconnect:
+            self._on_reconnect()
+
+    @abc.abstractmethod
+    def _deliver(self, event: Event) -> None: ...
+
 
 class Client(_BlockingClient):
     """A client whose commands are applied exactly once, through failovers and lost sessions.
 
     The service must opt in to this. `endpoints` lists the members, as "alpha:9000,beta:9000".
-    `timeout` limits each call, in seconds. The client connects at its first call. It starts a media
-    driver of its own, unless `settings` has "aeron.dir".
+    `timeout` limits each call, in seconds. The client connects at its first call. The process's
+    clients share an embedded media driver, unless `settings` has "aeron.dir".
 
-    Threads may share a client, but it serves one method call at a time.
+    Threads may share a client, and their calls are in flight together. `on_reconnect` runs inside
+    call() or receive() when the client has a new session or a new leader, and may have missed
+    messages. It may make calls, for example to subscribe again.
     """
 
     def __init__(
@@ -52,10 +99,13 @@ class Client(_BlockingClient):
         timeout: float = 30,
         settings: Mapping[str, str] | None = None,
         credentials: Data = b"",
+        on_reconnect: Callable[[], object] | None = None,
     ) -> None:
         timeout_ns = to_positive_nanos(timeout, "timeout")
-        super().__init__(Connection(endpoints, settings, credentials, timeout_ns))
+        super().__init__(Connection(endpoints, settings, credentials, timeout_ns), on_reconnect)
+        self._timeout = timeout
         self._inbox = Inbox()
+        self._results: dict[int, Event | None] = {}  # for the calls that a thread is waiting for
 
     def call(self, command: Data) -> bytes:
         """Returns the reply, which is empty if the service gave none, or raises a CallError.
@@ -63,16 +113,18 @@ class Client(_BlockingClient):
         After a KeyboardInterrupt the command may still be applied, once.
         """
         command = to_bytes(command, "command")
-        with self._lock:
-            # The library ends each call at its timeout, which bounds both loops.
-            slices = self._slices(None)
-            while (call := self._connection.begin_call(command, next(slices))) is None:
+        call = self._await(lambda: self._begin(command), self._timeout)
+        if call is None:
+            raise NotAppliedError("the call timed out behind too many unfinished calls")
+        try:
+            # The library ends each call at its timeout.
+            while (result := self._await(lambda: self._results[call], None)) is None:
                 pass
-            try:
-                while (result := self._poll(next(slices))) is None or result.id != call:
-                    pass
-            except Error as error:
-                raise OutcomeUnknownError(f"the call was abandoned: {error}") from error
+        except Error as error:
+            raise OutcomeUnknownError(f"the call was abandoned: {error}") from error
+        finally:
+            with self._changed:
+                del self._results[call]
         if failure := result.call_error():
             raise failure
         return result.data
@@ -82,21 +134,22 @@ class Client(_BlockingClient):
 
         Such messages arrive at most once. Raises TimeoutError if none arrives in time.
         """
-        with self._lock:
-            for slice_ns in self._slices(timeout):
-                if not self._inbox:
-                    self._poll(slice_ns)
-                if self._inbox:
-                    return self._inbox.take()
-        raise TimeoutError(f"no message arrived within {timeout} s")
+        message = self._await(lambda: self._inbox.take() if self._inbox else None, timeout)
+        if message is None:
+            raise TimeoutError(f"no message arrived within {timeout} s")
+        return message
 
-    def _poll(self, timeout_ns: int) -> Event | None:
-        """Returns only results. One may belong to an earlier call that was interrupted."""
-        event = self._connection.poll(timeout_ns)
-        if event is not None and event.kind == lib.TERN_EVENT_MESSAGE:
+    def _begin(self, command: bytes) -> int | None:
+        call = self._connection.begin_call(command, 0)
+        if call is not None:
+            self._results[call] = None
+        return call
+
+    def _deliver(self, event: Event) -> None:
+        if event.kind == lib.TERN_EVENT_MESSAGE:
             self._inbox.put(event.data)
-            return None
-        return event
+        elif event.id in self._results:  # Otherwise the call was interrupted.
+            self._results[event.id] = event
 
 
 class PlainClient(_BlockingClient):
@@ -110,6 +163,7 @@ class PlainClient(_BlockingClient):
         self, endpoints: str, *, settings: Mapping[str, str] | None = None, credentials: Data = b""
     ) -> None:
         super().__init__(Connection(endpoints, settings, credentials, None))
+        self._events = collections.deque[Event]()
         try:
             # The library gives up after aeron.cluster.message.timeout.
             any(map(self._connection.connect, self._slices(None)))
@@ -120,17 +174,21 @@ class PlainClient(_BlockingClient):
     def send(self, message: Data, timeout: float | None = 30) -> None:
         """Queues a message for the leader. After a TimeoutError it has not been sent."""
         message = to_bytes(message, "message")
-        with self._lock:
-            if not any(self._connection.send(message, ns) for ns in self._slices(timeout)):
-                raise TimeoutError(f"the cluster did not accept the message within {timeout} s")
+        for slice_ns in self._slices(timeout):
+            with self._changed:
+                if self._connection.send(message, slice_ns):
+                    return
+        raise TimeoutError(f"the cluster did not accept the message within {timeout} s")
 
     def receive(self, timeout: float | None = 30) -> bytes:
         """Returns the service's next message. Raises TimeoutError if none arrives in time."""
-        with self._lock:
-            for slice_ns in self._slices(timeout):
-                while event := self._connection.poll(slice_ns):
-                    if event.kind == lib.TERN_EVENT_MESSAGE:
-                        return event.data
-                    if event.kind == lib.TERN_EVENT_REJECTED:
-                        raise RejectedError(decode(event.data))
-        raise TimeoutError(f"no message arrived within {timeout} s")
+        event = self._await(lambda: self._events.popleft() if self._events else None, timeout)
+        if event is None:
+            raise TimeoutError(f"no message arrived within {timeout} s")
+        if event.kind == lib.TERN_EVENT_REJECTED:
+            raise RejectedError(decode(event.data))
+        return event.data
+
+    def _deliver(self, event: Event) -> None:
+        if event.kind != lib.TERN_EVENT_NEW_LEADER:
+            self._events.append(event)

@@ -12,31 +12,50 @@ from typing import NoReturn, Self
 from ._abi import Handle, check, to_c_string, wait_slices
 from ._callbacks import Service
 from ._native import ffi, lib
-from .errors import Error, StateError
+from .errors import ConnectTimeoutError, Error, StateError
 from .service import StateMachine
 
 _SIGNAL_CHECK_SECONDS = 0.05
 
 
+class _BlockedStopError(Error):
+    """A callback that does not return keeps the member from stopping."""
+
+
 class Member:
     """A member that runs on background threads. Unlike run_service, it leaves signals alone.
 
-    `arguments` are those of run_service, such as ["--data", directory].
+    `arguments` are those of run_service, such as ["--data", directory]. The constructor returns
+    once the service has been created on its own thread.
     """
 
     def __init__(
         self, service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]]
     ) -> None:
+        adapter = self._start(service, arguments)
+        code = ffi.new("int32_t*")
+        while not adapter.first_made.wait(_SIGNAL_CHECK_SECONDS):
+            if lib.tern_member_wait(self._handle.value, 0, code) != lib.TERN_AGAIN:
+                break
+        if adapter.failure is not None:
+            with contextlib.suppress(Error):
+                self.close()
+            raise adapter.failure
+
+    def _start(
+        self, service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]]
+    ) -> Service:
         if isinstance(arguments, (str, bytes)):
             raise TypeError('arguments must be a list, such as ["--data", "data"]')
         words = [to_c_string(os.fsencode(word), "an argument") for word in ["python", *arguments]]
-        adapter = Service(service)
+        adapter = Service(service, for_member=True)
         handle = ffi.new("tern_member*")
         check(lib.tern_member_start(adapter.table, len(words), words, handle))
         self._handle = Handle(handle[0], "member", adapter)
         self._exit_code: int | None = None
         # The member runs without any other reference, and must stop before the interpreter does.
         atexit.register(self.close)
+        return adapter
 
     @property
     def exit_code(self) -> int | None:
@@ -51,6 +70,8 @@ class Member:
                 check(lib.tern_member_wait(self._handle.value, slice_ns, code))
                 for slice_ns in wait_slices(timeout)
             )
+        except ConnectTimeoutError as error:
+            raise _BlockedStopError(str(error)) from None
         finally:
             if code[0] != -1:
                 self._exit_code = code[0]
@@ -79,6 +100,15 @@ class Member:
         self.close()
 
 
+class _StartingMember(Member):
+    """Does not wait for its service, so that a signal can stop a slow start."""
+
+    def __init__(
+        self, service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]]
+    ) -> None:
+        self._start(service, arguments)
+
+
 def run_service(
     service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]] | None = None
 ) -> NoReturn:
@@ -94,11 +124,13 @@ def run_service(
     if threading.current_thread() is not threading.main_thread():
         raise StateError("run_service() handles signals, so it needs the main thread; use Member")
     arguments = sys.argv[1:] if arguments is None else arguments
-    with _stop_signals() as received, Member(service, arguments) as member:
+    with _stop_signals() as received, _StartingMember(service, arguments) as member:
         try:
             while not member.wait(_SIGNAL_CHECK_SECONDS):
                 if received:
                     member.stop()
+        except _BlockedStopError:
+            os._exit(1)  # Closing the member would wait for the callback.
         except Error:
             if member.exit_code is None:  # otherwise the member has logged the error
                 raise

@@ -12,7 +12,7 @@
 #include "tern/base/properties.hpp"
 #include "tern/platform/platform.hpp"
 
-namespace tern::tools {
+namespace tern::node {
 
 class DriverNetwork {
   public:
@@ -31,4 +31,4 @@ class DriverNetwork {
     std::unique_ptr<platform::Network> network_;  // null: the platform's own
 };
 
-}  // namespace tern::tools
+}  // namespace tern::node

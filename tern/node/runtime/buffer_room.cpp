@@ -1,4 +1,4 @@
-#include "tern/tools/buffer_room.hpp"
+#include "tern/node/runtime/buffer_room.hpp"
 
 #include <fmt/format.h>
 
@@ -9,7 +9,7 @@
 #include "tern/tools/driver_files.hpp"
 #include "tern/tools/text.hpp"
 
-namespace tern::tools {
+namespace tern::node {
 namespace {
 
 constexpr std::int64_t kMegabyte = 1 << 20;
@@ -46,7 +46,9 @@ std::string choose(std::span<const ShortBuffer> buffers, Properties& properties,
 
 std::int64_t size_of(const std::string& path, platform::Storage& storage) {
     if (!storage.exists(path)) return 0;
-    if (!storage.is_directory(path)) return storage.allocated_size(path);
+    // A dead driver's log buffer can be a link to anything.
+    if (!storage.is_directory(path) || path.ends_with(".logbuffer"))
+        return storage.allocated_size(path);
     std::int64_t size = 0;
     for (const std::string& name : storage.list(path)) {
         size += size_of(platform::join_path(path, name), storage);
@@ -57,7 +59,8 @@ std::int64_t size_of(const std::string& path, platform::Storage& storage) {
 }  // namespace
 
 std::int64_t room_for_driver(const Properties& properties, platform::Platform platform) {
-    const std::string directory = properties.get("aeron.dir", default_aeron_directory(platform));
+    const std::string directory =
+        properties.get("aeron.dir", tools::default_aeron_directory(platform));
     return platform.storage.free_space(directory) + size_of(directory, platform.storage);
 }
 
@@ -72,7 +75,8 @@ std::string choose_node_buffers(Properties& properties, std::int64_t room) {
 }
 
 void tell_of_short_buffers(const std::string& chosen) {
-    if (!chosen.empty()) say("the driver's directory has little free space, so using {}", chosen);
+    if (!chosen.empty())
+        tools::say("the driver's directory has little free space, so using {}", chosen);
 }
 
-}  // namespace tern::tools
+}  // namespace tern::node

@@ -1,8 +1,8 @@
-#include "tern/tools/thread_room.hpp"
+#include "tern/node/runtime/thread_room.hpp"
 
 #include <gtest/gtest.h>
 
-namespace tern::tools {
+namespace tern::node {
 namespace {
 
 std::string node_threads(Properties properties, int cpus) {
@@ -66,4 +66,4 @@ TEST(ThreadRoom, what_is_set_stays) {
 }
 
 }  // namespace
-}  // namespace tern::tools
+}  // namespace tern::node

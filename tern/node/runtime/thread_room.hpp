@@ -8,7 +8,7 @@
 
 #include "tern/base/properties.hpp"
 
-namespace tern::tools {
+namespace tern::node {
 
 /// With fewer CPUs the agents of a driver share a thread, as do those of an archive, and a node has
 /// one for everything.
@@ -23,4 +23,4 @@ void choose_archive_threads(Properties& properties, int cpus);
 /// tern.archive.replayer.borrows.thread.
 void choose_node_threads(Properties& properties, int cpus);
 
-}  // namespace tern::tools
+}  // namespace tern::node

@@ -1,8 +1,8 @@
-#include "tern/tools/thread_room.hpp"
+#include "tern/node/runtime/thread_room.hpp"
 
 #include <string_view>
 
-namespace tern::tools {
+namespace tern::node {
 namespace {
 
 void set_if_unset(Properties& properties, std::string_view name, std::string_view value) {
@@ -34,4 +34,4 @@ void choose_node_threads(Properties& properties, int cpus) {
     }
 }
 
-}  // namespace tern::tools
+}  // namespace tern::node

@@ -1,14 +1,18 @@
-#include "tern/tools/driver_network.hpp"
+#include "tern/node/runtime/driver_network.hpp"
 
 #include <ranges>
 #include <vector>
 
 #include "tern/platform/posix/network.hpp"
-#include "tern/platform/xdp/network.hpp"
-#include "tern/platform/xdp/rights.hpp"
 #include "tern/tools/text.hpp"
 
-namespace tern::tools {
+#ifdef TERN_WITH_XDP
+#include "tern/platform/xdp/libraries.hpp"
+#include "tern/platform/xdp/network.hpp"
+#include "tern/platform/xdp/rights.hpp"
+#endif
+
+namespace tern::node {
 
 DriverNetwork::DriverNetwork(const Properties& properties)
     : interfaces_(properties.get("tern.driver.xdp.interfaces", "")),
@@ -26,13 +30,19 @@ platform::Platform DriverNetwork::start(platform::Platform platform) {
             platform.random, platform.system};
 }
 
+#ifdef TERN_WITH_XDP
 std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& sockets) const {
+    if (!platform::xdp::libraries().are_complete) {
+        tools::warn("AF_XDP is unavailable, so streams use sockets: install libxdp.so.1");
+        platform::xdp::give_up_rights();
+        return nullptr;
+    }
     std::vector<std::string> names;
     for (const auto name : interfaces_ | std::views::split(',')) {
         names.emplace_back(std::string_view(name));
     }
     const auto notice = [](const std::string& interface, const std::string& text) {
-        warn("{}: {}", printable(interface), printable(text));
+        tools::warn("{}: {}", tools::printable(interface), tools::printable(text));
     };
     auto network = std::make_unique<platform::xdp::XdpNetwork>(names, sockets, notice);
     bool is_any_past = false;
@@ -42,11 +52,18 @@ std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& 
             continue;
         }
         is_any_past = true;
-        say("{}: AF_XDP kernel bypass enabled: streams go past the kernel", printable(name));
+        tools::say("{}: AF_XDP kernel bypass enabled: streams go past the kernel",
+                   tools::printable(name));
         if (!warning.empty()) notice(name, warning);
     }
     platform::xdp::give_up_rights();
     return is_any_past ? std::move(network) : nullptr;
 }
+#else
+std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& /*sockets*/) const {
+    tools::warn("AF_XDP is unavailable, so streams use sockets: build Tern with libxdp's headers");
+    return nullptr;
+}
+#endif
 
-}  // namespace tern::tools
+}  // namespace tern::node

@@ -1,9 +1,9 @@
-#include "tern/tools/buffer_room.hpp"
+#include "tern/node/runtime/buffer_room.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-namespace tern::tools {
+namespace tern::node {
 namespace {
 
 using ::testing::HasSubstr;
@@ -33,4 +33,4 @@ TEST(BufferRoom, what_fits_or_is_set_stays) {
 }
 
 }  // namespace
-}  // namespace tern::tools
+}  // namespace tern::node

@@ -11,7 +11,7 @@
 #include "tern/base/properties.hpp"
 #include "tern/platform/platform.hpp"
 
-namespace tern::tools {
+namespace tern::node {
 
 /// Bytes that a driver with these properties may use: what is free, and what its directory holds
 /// already, for a driver that starts clears it.
@@ -27,4 +27,4 @@ namespace tern::tools {
 /// A line about it on stdout, unless it is nothing.
 void tell_of_short_buffers(const std::string& chosen);
 
-}  // namespace tern::tools
+}  // namespace tern::node

@@ -1,5 +1,5 @@
 #pragma once
-// Stops a member from another thread. It is ShutdownSignal for a process whose signals belong to
+// Stops a loop from another thread. It is ShutdownSignal for a process whose signals belong to
 // somebody else, such as the runtime of another language.
 //
 // Thread safety: any thread, but not a signal handler.
@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <mutex>
 
-namespace tern::node {
+namespace tern::platform {
 
 class StopFlag {
   public:
@@ -48,4 +48,4 @@ class StopFlag {
     bool is_requested_ = false;
 };
 
-}  // namespace tern::node
+}  // namespace tern::platform

@@ -21,9 +21,9 @@
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/driver/context.hpp"
 #include "tern/driver/name_resolver.hpp"
-#include "tern/node/process_log.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
+#include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::node {
@@ -73,12 +73,11 @@ class OwnHosts {
     /// Returns false if the process was asked to stop meanwhile. After the timeout it returns true,
     /// and the component that needs the name reports the failure.
     template <typename Stop>
-    [[nodiscard]] bool await(const platform::Platform& platform, Stop& stop,
-                             const ProcessLog& log) const {
+    [[nodiscard]] bool await(const platform::Platform& platform, Stop& stop) const {
         const std::int64_t begin_ns = platform.clock.nano_time();
         for (const std::string& host : hosts_) {
-            if (timeout_ns_ > 0 && !await_host(host, begin_ns, platform, stop, log)) {
-                log.info(fmt::format("asked to stop while resolving host name {}", host));
+            if (timeout_ns_ > 0 && !await_host(host, begin_ns, platform, stop)) {
+                tools::say("asked to stop while resolving host name {}", host);
                 return false;
             }
         }
@@ -122,8 +121,7 @@ class OwnHosts {
     /// Look-ups run on another thread, so a name server that hangs cannot delay a stop.
     template <typename Stop>
     [[nodiscard]] bool await_host(const std::string& host, std::int64_t begin_ns,
-                                  const platform::Platform& platform, Stop& stop,
-                                  const ProcessLog& log) const {
+                                  const platform::Platform& platform, Stop& stop) const {
         const auto has_time = [&] { return platform.clock.nano_time() - begin_ns < timeout_ns_; };
         for (bool is_first = true; has_time(); is_first = false) {
             const auto look_up = platform.network.look_up(host);
@@ -133,18 +131,18 @@ class OwnHosts {
             const auto* answer = look_up->answer();
             if (answer == nullptr) break;
             if (answer->has_value() || is_known_to_driver(host, platform)) {
-                if (!is_first) log.info(fmt::format("host name {} resolves now", host));
+                if (!is_first) tools::say("host name {} resolves now", host);
                 return true;
             }
             if (is_first) {
-                log.warn(fmt::format("{}; retrying for up to {} (tern.host.resolve.timeout)",
-                                     answer->error(), format_duration_ns(timeout_ns_)));
+                tools::warn("{}; retrying for up to {} (tern.host.resolve.timeout)",
+                            answer->error(), format_duration_ns(timeout_ns_));
             }
             if (stop.wait(kRetryNs)) return false;
         }
-        log.warn(fmt::format(
+        tools::warn(
             "host name {} did not resolve within {}; check DNS and the configured endpoints", host,
-            format_duration_ns(timeout_ns_)));
+            format_duration_ns(timeout_ns_));
         return true;
     }
 

@@ -1,0 +1,26 @@
+# The member runtime and its extensions. They go into libtern_node.a, so that a member program links
+# nothing more, but compile separately, because only kernel bypass is on the data path.
+
+# The files of tern/tools that the runtime uses: the log format and the metrics server.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/runtime_tools.txt)
+file(STRINGS cmake/runtime_tools.txt runtime_tools)
+list(TRANSFORM runtime_tools APPEND .cpp)
+list(TRANSFORM runtime_tools PREPEND tern/tools/ OUTPUT_VARIABLE runtime_tool_paths)
+
+function(tern_node_objects name)
+    file(GLOB sources CONFIGURE_DEPENDS ${ARGN})
+    list(FILTER sources EXCLUDE REGEX "_test\\.cpp$")
+    add_library(${name} OBJECT EXCLUDE_FROM_ALL ${sources})
+    tern_units(${name})
+    target_link_libraries(${name} PRIVATE tern_cluster tern_driver)
+    target_include_directories(${name} PRIVATE ${XDP_INCLUDE_DIRS})
+    target_sources(tern_node PRIVATE $<TARGET_OBJECTS:${name}>)
+endfunction()
+
+tern_node_objects(tern_runtime tern/node/runtime/*.cpp ${runtime_tool_paths})
+tern_quick_to_build(tern_runtime)
+target_compile_definitions(tern_runtime PRIVATE TERN_VERSION="${PROJECT_VERSION}")
+if(XDP_FOUND)
+    tern_node_objects(tern_platform_xdp tern/platform/xdp/*.cpp)
+    target_compile_definitions(tern_runtime PRIVATE TERN_WITH_XDP)
+endif()

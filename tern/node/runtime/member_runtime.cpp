@@ -1,0 +1,195 @@
+#include "tern/node/runtime/member_runtime.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <atomic>
+#include <exception>
+#include <utility>
+
+#include "tern/base/label_commit.hpp"
+#include "tern/base/version.hpp"
+#include "tern/cluster/service/service_watcher.hpp"
+#include "tern/memory/launch_once_free.hpp"
+#include "tern/node/builtin_services.hpp"
+#include "tern/node/member_directory.hpp"
+#include "tern/node/runtime/buffer_room.hpp"
+#include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/member_log.hpp"
+#include "tern/node/runtime/member_plan.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/unknown_settings.hpp"
+#include "tern/node/source_ports.hpp"
+#include "tern/platform/posix/descriptor_limit.hpp"
+#include "tern/platform/posix/thread.hpp"
+#include "tern/platform/stop_flag.hpp"
+#include "tern/tools/error_lines.hpp"
+#include "tern/tools/metrics/metrics_service.hpp"
+
+namespace tern::node {
+namespace {
+
+/// After this many restarts without getting through an election, the process exits instead.
+constexpr int kMaxRestarts = 3;
+
+/// Returns an empty function if the services run in other processes.
+ServiceFactory choose_service(const MemberProgram& program, const std::string& name,
+                              const Properties& properties) {
+    const bool exactly_once = announces_exactly_once(properties);
+    if (program.make_service) {
+        if (properties.find("aeron.cluster.members")) return program.make_service;
+        throw ConfigurationError("--data DIR is required; --help lists the options");
+    }
+    if (name == kProgramService) {
+        throw ConfigurationError(
+            "the data directory belongs to a program that contains its own service; start that "
+            "program instead of `tern node`");
+    }
+    if (!make_builtin_service(name)) return {};
+    return [=] { return make_builtin_service(name, exactly_once); };
+}
+
+void check_settings(const Properties& properties, const NodeContext& context,
+                    bool is_users_program) {
+    refuse_unknown_settings(properties, is_users_program);
+    warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
+    warn_of_unknown(cluster::unknown_cluster_settings(properties), "a cluster", properties);
+    context.archive.validate();
+    context.module.validate();
+}
+
+void log_start(const NodeContext& context, const std::string& service, std::int64_t pid) {
+    tools::say("node started, pid {}", pid);
+    tools::say("  media driver      {}", context.driver.aeron_directory);
+    tools::say("  archive           {}", context.archive.archive_directory);
+    tools::say("  consensus module  {}, member {} of {}", context.module.cluster_directory,
+               context.module.member_id, context.module.cluster_members);
+    if (!context.container && context.module.service_count > 0) {
+        tools::say("waiting for {} service container(s) to attach", context.module.service_count);
+    } else if (context.container && service != kProgramService) {
+        tools::say("  service           {} (built in)", service);
+    }
+}
+
+/// Restarts a node that needs a snapshot from its peers, because services load one only when they
+/// start. Returns the reason if the node has failed.
+template <typename Stop>
+std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
+                      const platform::Platform& platform,
+                      const std::function<void(const NodeContext&)>& on_start) {
+    Stop& stop = process.stop();
+    std::atomic<bool> is_restart_needed = false;
+    std::atomic<int> restarts = 0;
+    context.on_end = context.driver.termination_hook = [&stop] { stop.raise(); };
+    context.module.on_restart_needed = [&] { is_restart_needed = true; };
+    context.module.on_elected = [&restarts, next = context.module.on_elected](auto... result) {
+        restarts = 0;
+        next(result...);
+    };
+    do {
+        const auto node = memory::launch_once_free(
+            platform, stop, [&] { return ClusteredNode::launch(context, platform); });
+        on_start(node->context());
+        process.ready({context.module.cluster_directory, context.archive.archive_directory});
+        process.wait();
+        if (!node->ended() || !is_restart_needed.exchange(false) || ++restarts > kMaxRestarts) {
+            process.closing();
+            tools::say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
+            node->close();
+            return node->failure();
+        }
+        stop.lower();  // From here on, only a signal raises it.
+        tools::say("restarting the node");
+        node->close();
+    } while (!stop.is_raised());
+    return {};
+}
+
+/// The container calls the factory on its own thread. Its exception decides the exit code.
+ServiceFactory keeping_exception(ServiceFactory make_service, std::exception_ptr& exception) {
+    return [make = std::move(make_service), &exception] {
+        try {
+            return make();
+        } catch (...) {
+            exception = std::current_exception();
+            throw;
+        }
+    };
+}
+
+void log_end(std::string failure) {
+    std::ranges::replace(failure, '\n', ' ');
+    while (failure.ends_with(' ')) failure.pop_back();
+    if (!failure.empty()) throw Error(fmt::format("the node failed: {}", failure));
+    tools::say("node closed");
+}
+
+}  // namespace
+
+template <typename Stop>
+void run_member_process(Properties properties, const MemberProgram& program,
+                        ServiceProcess<Stop>& process, const platform::Platform& platform) {
+    if (label_commit() == kCommit) set_label_commit(fmt::format("{}-{}", kCommit, TERN_VERSION));
+    const auto directory = MemberDirectory::open(properties, program.service, platform);
+    const std::string service = directory ? directory->member().service
+                                          : program.service.value_or(std::string(kExternalService));
+    const ServiceFactory make_service = choose_service(program, service, properties);
+    MemberPlan plan = plan_member(properties,
+                                  {.cpus = platform::posix::usable_cpus(),
+                                   .shared_memory = room_for_driver(properties, platform),
+                                   .has_data_directory = directory.has_value(),
+                                   .contains_service = make_service != nullptr},
+                                  platform);
+    NodeContext& context = plan.context;
+    tell_of_short_buffers(plan.short_buffers);
+    DriverNetwork network(properties);
+    tools::metrics::OwnMetrics metrics(properties);
+    tools::ErrorLines errors(platform.clock, tools::fallback_logger(properties));
+    tools::ErrorLines callback_errors(platform.clock, tools::fallback_logger(properties));
+    OwnHosts hosts(properties);
+    auto source_ports = SourcePorts::from_properties(properties);
+    check_settings(properties, context, program.make_service != nullptr);
+
+    std::exception_ptr factory_error;
+    if (context.container)
+        context.container->make_service = keeping_exception(make_service, factory_error);
+    context.error_handler = std::ref(errors);
+    context.callback_error_handler = std::ref(callback_errors);
+    context.archive.event_sink = [](std::string_view line) { tools::say("archive: {}", line); };
+    log_elections(context.module);
+    context.on_blocked_close = [&](const std::string& failure) {
+        if (!process.stop().is_raised()) return;  // A restart can wait.
+        errors(Error(failure));
+        program.on_blocked_stop ? program.on_blocked_stop(failure)
+                                : cluster::exit_without_closing();
+    };
+
+    if (context.module.has_lean_sessions) platform::posix::raise_descriptor_limit();
+    SourcePortNetwork sockets(network.start(platform).network, std::move(source_ports));
+    hosts.add(context.driver);
+    hosts.add(context.archive);
+    hosts.add(context.module);
+    hosts.add_endpoint(metrics.listen());
+    if (!hosts.await(platform, process.stop())) return;
+    if (directory) {
+        directory->claim();
+        tools::say("{}", directory->describe());
+    }
+    metrics.start({context.module.cluster_directory, context.archive.archive_directory}, platform);
+    std::string failure =
+        run_nodes(std::move(context), process,
+                  {platform.clock, sockets, platform.storage, platform.random, platform.system},
+                  [&](const NodeContext& started) {
+                      log_start(started, service, platform.system.process_id());
+                      if (!plan.profile.empty()) tools::say("profile: {}", plan.profile);
+                  });
+    if (factory_error) std::rethrow_exception(factory_error);
+    log_end(std::move(failure));
+}
+
+template void run_member_process(Properties, const MemberProgram&, ServiceProcess<>&,
+                                 const platform::Platform&);
+template void run_member_process(Properties, const MemberProgram&,
+                                 ServiceProcess<platform::StopFlag>&, const platform::Platform&);
+
+}  // namespace tern::node

@@ -1,0 +1,71 @@
+#pragma once
+// What every server process has: a log, a request to stop, and notifications to systemd.
+//
+//     ServiceProcess process(platform);              // before anything is started
+//     const auto driver = MediaDriver::launch(...);
+//     process.ready({driver->aeron_directory()});
+//     process.wait();
+//     process.closing();
+//     driver->close();
+//
+// Thread safety: one thread; stop() from any.
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "tern/platform/platform.hpp"
+#include "tern/platform/posix/service_manager.hpp"
+#include "tern/platform/posix/signals.hpp"
+#include "tern/tools/text.hpp"
+
+namespace tern::node {
+
+/// Only the components that this process runs count.
+[[nodiscard]] bool has_fresh_heartbeats(const std::vector<std::string>& directories,
+                                        const platform::Platform& platform) noexcept;
+
+/// `Stop` is platform::StopFlag if the process handles its own signals.
+template <typename Stop = platform::posix::ShutdownSignal>
+class ServiceProcess {
+  public:
+    explicit ServiceProcess(const platform::Platform& platform, Stop& stop = Stop::of_process())
+        : platform_(platform), stop_(stop), manager_(platform.system) {
+        tools::begin_log();
+    }
+
+    [[nodiscard]] Stop& stop() noexcept { return stop_; }
+
+    /// From now on, the watchdog is pinged while the components in these directories are alive.
+    void ready(std::vector<std::string> directories) {
+        directories_ = std::move(directories);
+        manager_.tell("READY=1");
+    }
+    /// Returns when the process must stop.
+    void wait() {
+        const std::int64_t interval_ns = manager_.watchdog_interval_ns();
+        while (!stop_.wait(interval_ns > 0 ? interval_ns : -1)) ping_watchdog();
+    }
+    /// Replaces wait() in a duty cycle. Returns false when the process must stop.
+    [[nodiscard]] bool goes_on() {
+        if (manager_.watchdog_interval_ns() > 0 && platform_.clock.nano_time() >= next_ping_ns_) {
+            next_ping_ns_ = platform_.clock.nano_time() + manager_.watchdog_interval_ns();
+            ping_watchdog();
+        }
+        return !stop_.is_raised();
+    }
+    void closing() { manager_.tell("STOPPING=1"); }
+
+  private:
+    void ping_watchdog() {
+        if (has_fresh_heartbeats(directories_, platform_)) manager_.tell("WATCHDOG=1");
+    }
+
+    platform::Platform platform_;
+    Stop& stop_;
+    platform::posix::ServiceManager manager_;
+    std::vector<std::string> directories_;
+    std::int64_t next_ping_ns_ = 0;
+};
+
+}  // namespace tern::node
