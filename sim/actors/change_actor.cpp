@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "tern/cluster/tool/change_client.hpp"
+#include "tern/cluster/control/client.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 
 namespace tern::sim {
@@ -17,8 +17,8 @@ void ChangeActor::live(platform::Platform platform) {
     context.await_idle = [this] { idle(0); };
     context.error_handler = [](const std::exception&) {};
     const auto aeron = client::Aeron::connect(std::move(context), platform);
-    cluster::ChangeClient client(*aeron, node, wanted_.change, wanted_.member_id,
-                                 wanted_.endpoints);
+    wanted_.id = aeron->next_correlation_id();
+    cluster::ControlClient client(*aeron, wanted_, node);
     while (!should_end() && !aeron->is_closed() && answer_.state == cluster::ChangeState::waiting) {
         idle(aeron->do_work());
         if (const auto& answer = client.poll(platform.clock.nano_time())) answer_ = *answer;

@@ -1,12 +1,12 @@
 #pragma once
-// `tern cluster-tool` on a member's host, asking for one membership change.
+// `tern cluster-tool` on a member's host, asking for one cluster-wide operation.
 
 #include <optional>
 #include <string>
 
 #include "sim/harness/actor.hpp"
 #include "sim/harness/node_layout.hpp"
-#include "tern/cluster/consensus/membership/membership_messages.hpp"
+#include "tern/cluster/control/request.hpp"
 
 namespace tern::sim {
 
@@ -19,6 +19,11 @@ struct WantedChange {
 class ChangeActor final : public Actor {
   public:
     ChangeActor(Run& run, virtual_world::Host& host, NodeLayout layout, WantedChange wanted)
+        : ChangeActor(run, host, std::move(layout),
+                      cluster::ControlRequest{static_cast<cluster::Operation>(wanted.change),
+                                              wanted.member_id, std::move(wanted.endpoints)}) {}
+    ChangeActor(Run& run, virtual_world::Host& host, NodeLayout layout,
+                cluster::ControlRequest wanted)
         : Actor(run, host, "cluster-tool"),
           layout_(std::move(layout)),
           wanted_(std::move(wanted)) {}
@@ -33,7 +38,7 @@ class ChangeActor final : public Actor {
     void on_error(const std::exception& /*error*/) override {}
 
     NodeLayout layout_;
-    WantedChange wanted_;
+    cluster::ControlRequest wanted_;
     cluster::ChangeAnswer answer_;
 };
 

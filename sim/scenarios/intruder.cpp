@@ -11,7 +11,7 @@
 #include "sim/scenarios/members_stage.hpp"
 #include "tern/archive/client/archive_client.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
-#include "tern/cluster/operator_messages.hpp"
+#include "tern/cluster/control/request.hpp"
 #include "tern/driver/security/sealed_network.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/data_header.hpp"
@@ -123,11 +123,11 @@ class Intrusion {
             if (run_.now_ns() < next_ns) continue;
             next_ns = run_.now_ns() + 100 * kNanosPerMilli;
             for (const auto& member : members) {
-                ProgramActor::offer(
-                    *member, cluster::OperatorRequest{
-                                 .response_stream_id = 1,
-                                 .action = std::to_underlying(cluster::OperatorAction::snapshot),
-                                 .response_channel = replies});
+                ProgramActor::offer(*member,
+                                    cluster::OperatorRequest{
+                                        .response_stream_id = 1,
+                                        .action = std::to_underlying(cluster::Operation::snapshot),
+                                        .response_channel = replies});
             }
         }
     }

@@ -73,7 +73,11 @@ void check_final_positions(Run& run, MembersStage& stage) {
     for (const auto& member : stage.members())
         last = std::max(last, member.node->commit_position());
     for (const auto& member : stage.members()) {
-        if (member.node->commit_position() != last && !has_stopped_alone(stage, member)) {
+        const bool is_stranded = std::ranges::any_of(member.node->findings(), [](const auto& line) {
+            return line.contains(cluster::kStrandedText);
+        });
+        if (member.node->commit_position() != last && !is_stranded &&
+            !has_stopped_alone(stage, member)) {
             run.violation(fmt::format("member {} exited at position {}, and another at {}",
                                       member.id, member.node->commit_position(), last));
         }

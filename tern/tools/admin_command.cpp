@@ -1,4 +1,4 @@
-// tern admin: snapshots, leadership transfers and membership changes from any machine.
+// tern admin: the cluster-wide operations, from any machine.
 
 #include <fmt/format.h>
 
@@ -6,10 +6,8 @@
 #include <array>
 #include <utility>
 
-#include "tern/base/duration.hpp"
-#include "tern/cluster/tool/operator_client.hpp"
-#include "tern/node/member_list.hpp"
-#include "tern/tools/cluster_tool_membership.hpp"
+#include "tern/cluster/control/client.hpp"
+#include "tern/tools/cluster/operations.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/remote_cluster.hpp"
@@ -17,26 +15,6 @@
 
 namespace tern::tools {
 namespace {
-
-using cluster::OperatorAction;
-
-struct AdminCommand {
-    OperatorAction action;
-    const char* name;
-    const char* summary;
-    const char* argument = nullptr;
-    double timeout_s = 60;
-};
-
-constexpr std::array kAdminCommands{
-    AdminCommand{OperatorAction::snapshot, "snapshot",
-                 "Make sure that a snapshot covers everything committed so far", nullptr, 600},
-    AdminCommand{OperatorAction::transfer, "transfer-leadership", "Make a member the leader", "ID"},
-    AdminCommand{OperatorAction::raise_level, "raise-level", "Allow membership changes"},
-    AdminCommand{OperatorAction::add, "add-member", "Add a learner, given as ID=HOST:PORT",
-                 "MEMBER"},
-    AdminCommand{OperatorAction::promote, "promote", "Make a learner a voter", "ID", 600},
-    AdminCommand{OperatorAction::remove, "remove-member", "Remove a member", "ID"}};
 
 constexpr double kStatusGraceS = 1;
 constexpr double kStatusTimeoutS = 15;
@@ -51,64 +29,60 @@ constexpr std::string_view kAdminHelp =
 
 struct AdminOptions {
     ServiceOptions service;
-    std::string argument;
+    std::vector<std::string> arguments;
 };
 
-cluster::OperatorWish parse_wish(const AdminCommand& command, const std::string& argument) {
-    if (command.argument == nullptr) return {command.action};
-    if (command.action != OperatorAction::add)
-        return {command.action, node::parse_member_id(argument)};
-    const auto member = parse_new_member(argument);
-    return {command.action, member.id, endpoints_text(member)};
-}
-
-cluster::ChangeAnswer await_leaders_answer(const ServiceOptions& options,
-                                           const cluster::OperatorWish& wish) {
-    RemoteCluster remote(options);
-    const auto statuses = remote.ask_members(std::min(kStatusGraceS, options.timeout_s),
-                                             std::min(kStatusTimeoutS, options.timeout_s));
-    cluster::OperatorClient client(remote.aeron(), remote.context(), remote.consensus_stream_id(),
-                                   statuses, wish,
-                                   static_cast<std::int64_t>(remote.platform().random.next_u64()));
+/// Returns the text of the leader's confirmation, or throws.
+std::string await_confirmation(RemoteCluster& remote,
+                               const std::vector<cluster::MemberStatus>& statuses,
+                               cluster::ControlRequest request, double timeout_s) {
+    request.id = static_cast<std::int64_t>(remote.platform().random.next_u64());
+    cluster::ControlClient client(remote.aeron(), request, remote.context(),
+                                  remote.consensus_stream_id(), statuses);
     cluster::ChangeAnswer answer{.text = "no leader has answered"};
-    std::int64_t show_ns = remote.platform().clock.nano_time() + kNanosPerSecond;
-    remote.await(options.timeout_s, [&](std::int64_t now_ns) {
-        if (const auto& latest = client.poll(now_ns)) {
-            if (latest->text != answer.text) show_ns = now_ns + kNanosPerSecond;
-            answer = *latest;
-        }
-        if (now_ns >= show_ns) {
-            write_text(stderr, fmt::format("Waiting: {}.\n", printable(answer.text)));
-            show_ns = INT64_MAX;
-        }
+    WaitingNotice notice([](const std::string& line) { write_text(stderr, line + "\n"); });
+    remote.await(timeout_s, [&](std::int64_t now_ns) {
+        answer = client.poll(now_ns).value_or(answer);
+        notice.update(answer.text, now_ns);
         return answer.state != cluster::ChangeState::waiting;
     });
-    return answer;
-}
-
-int run_admin_command(const AdminCommand& command, const AdminOptions& options) {
-    const auto wish = parse_wish(command, options.argument);
-    const auto answer = await_leaders_answer(options.service, wish);
     if (answer.state == cluster::ChangeState::refused)
         throw Error(fmt::format("the leader has refused: {}", printable(answer.text)));
     if (answer.state == cluster::ChangeState::waiting) {
         throw Unconfirmed(fmt::format("not confirmed: {}. Run the command again to resume it",
                                       printable(answer.text)));
     }
-    nlohmann::ordered_json json{{"command", command.name}};
-    std::string text;
-    if (wish.action == OperatorAction::snapshot) {
-        json["snapshot_position"] = std::stoll(answer.text);
-        text = fmt::format("The leader has a snapshot at position {}.", printable(answer.text));
-    } else if (wish.action == OperatorAction::transfer) {
-        json["leader"] = wish.member_id;
-        text = fmt::format("Member {} is the leader.", wish.member_id);
-    } else {
-        json["members"] = answer.text;
-        text = change_done_text(static_cast<cluster::Change>(wish.action), wish.member_id,
-                                answer.text);
+    return answer.text;
+}
+
+/// A repeated command may find that the old member is gone already.
+void check_replacement(std::int32_t old_id, std::int32_t new_id,
+                       const cluster::ClusterMembers& members) {
+    const auto has = [&](std::int32_t id) {
+        return std::ranges::count(members, id, &cluster::ClusterMember::id) > 0;
+    };
+    if (old_id != new_id && (has(old_id) || has(new_id))) return;
+    throw Error(
+        "nothing was changed. Name a member of the cluster, and then its replacement with a new "
+        "id");
+}
+
+int run_admin_command(const ClusterOperation& operation, const AdminOptions& options) {
+    const auto requests = operation.requests(options.arguments);
+    const double timeout_s = options.service.timeout_s;
+    RemoteCluster remote(options.service);
+    nlohmann::ordered_json json{{"command", operation.name}};
+    for (const auto& request : requests) {
+        const auto statuses = remote.ask_members(std::min(kStatusGraceS, timeout_s),
+                                                 std::min(kStatusTimeoutS, timeout_s));
+        if (requests.size() > 1)
+            check_replacement(requests.back().number, requests.front().number,
+                              cluster::best_informed(statuses).members);
+        const auto text = describe_result(
+            request, await_confirmation(remote, statuses, request, timeout_s), json);
+        if (!options.service.json) say("{}", text);
     }
-    write_text(stdout, (options.service.json ? to_line(json) : text) + "\n");
+    if (options.service.json) write_text(stdout, to_line(json) + "\n");
     return kExitSuccess;
 }
 
@@ -118,12 +92,18 @@ void add_admin_command(Command& tern) {
     Command admin = tern.add_command("admin", "Operate a cluster from any machine");
     admin.require_command();
     admin.footer(std::string(kAdminHelp));
-    for (const AdminCommand& each : kAdminCommands) {
+    for (const ClusterOperation& each : cluster_operations()) {
         auto options = std::make_shared<AdminOptions>();
         options->service.timeout_s = each.timeout_s;
-        Command command = admin.add_command(each.name, each.summary);
-        if (each.argument != nullptr)
-            command.add_option(each.argument, options->argument, "The member").required();
+        Command command = admin.add_command(std::string(each.name), std::string(each.summary));
+        options->arguments.resize(each.arguments.size());
+        for (std::size_t i = 0; i < each.arguments.size(); ++i) {
+            const bool is_version = each.steps.front() == cluster::Operation::raise_version;
+            command
+                .add_option(each.arguments[i], options->arguments[i],
+                            is_version ? "The version" : "The member")
+                .required();
+        }
         add_service_options(command, options->service, "Seconds to wait for the result");
         command.footer(std::string(kAdminHelp));
         command.run_for_code([&each, options] {

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <fmt/ranges.h>
 #include <algorithm>
 #include <array>
 
@@ -21,7 +22,6 @@
 
 namespace tern::tools {
 
-using cluster::ControlToggle;
 using cluster::ModuleState;
 using cluster::RecordingLog;
 using nlohmann::ordered_json;
@@ -58,12 +58,6 @@ ordered_json rows_json(std::span<const cluster::RecordingLogEntry> rows) {
 
 std::span<const ClusterTool::Command> ClusterTool::commands() {
     using Arguments = std::span<const std::string>;
-    static constexpr ToggleCommand kSnapshot{ControlToggle::snapshot, ModuleState::active,
-                                             30 * kNanosPerSecond};
-    static constexpr ToggleCommand kSuspend{ControlToggle::suspend, ModuleState::active, 0};
-    static constexpr ToggleCommand kResume{ControlToggle::resume, ModuleState::suspended, 0};
-    static constexpr ToggleCommand kShutdown{ControlToggle::shutdown, ModuleState::active, 0};
-    static constexpr ToggleCommand kAbort{ControlToggle::abort, ModuleState::active, 0};
     static constexpr ToggleCommand kValidate{cluster::NodeControlToggle::validate_recording_log,
                                              ModuleState::active, 30 * kNanosPerSecond};
     static const std::array kCommands{
@@ -92,22 +86,8 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
                 [](ClusterTool& tool, Arguments) { return tool.invalidate_latest_snapshot(); }},
         Command{"is-leader", "Exit with 0 only if this node is running and is the leader.",
                 [](ClusterTool& tool, Arguments) { return tool.is_leader(); }},
-        Command{"snapshot", "Take a snapshot and wait until the leader has stored it.",
-                [](ClusterTool& tool, Arguments) { return tool.toggle(kSnapshot); }},
-        Command{"suspend", "Pause the cluster, so that it accepts no commands.",
-                [](ClusterTool& tool, Arguments) { return tool.toggle(kSuspend); }},
-        Command{"resume", "Let a suspended cluster accept commands again.",
-                [](ClusterTool& tool, Arguments) { return tool.toggle(kResume); }},
-        Command{"transfer-leadership", "Make another member the leader. Takes its id.",
-                [](ClusterTool& tool, Arguments a) { return tool.transfer_leadership(a); }},
         Command{"service-version", "Show which version of the service is in force.",
                 [](ClusterTool& tool, Arguments) { return tool.service_version(); }},
-        Command{"raise-service-version", "Put a newer version of the service in force, for good.",
-                [](ClusterTool& tool, Arguments a) { return tool.raise_service_version(a); }},
-        Command{"shutdown", "Take a snapshot, then stop every member. See --wait.",
-                [](ClusterTool& tool, Arguments) { return tool.toggle(kShutdown); }},
-        Command{"abort", "Stop every member now; the next start replays the log.",
-                [](ClusterTool& tool, Arguments) { return tool.toggle(kAbort); }},
         Command{
             "describe-latest-cm-snapshot",
             "Decode the consensus module's part of the newest snapshot.",
@@ -123,20 +103,6 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
                 [](ClusterTool& tool, Arguments) { return tool.mark_recovering(); }},
         Command{"recover", "Go on from this log after losing a quorum (stopped node).",
                 [](ClusterTool& tool, Arguments) { return tool.recover(); }},
-        Command{"raise-level", "Allow membership changes. Aeron then refuses the directories.",
-                [](ClusterTool& tool, Arguments a) { return tool.raise_level(a); }},
-        Command{"add-member", "Add a learner, which does not vote. Takes ID=HOST:PORT.",
-                [](ClusterTool& tool, Arguments a) { return tool.add_member(a); }},
-        Command{"promote", "Make a learner a voter once it has caught up. Takes its id.",
-                [](ClusterTool& tool, Arguments a) {
-                    return tool.change_member(cluster::Change::promote, a);
-                }},
-        Command{"remove-member", "Remove a voter or a learner, which then stops. Takes its id.",
-                [](ClusterTool& tool, Arguments a) {
-                    return tool.change_member(cluster::Change::remove, a);
-                }},
-        Command{"replace-member", "Add, promote, then remove. Takes OLD-ID and ID=HOST:PORT.",
-                [](ClusterTool& tool, Arguments a) { return tool.replace_member(a); }},
         Command{"lower-level", "Undo raise-level; run it on every member (stopped node).",
                 [](ClusterTool& tool, Arguments) { return tool.lower_level(); }},
     };
@@ -144,7 +110,8 @@ std::span<const ClusterTool::Command> ClusterTool::commands() {
 }
 
 bool ClusterTool::has_command(std::string_view name) {
-    return std::ranges::find(commands(), name, &Command::name) != commands().end();
+    return find_operation(name) != nullptr ||
+           std::ranges::find(commands(), name, &Command::name) != commands().end();
 }
 
 std::string ClusterTool::help() {
@@ -155,6 +122,11 @@ std::string ClusterTool::command_list() {
     std::string text = "Commands:\n";
     for (const Command& command : commands()) {
         append_format(text, "  {:<{}} {}\n", command.name, kNameColumn, command.help);
+    }
+    for (const ClusterOperation& each : cluster_operations()) {
+        append_format(text, "  {:<{}} {}.\n",
+                      fmt::format("{} {}", each.name, fmt::join(each.arguments, " ")), kNameColumn,
+                      each.summary);
     }
     return text;
 }
@@ -172,7 +144,7 @@ ClusterTool::ClusterTool(ClusterToolOptions options, platform::Platform platform
 
 int ClusterTool::run(const std::string& command, std::span<const std::string> arguments) {
     const auto found = std::ranges::find(commands(), command, &Command::name);
-    if (found == commands().end()) {
+    if (!has_command(command)) {
         out_(fmt::format("Unknown command: {}", command));
         out_(help());
         return kExitRefused;
@@ -185,7 +157,8 @@ int ClusterTool::run(const std::string& command, std::span<const std::string> ar
         throw ConfigurationError(
             fmt::format("--accept-loss applies only to recover, not to {}", command));
     }
-    const int exit_code = found->run(*this, arguments);
+    const int exit_code = found != commands().end() ? found->run(*this, arguments)
+                                                    : operate(*find_operation(command), arguments);
     if (options_.json) out_(to_line(json_));
     return exit_code;
 }

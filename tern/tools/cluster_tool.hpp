@@ -22,12 +22,12 @@
 
 #include "tern/base/properties.hpp"
 #include "tern/client/aeron.hpp"
-#include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/cluster/tool/members_query.hpp"
 #include "tern/cluster/tool/node_controls.hpp"
 #include "tern/cluster/tool/shutdown_watch.hpp"
 #include "tern/platform/platform.hpp"
+#include "tern/tools/cluster/operations.hpp"
 
 namespace tern::tools {
 
@@ -82,14 +82,12 @@ class ClusterTool {
     int transfer_leadership(std::span<const std::string> arguments);
     int service_version();
     int raise_service_version(std::span<const std::string> arguments);
-    int raise_level(std::span<const std::string> arguments);
-    int add_member(std::span<const std::string> arguments);
-    int change_member(cluster::Change change, std::span<const std::string> arguments);
-    int replace_member(std::span<const std::string> arguments);
-    int change_membership(cluster::Change change, const cluster::ClusterMember& member);
+    int operate(const ClusterOperation& operation, std::span<const std::string> arguments);
+    [[nodiscard]] bool can_replace(std::int32_t old_id, std::int32_t new_id) const;
+    int ask_leader(const cluster::ControlRequest& request);
     /// Returns the last answer, if there was one.
-    [[nodiscard]] std::optional<cluster::ChangeAnswer> await_change(
-        cluster::Change change, const cluster::ClusterMember& member);
+    [[nodiscard]] std::optional<cluster::ChangeAnswer> await_answer(
+        cluster::ControlRequest request);
     int list_members();
     int is_leader();
     int recovery_plan(std::span<const std::string> arguments);
@@ -123,6 +121,7 @@ class ClusterTool {
     Out out_;
     cluster::ClusterDirectory directory_;
     std::int64_t timeout_ns_;
+    const ClusterOperation* operation_ = nullptr;  // the one that operate() runs
     nlohmann::ordered_json json_ = nlohmann::ordered_json::object();
 };
 

@@ -78,9 +78,9 @@ void add_cluster_tool_command(Command& tern) {
     command.add_flag("--json", line->json, "Print the result as one JSON object");
     command.footer(
         ClusterTool::command_list() +
-        "\nRun snapshot, suspend, resume, shutdown and abort on the leader. They succeed once\n"
-        "the leader has acted on the request. Without --wait, a successful shutdown has\n"
-        "begun but may not have finished.\n\n"
+        "\nThe commands from snapshot on act on the whole cluster, and work from any member.\n"
+        "Without --wait, a successful shutdown has begun but may not have finished. With it,\n"
+        "run the command on the leader.\n\n"
         "Exit codes: 0 success, 255 refused or not confirmed, 1 other failure, 2 usage error.\n"
         "\nExamples:\n"
         "  tern cluster-tool /var/lib/aeron/cluster list-members\n"

@@ -278,6 +278,15 @@ int ClusterTool::toggle(const ToggleCommand& command) {
     json_["command"] = name;
     json_["is_applied"] = false;
     if (cluster_toggle != nullptr && members->leader_member_id != members->member_id) {
+        // Aeron's members lack this counter and forward nothing. Only the leader sees all members
+        // stop.
+        if (!options_.wait_ns && members->leader_member_id != -1 &&
+            cluster::NodeControls(platform_.storage, node.aeron_directory, node.cluster_id)
+                .successor()) {
+            const int exit_code = ask_leader({operation_->steps.front()});
+            json_["is_applied"] = exit_code == kExitSuccess;
+            return exit_code;
+        }
         return fail(
             fmt::format("{}Current node is not the leader (leaderMemberId = {}), unable to {}",
                         prefix, members->leader_member_id, name));

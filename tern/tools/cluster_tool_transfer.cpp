@@ -43,8 +43,7 @@ int ClusterTool::transfer_leadership(std::span<const std::string> arguments) {
     if (!is_settled()) return fail("An election is in progress. Try again when it is over.");
     if (members->leader_member_id != target) {
         if (members->leader_member_id != members->member_id) {
-            return fail(fmt::format("This member is not the leader. Run the command on member {}.",
-                                    members->leader_member_id));
+            return ask_leader({cluster::Operation::transfer, target});
         }
         if (!controls.try_transfer(target)) {
             return fail(controls.successor()

@@ -61,8 +61,7 @@ int ClusterTool::apply_service_version(std::optional<std::int32_t> wanted) {
     if (wanted && *wanted > in_force()) {
         json_["leader_member_id"] = members->leader_member_id;
         if (members->leader_member_id != members->member_id) {
-            return fail(fmt::format("This member is not the leader. Run the command on member {}.",
-                                    members->leader_member_id));
+            return ask_leader({cluster::Operation::raise_version, *wanted});
         }
         if (!controls.try_raise_version(*wanted)) {
             return fail("Another request is in progress. Try again when it is over.");

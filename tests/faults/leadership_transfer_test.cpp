@@ -38,7 +38,8 @@ class TransferOfLeadership : public ::testing::Test {
 TEST_F(TransferOfLeadership, KeepsTheClientsSession) {
     for (int round = 0; round < ClusterRig::kMembers; ++round) {
         const std::int32_t next = (leader_ + 2) % ClusterRig::kMembers;
-        EXPECT_THAT(transfer(leader_, std::to_string(next), 0), HasSubstr("is the leader"));
+        EXPECT_THAT(transfer((leader_ + round) % ClusterRig::kMembers, std::to_string(next), 0),
+                    HasSubstr("is the leader"));
         leader_ = rig_.await_all_in_office();
         EXPECT_EQ(leader_, next);
         rig_.count(100);
@@ -51,7 +52,7 @@ TEST_F(TransferOfLeadership, ChangesNothingAfterAMistake) {
     const std::int32_t follower = (leader_ + 1) % ClusterRig::kMembers;
     const std::string id = std::to_string(follower);
     EXPECT_THAT(transfer(leader_, "7", kRefused), HasSubstr("There is no member 7"));
-    EXPECT_THAT(transfer(follower, id, kRefused), HasSubstr("not the leader"));
+    EXPECT_THAT(transfer(follower, "7", kRefused), HasSubstr("There is no member 7"));
     rig_.kill(follower);
     EXPECT_THAT(transfer(leader_, id, kRefused), HasSubstr("has not become the leader"));
     EXPECT_THAT(rig_.output(leader_), HasSubstr("was not transferred to member " + id));

@@ -38,6 +38,10 @@ RequestName request_name(std::uint16_t template_id) {
     return {"STANDBY_SNAPSHOT", "StandbySnapshot"};
 }
 
+bool is_served_in_any_state(std::uint16_t template_id) {
+    return template_id == MemberStatusRequest::kId || template_id == OperatorRequest::kId;
+}
+
 /// These requests carry no version.
 std::int32_t version_of(const OperatorRequest& /*request*/) { return kClientProtocolVersion; }
 std::int32_t version_of(const msg::HeartbeatRequest&) { return kClientProtocolVersion; }
@@ -135,7 +139,7 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     const bool is_serving = !core_.is_electing() && (core_.state() == ModuleState::active ||
                                                      core_.state() == ModuleState::suspended ||
                                                      core_.state() == ModuleState::snapshot);
-    if (!is_serving && Message::kId != MemberStatusRequest::kId) return true;
+    if (!is_serving && !is_served_in_any_state(Message::kId.id)) return true;
     const auto name = request_name(Message::kId.id);
     const auto decoded = wire::decode<Message>(message);
     if (!decoded) {
@@ -143,6 +147,10 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
             fmt::format("{} is malformed: {}", name.refusal, wire::to_string(decoded.error())));
         return true;
     }
+    const auto is_same = [&](const RequestPtr& other) {
+        return std::ranges::equal(other->message, message);
+    };
+    if (std::ranges::any_of(requests_, is_same)) return true;
     if (requests_.size() >= kMaxSessions) {
         core_.errors.event(
             fmt::format("{} dropped: {} backup and standby requests are already pending",
@@ -291,7 +299,7 @@ bool BackupSessions::advance(Request& request, const ClusterNow& now, bool may_s
     if (is_late && !session.response.is_pending()) return true;
     if (!is_connected) return false;
     if (session.state == State::rejected) return tell_rejection(request);
-    if (!may_serve && request.template_id != MemberStatusRequest::kId) return false;
+    if (!may_serve && !is_served_in_any_state(request.template_id)) return false;
     if (session.state == State::connecting) session.state = State::connected;
     authenticate(request, now);
     return session.state == State::authenticated && answer(request, now);
@@ -371,15 +379,21 @@ bool BackupSessions::is_authorised(const Request& request) const {
                request.session.encoded_principal);
 }
 
-/// The tool repeats its request, so a reply that cannot be sent now is dropped.
+/// The tool repeats its request, so a reply that cannot be sent now is dropped. A request to stop
+/// or suspend is kept until it is done, because such a leader does not read its ingress.
 bool BackupSessions::answer_operator(Request& request) {
     if (!leader_ || core_.is_election_due()) return true;
     const auto& session = request.session;
-    const auto answer = leader_->operator_requests().on_request(
-        *wire::decode<OperatorRequest>(request.message), session.caller);
+    const auto sent = *wire::decode<OperatorRequest>(request.message);
+    const auto operation = static_cast<Operation>(sent.action);
+    const auto answer = leader_->dispatcher().on_request(
+        {operation, sent.member_id, std::string(sent.endpoints), sent.correlation_id},
+        session.caller.describe());
     egress_.change_reply(*session.connected_response(),
                          {session.correlation_id, std::to_underlying(answer.state), answer.text});
-    return true;
+    request.session.time_of_last_activity_ns = core_.now_ns();
+    return answer.state != ChangeState::waiting ||
+           !(stops_cluster(operation) || operation == Operation::suspend);
 }
 
 bool BackupSessions::answer_query(Request& request) {

@@ -255,6 +255,7 @@ int ConsensusModule::Impl::run() {
     work += service_messages_.poll(connection_.control());
     work += snapshotting_.poll();
     if (election_ != nullptr) {
+        termination_.leave_if_stranded();
         work += election_->do_work();
         if (election_->is_closed()) {
             election_.reset();
@@ -269,7 +270,7 @@ int ConsensusModule::Impl::run() {
 
 int ConsensusModule::Impl::follow() {
     if (core_.state() == ModuleState::terminating) {
-        return termination_.work() + follower_->report();
+        return (configurations_.is_relaying_stop() ? 0 : termination_.work()) + follower_->report();
     }
     if (termination_.is_reached()) {
         termination_.stop_work();

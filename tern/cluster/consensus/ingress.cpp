@@ -7,7 +7,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
-#include "tern/cluster/operator_messages.hpp"
+#include "tern/cluster/control/request.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/platform/socket_address.hpp"

@@ -24,7 +24,8 @@ int Leader::work() {
     if (core_.state() == ModuleState::active && !is_aborting_ && !transfer_.is_handing_over() &&
         !changes_.is_pausing())
         work = append();
-    if (core_.state() == ModuleState::terminating) work = termination_.work();
+    if (core_.state() == ModuleState::terminating && dispatcher_.may_exit(core_.now_ns()))
+        work = termination_.work();
     work += core_.update_leader_position();
     if (transfer_.is_handing_over()) transfer_.poll();
     if (changes_.is_pausing()) changes_.poll();
@@ -155,6 +156,31 @@ bool Leader::append_action(msg::ClusterAction action, std::int32_t flags) {
         core_.begin_snapshot(core_.term(), rules::Position(*position));
     }
     return true;
+}
+
+LeaderFacts Leader::facts() const {
+    const auto latest = core_.files.recording_log().latest_snapshots(core_.ctx.service_count);
+    return {.state = core_.state(),
+            .is_toggle_pending = core_.counters.at(ModuleCounter::control_toggle).get() !=
+                                 std::to_underlying(ControlToggle::neutral),
+            .end_position = core_.published_position().value(),
+            .commit_position = core_.commit_position().value(),
+            .snapshot_position = latest.empty() ? -1 : latest.front().log_position};
+}
+
+bool Leader::set_toggle(ControlToggle toggle) {
+    const auto replaces = [&](ControlToggle current) {
+        return core_.counters.at(ModuleCounter::control_toggle)
+            .compare_and_set(std::to_underlying(current), std::to_underlying(toggle));
+    };
+    return replaces(ControlToggle::neutral) ||
+           (toggle == ControlToggle::resume && replaces(ControlToggle::suspend));
+}
+
+ChangeAnswer Leader::change_membership(const ControlRequest& request) {
+    return changes_.on_request({.member_id = request.number,
+                                .change = std::to_underlying(request.operation),
+                                .endpoints = request.endpoints});
 }
 
 int Leader::check_control_toggle() {

@@ -12,15 +12,15 @@
 #include "tern/cluster/consensus/leadership_transfer.hpp"
 #include "tern/cluster/consensus/membership/membership_changes.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
-#include "tern/cluster/consensus/operator_requests.hpp"
 #include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
 #include "tern/cluster/consensus/stall_detector.hpp"
 #include "tern/cluster/consensus/termination_duty.hpp"
 #include "tern/cluster/consensus/version_raise.hpp"
+#include "tern/cluster/control/dispatcher.hpp"
 
 namespace tern::cluster {
 
-class Leader {
+class Leader final : private LeaderControls {
   public:
     Leader(ModuleCore& core, Ingress& ingress, TerminationDuty& termination,
            const SnapshotFetch& fetch)
@@ -35,12 +35,20 @@ class Leader {
     int slow_tick(const ClusterNow& now);
     /// The member that this leader is about to hand over to, or -1.
     [[nodiscard]] std::int32_t successor_id() const { return transfer_.announced_id(); }
-    [[nodiscard]] ChangeAnswer on_request(const ChangeRequest& request) {
-        return changes_.on_request(request);
-    }
-    [[nodiscard]] OperatorRequests& operator_requests() { return operator_requests_; }
+    [[nodiscard]] ControlDispatcher& dispatcher() { return dispatcher_; }
 
   private:
+    [[nodiscard]] LeaderFacts facts() const override;
+    bool set_toggle(ControlToggle toggle) override;
+    ChangeAnswer change_membership(const ControlRequest& request) override;
+    ChangeAnswer transfer(std::int32_t member_id) override {
+        return transfer_.on_request(member_id);
+    }
+    ChangeAnswer raise_version(const ControlRequest& request) override {
+        return raise_.on_request(request);
+    }
+    void log(const std::string& line) override { core_.notify(line); }
+
     int append();
     [[nodiscard]] bool is_log_lost() const;
     int on_log_lost();
@@ -59,7 +67,7 @@ class Leader {
     LeadershipTransfer transfer_{core_};
     VersionRaise raise_{core_, transfer_};
     MembershipChanges changes_{core_};
-    OperatorRequests operator_requests_{core_, changes_};
+    ControlDispatcher dispatcher_{*this};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
     std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription

@@ -37,6 +37,25 @@ void LeadershipTransfer::poll() {
     }
 }
 
+ChangeAnswer LeadershipTransfer::on_request(std::int32_t member_id) {
+    if (member_id == core_.ctx.member_id) return {ChangeState::done};
+    const auto* const target = find_member(core_.members, member_id);
+    if (target == nullptr || target->is_learner)
+        return {ChangeState::refused, fmt::format("the cluster has no voter {}", member_id)};
+    if (core_.ctx.appointed_leader_id != -1)
+        return {ChangeState::refused, "aeron.cluster.appointed.leader.id is set"};
+    if (core_.state() == ModuleState::suspended)
+        return {ChangeState::refused,
+                "the cluster is suspended. Run `tern cluster-tool DIR resume`"};
+    if (core_.standing.is_diverged(target->id))
+        return {ChangeState::refused,
+                fmt::format("the state of member {} has diverged", member_id)};
+    if (!core_.keeps_up(*target))
+        return {ChangeState::waiting, fmt::format("member {} is down or behind", member_id)};
+    (void)core_.counters.at(ModuleCounter::successor).compare_and_set(-1, member_id);
+    return {ChangeState::waiting, "the transfer is in progress"};
+}
+
 void LeadershipTransfer::begin(std::int64_t id) {
     const auto found = std::ranges::find(core_.members, id, &ClusterMember::id);
     if (found == core_.members.end() || id == core_.ctx.member_id) return reset();

@@ -12,6 +12,7 @@
 #include <string>
 
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/control/request.hpp"
 
 namespace tern::cluster {
 
@@ -32,6 +33,8 @@ class LeadershipTransfer {
     /// A diverged leader takes no commands for a while, so that a sound member can take over first.
     [[nodiscard]] bool holds_commands() const;
     [[nodiscard]] std::int32_t announced_id() const { return is_handing_over() ? target_id_ : -1; }
+
+    [[nodiscard]] ChangeAnswer on_request(std::int32_t member_id);
 
   private:
     enum class Step : std::uint8_t { idle, await_target, hand_over };

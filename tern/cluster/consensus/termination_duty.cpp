@@ -54,11 +54,26 @@ void TerminationDuty::on_ack(const msg::TerminationAck& ack) {
 }
 
 bool TerminationDuty::on_position(const msg::TerminationPosition& message) {
+    const rules::Term term(message.leadership_term_id);
+    if (core_.is_electing() && term >= core_.term() && !core_.terms.may_follow(term)) {
+        const auto now_ns = core_.now_ns();
+        if (now_ns - std::exchange(stranded_until_ns_, now_ns) >
+            core_.ctx.termination_timeout_ns / 4)
+            stranded_since_ns_ = now_ns;
+    }
     const bool is_from_leader =
         core_.role() == Role::follower && rules::Term(message.leadership_term_id) == core_.term();
     if (!is_from_leader || core_.state() == ModuleState::terminating) return false;
     pending_ = Pending{core_.term(), rules::Position(message.log_position)};
     return true;
+}
+
+/// A leader repeats its request only once the final position is committed. The wait gives a
+/// majority that has not heard of it the time to elect another leader.
+void TerminationDuty::leave_if_stranded() {
+    if (stranded_until_ns_ - stranded_since_ns_ <= core_.ctx.termination_timeout_ns / 2) return;
+    core_.errors.event(std::string(kStrandedText));
+    throw AgentTermination("expected termination", true);
 }
 
 bool TerminationDuty::is_reached() const {

@@ -23,6 +23,10 @@ namespace tern::cluster {
 
 inline constexpr std::string_view kNotAcknowledged = " has not acknowledged the end of the cluster";
 
+inline constexpr std::string_view kStrandedText =
+    "the cluster has stopped while this member was voting in a later term. It stops too, and will "
+    "catch up at its next start";
+
 class TerminationDuty {
   public:
     explicit TerminationDuty(ModuleCore& core) : core_(core) {}
@@ -48,6 +52,8 @@ class TerminationDuty {
     void on_vote_request(std::int32_t member_id) { vote_request_ns_[member_id] = core_.now_ns(); }
     /// Follower: returns whether the message is from its leader.
     bool on_position(const wire::cluster::TerminationPosition& message);
+    /// Ends a member that the terminating leader keeps asking to stop, but that cannot follow it.
+    void leave_if_stranded();
     /// Follower: the log was applied up to there.
     [[nodiscard]] bool is_reached() const;
     /// Whether the final position is within the committed log that this member can apply alone.
@@ -78,6 +84,9 @@ class TerminationDuty {
     ModuleCore& core_;
     std::optional<Pending> pending_;
     std::int64_t told_ns_ = 0;
+    // The first and the latest of a run of requests that this member could not follow.
+    std::int64_t stranded_since_ns_ = 0;
+    std::int64_t stranded_until_ns_ = 0;
     std::uint64_t members_position_sum_ = 0;  // changes whenever a lagging member makes progress
     std::int64_t progress_ns_ = 0;
     std::map<std::int32_t, std::int64_t> vote_request_ns_;  // the latest, by member id

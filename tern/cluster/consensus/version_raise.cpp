@@ -21,6 +21,25 @@ void VersionRaise::poll() {
     check_members();
 }
 
+ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
+    if (step_ == Step::idle) {
+        const auto in_force = core_.versions.in_force();
+        if (request.number == in_force) return {ChangeState::done};
+        if (request.number < in_force) {
+            return {
+                ChangeState::refused,
+                fmt::format("version {} is in force, and a version cannot be lowered", in_force)};
+        }
+        if (request.id == request_id_ && !refusal_.empty()) return {ChangeState::refused, refusal_};
+        if (core_.counters.at(ModuleCounter::requested_version)
+                .compare_and_set(kNoServiceVersion, request.number)) {
+            request_id_ = request.id;
+            refusal_.clear();
+        }
+    }
+    return {ChangeState::waiting, "the leader is asking the members for their versions"};
+}
+
 /// Only a reply to a query that was sent after the request counts, because a member may have been
 /// restarted with another program since its last one.
 void VersionRaise::check_members() {
@@ -56,6 +75,7 @@ void VersionRaise::check_members() {
 }
 
 void VersionRaise::refuse(const std::string& reason) {
+    refusal_ = reason;
     core_.errors.event(
         fmt::format("the service version was not raised to {}, because {}", version_, reason));
     reset();

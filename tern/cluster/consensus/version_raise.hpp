@@ -20,6 +20,7 @@ class VersionRaise {
 
     /// Call it only while no handover is in progress.
     void poll();
+    [[nodiscard]] ChangeAnswer on_request(const ControlRequest& request);
 
   private:
     enum class Step : std::uint8_t { await_outcome, idle, await_members };
@@ -33,6 +34,8 @@ class VersionRaise {
     Step step_ = Step::await_outcome;  // This term may be the result of a request.
     std::int64_t version_ = kNoServiceVersion;
     std::int64_t begin_ns_ = 0;
+    std::int64_t request_id_ = -1;  // the latest that was started
+    std::string refusal_;           // why that one failed
 };
 
 }  // namespace tern::cluster

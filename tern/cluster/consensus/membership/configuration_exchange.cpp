@@ -10,6 +10,7 @@ namespace {
 
 /// A peer that has not replied for this many heartbeat intervals may no longer know this member.
 constexpr std::int64_t kIntervalsWithoutReply = 3;
+constexpr std::int64_t kRelayGraceNs = kNanosPerSecond;
 
 }  // namespace
 
@@ -28,6 +29,7 @@ bool ConfigurationExchange::on_message(ConstBytes message) {
         answer(*request);
     } else if (const auto reply = wire::decode<ChangeReply>(message)) {
         core_.services.change_reply(*reply);
+        if (is_relaying_stop()) relay_until_ns_ = core_.now_ns() + kRelayGraceNs;
     }
     return true;
 }
@@ -134,12 +136,20 @@ void ConfigurationExchange::on_tool_request(ChangeRequest request) {
     const auto* leader = find_member(core_.members, core_.leader_id());
     if (leader_ || election_ != nullptr || leader == nullptr) return answer(request);
     core_.send(*leader, request);
+    const auto now_ns = core_.now_ns();
+    // It is extended only while the leader answers, so a dead leader does not keep this member.
+    if (stops_cluster(static_cast<Operation>(request.change)) &&
+        (!relay_until_ns_ || core_.state() != ModuleState::terminating))
+        relay_until_ns_ = now_ns + kRelayGraceNs;
 }
 
 void ConfigurationExchange::answer(const ChangeRequest& request) {
     if (find_member(core_.members, request.relay_id) == nullptr) return;
     const auto answer = leader_ && !core_.is_election_due()
-                            ? leader_->on_request(request)
+                            ? leader_->dispatcher().on_request(
+                                  {static_cast<Operation>(request.change), request.member_id,
+                                   std::string(request.endpoints), request.correlation_id},
+                                  fmt::format("a tool on member {}", request.relay_id))
                             : ChangeAnswer{ChangeState::waiting, "this member has no leader"};
     const ChangeReply reply{request.correlation_id, std::to_underlying(answer.state), answer.text};
     if (request.relay_id == core_.ctx.member_id) {

@@ -24,6 +24,11 @@ class ConfigurationExchange {
     /// Returns false if the message from another member is not for here.
     bool on_message(ConstBytes message);
     void on_tool_request(ChangeRequest request);
+    /// True while a tool on this member is waiting for the leader to confirm a shutdown or an
+    /// abort.
+    [[nodiscard]] bool is_relaying_stop() const {
+        return relay_until_ns_ && core_.now_ns() < *relay_until_ns_;
+    }
     /// Sends the configuration to the members that may lack it.
     int poll();
 
@@ -42,6 +47,7 @@ class ConfigurationExchange {
     std::optional<Leader>& leader_;
     rules::ConfigurationId sent_id_;
     std::optional<std::int64_t> first_send_ns_;
+    std::optional<std::int64_t> relay_until_ns_;
     std::int64_t next_send_ns_ = INT64_MIN;
 };
 

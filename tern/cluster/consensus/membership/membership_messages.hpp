@@ -39,7 +39,7 @@ struct ChangeRequest {
     std::int64_t correlation_id = -1;
     std::int32_t relay_id = -1;  ///< the member that passes the reply on to the tool
     std::int32_t member_id = -1;
-    std::uint8_t change = 0;
+    std::uint8_t change = 0;       ///< an Operation
     std::string_view endpoints{};  ///< for `add`: the member's entry without its id
 
     static constexpr void fields(auto& m, auto& visit) {

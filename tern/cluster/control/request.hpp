@@ -1,7 +1,10 @@
 #pragma once
-// The request of `tern admin` (SEC-10). The reply is a ChangeReply. Aeron ignores both.
+// The cluster-wide operations (SEC-10). A request travels as a ChangeRequest from a tool on a
+// member's machine, and as an OperatorRequest from anywhere else. The reply is a ChangeReply. Aeron
+// ignores all three.
 
 #include <cstdint>
+#include <string>
 #include <string_view>
 
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
@@ -9,15 +12,37 @@
 namespace tern::cluster {
 
 /// The values are sent. The first four are those of Change.
-enum class OperatorAction : std::uint8_t { raise_level, add, promote, remove, snapshot, transfer };
+enum class Operation : std::uint8_t {
+    raise_level,
+    add,
+    promote,
+    remove,
+    snapshot,
+    transfer,
+    suspend,
+    resume,
+    shutdown,
+    abort,
+    raise_version
+};
 
-/// It names the desired result, so the tool repeats it to every member until the leader has reached
-/// that result.
+[[nodiscard]] constexpr bool stops_cluster(Operation operation) {
+    return operation == Operation::shutdown || operation == Operation::abort;
+}
+
+/// It names the desired result, so a tool repeats it until the leader has reached that result.
+struct ControlRequest {
+    Operation operation = Operation::snapshot;
+    std::int32_t number = -1;  ///< a member's id, or a service version
+    std::string endpoints{};   ///< of a member to add
+    std::int64_t id = -1;      ///< random, and the same in each repetition
+};
+
 struct OperatorRequest {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30007};
 
     std::int64_t correlation_id = -1;
-    std::int64_t position = 0;  ///< The snapshot must cover the log up to here.
+    std::int64_t position = 0;  ///< the commit position that the tool has seen
     std::int32_t response_stream_id = 0;
     std::int32_t member_id = -1;
     std::uint8_t action = 0;

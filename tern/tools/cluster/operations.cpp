@@ -1,0 +1,165 @@
+#include "tern/tools/cluster/operations.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <nlohmann/json.hpp>
+#include <utility>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/properties.hpp"
+#include "tern/cluster/cluster_member.hpp"
+#include "tern/cluster/log/typed_number.hpp"
+#include "tern/cluster/service_versions.hpp"
+#include "tern/node/member_list.hpp"
+#include "tern/tools/text.hpp"
+
+namespace tern::tools {
+namespace {
+
+using cluster::Operation;
+
+/// Reads "3=delta:9000", or an entry of aeron.cluster.members.
+cluster::ControlRequest parse_new_member(const std::string& text) {
+    if (!text.contains('=') && !text.contains(',')) {
+        throw ConfigurationError(
+            fmt::format("'{}' has no member id. Write the new member as ID=HOST:PORT, with an id "
+                        "that the cluster has never used",
+                        text));
+    }
+    const auto members = cluster::parse_cluster_members(
+        text.contains('=') ? node::aeron_member_string(node::parse_member_list(text)) : text);
+    if (members.size() != 1) throw ConfigurationError("members are added one at a time");
+    const auto entry = cluster::encode_cluster_members(members);
+    return {Operation::add, members.front().id, entry.substr(entry.find(',') + 1)};
+}
+
+std::int32_t parse_version_argument(const std::string& text) {
+    const auto version = cluster::parse_typed_number("the version", text);
+    if (version >= 0 && version <= cluster::kMaxServiceVersion)
+        return static_cast<std::int32_t>(version);
+    throw ConfigurationError(
+        fmt::format("a service version is a number from 0 to {}", cluster::kMaxServiceVersion));
+}
+
+}  // namespace
+
+std::span<const ClusterOperation> cluster_operations() {
+    constexpr int kLongS = 600;  // A snapshot must be taken or copied.
+    static const std::vector<ClusterOperation> kOperations{
+        {"snapshot",
+         "Take a snapshot of everything committed so far",
+         {},
+         {Operation::snapshot},
+         kLongS},
+        {"suspend", "Pause the cluster, so that it accepts no commands", {}, {Operation::suspend}},
+        {"resume", "Let a suspended cluster accept commands again", {}, {Operation::resume}},
+        {"shutdown", "Take a snapshot, then stop every member", {}, {Operation::shutdown}, kLongS},
+        {"abort", "Stop every member now; the next start replays the log", {}, {Operation::abort}},
+        {"transfer-leadership", "Make a member the leader", {"ID"}, {Operation::transfer}},
+        {"raise-service-version",
+         "Put a newer service version in force, for good",
+         {"VERSION"},
+         {Operation::raise_version}},
+        {"raise-level",
+         "Allow membership changes. Aeron then refuses the directories",
+         {},
+         {Operation::raise_level}},
+        {"add-member", "Add a learner, given as ID=HOST:PORT", {"MEMBER"}, {Operation::add}},
+        {"promote",
+         "Make a learner a voter once it has caught up",
+         {"ID"},
+         {Operation::promote},
+         kLongS},
+        {"remove-member",
+         "Remove a voter or a learner, which then stops",
+         {"ID"},
+         {Operation::remove}},
+        {"replace-member",
+         "Add, promote, then remove",
+         {"OLD-ID", "MEMBER"},
+         {Operation::add, Operation::promote, Operation::remove},
+         kLongS}};
+    return kOperations;
+}
+
+const ClusterOperation* find_operation(std::string_view name) {
+    const auto all = cluster_operations();
+    const auto found = std::ranges::find(all, name, &ClusterOperation::name);
+    return found == all.end() ? nullptr : &*found;
+}
+
+std::vector<cluster::ControlRequest> ClusterOperation::requests(
+    std::span<const std::string> given) const {
+    if (given.size() != arguments.size())
+        throw ConfigurationError(
+            fmt::format("usage: tern cluster-tool DIR {} {}", name, fmt::join(arguments, " ")));
+    std::vector<cluster::ControlRequest> result;
+    for (const Operation step : steps) {
+        cluster::ControlRequest request{step};
+        if (step == Operation::add) {
+            request = parse_new_member(given.back());
+        } else if (step == Operation::promote && !result.empty()) {
+            request.number = result.front().number;
+        } else if (!given.empty()) {
+            request.number = step == Operation::raise_version
+                                 ? parse_version_argument(given.front())
+                                 : node::parse_member_id(given.front());
+        }
+        result.push_back(std::move(request));
+    }
+    return result;
+}
+
+std::string members_option(const std::string& member_list) {
+    const auto list = node::member_list_of(member_list);
+    return list ? "--members " + node::format_member_list(*list)
+                : fmt::format("-Daeron.cluster.members='{}'", printable(member_list));
+}
+
+std::string describe_result(const cluster::ControlRequest& request, const std::string& answer,
+                            nlohmann::ordered_json& json) {
+    if (request.operation <= Operation::remove) json["members"] = answer;
+    switch (request.operation) {
+        case Operation::raise_level:
+            return "The cluster is at level 1, so its members can be changed.";
+        case Operation::add:
+            return fmt::format(
+                "Member {} has been added. Start it with empty directories, its id and {}",
+                request.number, members_option(answer));
+        case Operation::promote:
+            return fmt::format("Member {} is a voter.", request.number);
+        case Operation::remove:
+            return fmt::format(
+                "Member {} has been removed. Update the clients' endpoints, and the members' start "
+                "commands to {}",
+                request.number, members_option(answer));
+        case Operation::snapshot:
+            json["snapshot_position"] = std::stoll(answer);
+            return fmt::format("The leader has a snapshot at position {}.", printable(answer));
+        case Operation::transfer:
+            json["leader"] = json["leader_member_id"] = request.number;
+            return fmt::format("Member {} is the leader.", request.number);
+        case Operation::suspend:
+            return "The cluster is suspended.";
+        case Operation::resume:
+            return "The cluster accepts commands.";
+        case Operation::shutdown:
+        case Operation::abort:
+            return "The cluster has committed its last entry, and its members are stopping.";
+        case Operation::raise_version:
+            break;
+    }
+    json["service_version"] = request.number;
+    return fmt::format("Service version {} is in force.", request.number);
+}
+
+void WaitingNotice::update(const std::string& reason, std::int64_t now_ns) {
+    if (std::exchange(reason_, reason) != reason) show_ns_ = now_ns + kNanosPerSecond;
+    if (now_ns < show_ns_) return;
+    print_(fmt::format("Waiting: {}.", printable(reason)));
+    show_ns_ = INT64_MAX;
+}
+
+}  // namespace tern::tools
