@@ -117,8 +117,9 @@ endif()
 # What any program with a command line needs, and what the demo does: it runs nodes, and shuts them down as
 # an operator would.
 set(tools_line command_line.cpp json.cpp program.cpp version.cpp)
-set(tools_demo cluster/operations.cpp cluster_mark_text.cpp cluster_tool.* configuration.cpp demo_.* directory_argument.cpp
-    error_text.cpp health.cpp metrics/http_client.cpp module_snapshot_text.cpp node_command.cpp upstream_profiles.cpp)
+set(tools_demo cluster/cluster_tool.* cluster/module_snapshot_text.cpp cluster/operations.cpp cluster_mark_text.cpp
+    cluster_tool.* configuration.cpp demo/.* demo_command.cpp directory_argument.cpp error_text.cpp health/health.cpp
+    metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
 set(tools_load bench/bare_quorum.cpp bench/echo.cpp bench/exactly_once_bench.cpp
     bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "tern/cluster/consensus/termination_duty.hpp"
+#include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 
 namespace tern::sim {
 namespace {

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tern/base/byte_order_mark.hpp"
-#include "tern/cluster/consensus/callers.hpp"
+#include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/driver/security/certificates.hpp"
 #include "tern/platform/property_text.hpp"
 

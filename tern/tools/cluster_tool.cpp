@@ -16,8 +16,8 @@
 #include "tern/tools/cluster_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/error_text.hpp"
+#include "tern/tools/health/life.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/life.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {

@@ -9,13 +9,13 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/tools/cluster/cluster_tool_request.hpp"
+#include "tern/tools/cluster/module_snapshot_text.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
-#include "tern/tools/cluster_tool_request.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/life.hpp"
-#include "tern/tools/module_snapshot_text.hpp"
+#include "tern/tools/health/life.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {

@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "tern/tools/misspelling.hpp"
+#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {

@@ -11,8 +11,8 @@
 #include "tern/node/source_ports.hpp"
 #include "tern/platform/property_text.hpp"
 #include "tern/tools/command_line.hpp"
+#include "tern/tools/settings/upstream_profiles.hpp"
 #include "tern/tools/text.hpp"
-#include "tern/tools/upstream_profiles.hpp"
 
 namespace tern::tools {
 namespace {

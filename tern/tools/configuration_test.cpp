@@ -7,7 +7,7 @@
 
 #include "tern/driver/configuration.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/tools/upstream_profiles.hpp"
+#include "tern/tools/settings/upstream_profiles.hpp"
 
 namespace tern::tools {
 namespace {

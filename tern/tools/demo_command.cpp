@@ -14,8 +14,8 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/tools/command.hpp"
-#include "tern/tools/demo_client.hpp"
-#include "tern/tools/demo_cluster.hpp"
+#include "tern/tools/demo/demo_client.hpp"
+#include "tern/tools/demo/demo_cluster.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {

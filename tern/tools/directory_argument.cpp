@@ -8,7 +8,7 @@
 #include "tern/node/member_directory.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/misspelling.hpp"
+#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {

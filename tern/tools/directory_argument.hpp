@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "tern/platform/platform.hpp"
-#include "tern/tools/component_files.hpp"
+#include "tern/tools/health/component_files.hpp"
 
 namespace tern::tools {
 

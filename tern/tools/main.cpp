@@ -2,8 +2,8 @@
 
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/console_pages.hpp"
-#include "tern/tools/log_command.hpp"
-#include "tern/tools/manual.hpp"
+#include "tern/tools/log/log_command.hpp"
+#include "tern/tools/manual/manual.hpp"
 #include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/program.hpp"
 

@@ -2,9 +2,9 @@
 
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/misspelling.hpp"
 #include "tern/tools/samples/ping.hpp"
 #include "tern/tools/samples/pong.hpp"
+#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {

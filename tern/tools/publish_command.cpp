@@ -4,9 +4,9 @@
 
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/misspelling.hpp"
 #include "tern/tools/samples/publish.hpp"
 #include "tern/tools/samples/subscribe.hpp"
+#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {

@@ -14,7 +14,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/node/builtin_services.hpp"
 #include "tern/test_paths.hpp"
-#include "tern/tools/service_client.hpp"
+#include "tern/tools/clients/service_client.hpp"
 #include "tests/support/cluster_rig.hpp"
 
 namespace tern::support {

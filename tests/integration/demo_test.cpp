@@ -12,7 +12,7 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/process.hpp"
 #include "tern/test_paths.hpp"
-#include "tern/tools/demo_cluster.hpp"
+#include "tern/tools/demo/demo_cluster.hpp"
 #include "tests/support/patience.hpp"
 #include "tests/support/scratch_directory.hpp"
 

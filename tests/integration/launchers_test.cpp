@@ -16,7 +16,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/test_paths.hpp"
-#include "tern/tools/setting_list.hpp"
+#include "tern/tools/settings/setting_list.hpp"
 #include "tests/support/free_endpoint.hpp"
 #include "tests/support/scratch_directory.hpp"
 #include "tests/support/tern_process.hpp"

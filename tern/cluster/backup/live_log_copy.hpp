@@ -18,7 +18,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/backup/backup_context.hpp"
-#include "tern/cluster/consensus/log_recording.hpp"
+#include "tern/cluster/consensus/replication/log_recording.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::cluster {

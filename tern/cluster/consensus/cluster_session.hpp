@@ -16,7 +16,7 @@
 #include "tern/base/peer.hpp"
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/cluster_types.hpp"
-#include "tern/cluster/consensus/authenticator_entry.hpp"
+#include "tern/cluster/consensus/access/authenticator_entry.hpp"
 
 namespace tern::cluster {
 

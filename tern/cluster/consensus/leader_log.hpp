@@ -13,7 +13,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
-#include "tern/cluster/consensus/log_destination.hpp"
+#include "tern/cluster/consensus/replication/log_destination.hpp"
 
 namespace tern::cluster {
 

@@ -7,7 +7,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/consensus/delegation_flags.hpp"
+#include "tern/cluster/consensus/retention/delegation_flags.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"

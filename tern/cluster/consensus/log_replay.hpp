@@ -8,7 +8,7 @@
 #include <cstdint>
 
 #include "tern/cluster/consensus/archive_replay.hpp"
-#include "tern/cluster/consensus/log_consumer.hpp"
+#include "tern/cluster/consensus/replication/log_consumer.hpp"
 
 namespace tern::cluster {
 

@@ -11,15 +11,15 @@
 #include <string_view>
 #include <utility>
 
-#include "tern/cluster/consensus/callers.hpp"
+#include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/cluster/consensus/election/election_memory.hpp"
-#include "tern/cluster/consensus/follower_log.hpp"
 #include "tern/cluster/consensus/leader_log.hpp"
-#include "tern/cluster/consensus/log_recording.hpp"
-#include "tern/cluster/consensus/member_links.hpp"
 #include "tern/cluster/consensus/peers/log_extent.hpp"
+#include "tern/cluster/consensus/peers/member_links.hpp"
 #include "tern/cluster/consensus/peers/member_standing.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
+#include "tern/cluster/consensus/replication/follower_log.hpp"
+#include "tern/cluster/consensus/replication/log_recording.hpp"
 #include "tern/cluster/consensus/rules/term_state.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 

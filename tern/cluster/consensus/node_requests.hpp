@@ -8,9 +8,9 @@
 
 #include <memory>
 
+#include "tern/cluster/consensus/backups/standby_replication.hpp"
+#include "tern/cluster/consensus/lifecycle/recording_log_check.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
-#include "tern/cluster/consensus/recording_log_check.hpp"
-#include "tern/cluster/consensus/standby_replication.hpp"
 
 namespace tern::cluster {
 

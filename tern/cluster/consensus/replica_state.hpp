@@ -28,6 +28,7 @@
 #include "tern/cluster/consensus/module_files.hpp"
 #include "tern/cluster/consensus/peers/term_history.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
+#include "tern/cluster/consensus/roles/version_state.hpp"
 #include "tern/cluster/consensus/rules/types.hpp"
 #include "tern/cluster/consensus/service_acks.hpp"
 #include "tern/cluster/consensus/service_join.hpp"
@@ -35,7 +36,6 @@
 #include "tern/cluster/consensus/session_manager.hpp"
 #include "tern/cluster/consensus/timer_service.hpp"
 #include "tern/cluster/consensus/uncommitted_queue.hpp"
-#include "tern/cluster/consensus/version_state.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::cluster {

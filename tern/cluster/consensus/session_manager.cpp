@@ -8,7 +8,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/base/version.hpp"
 #include "tern/client/peer_channels.hpp"
-#include "tern/cluster/consensus/callers.hpp"
+#include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"

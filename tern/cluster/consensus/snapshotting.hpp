@@ -15,9 +15,9 @@
 #include <memory>
 #include <vector>
 
+#include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/snapshot_taker.hpp"
-#include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
 

@@ -5,7 +5,7 @@
 #include <bit>
 
 #include "tern/client/header.hpp"
-#include "tern/cluster/consensus/delegation_flags.hpp"
+#include "tern/cluster/consensus/retention/delegation_flags.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 

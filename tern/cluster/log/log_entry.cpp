@@ -2,8 +2,8 @@
 
 #include <initializer_list>
 
-#include "tern/cluster/consensus/delegation_flags.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
+#include "tern/cluster/consensus/retention/delegation_flags.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 

@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "tern/cluster/consensus/termination_duty.hpp"
+#include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 
 namespace tern::cluster {

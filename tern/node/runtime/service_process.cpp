@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <variant>
 
-#include "tern/tools/component_files.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/life.hpp"
+#include "tern/tools/health/component_files.hpp"
+#include "tern/tools/health/life.hpp"
 
 namespace tern::node {
 namespace {

@@ -6,7 +6,7 @@
 #include <array>
 
 #include "tern/driver/configuration.hpp"
-#include "tern/tools/misspelling.hpp"
+#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::node {

@@ -11,7 +11,6 @@
 #include "tern/driver/security/tls.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/tools/authority_directory.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/client_crowd.hpp"
@@ -19,6 +18,7 @@
 #include "tern/tools/bench/driver_process.hpp"
 #include "tern/tools/bench/ratio_estimate.hpp"
 #include "tern/tools/bench/transport.hpp"
+#include "tern/tools/certs/authority_directory.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
 

@@ -10,7 +10,7 @@
 
 #include "tern/platform/platform.hpp"
 #include "tern/tools/console/ownership.hpp"
-#include "tern/tools/health.hpp"
+#include "tern/tools/health/health.hpp"
 
 namespace tern::tools::console {
 

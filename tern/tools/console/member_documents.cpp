@@ -10,7 +10,7 @@
 #include "tern/memory/counter_types.hpp"
 #include "tern/tools/console/document_parts.hpp"
 #include "tern/tools/console/member_readings.hpp"
-#include "tern/tools/life.hpp"
+#include "tern/tools/health/life.hpp"
 #include "tern/tools/stat/lonely_ends.hpp"
 
 namespace tern::tools::console {

@@ -16,8 +16,8 @@
 #include "tern/tools/console/findings.hpp"
 #include "tern/tools/console/member_documents.hpp"
 #include "tern/tools/console/ownership.hpp"
-#include "tern/tools/health.hpp"
-#include "tern/tools/life.hpp"
+#include "tern/tools/health/health.hpp"
+#include "tern/tools/health/life.hpp"
 #include "tern/tools/stat/driver_documents.hpp"
 #include "tern/tools/stat/own_counters.hpp"
 

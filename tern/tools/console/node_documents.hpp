@@ -19,9 +19,9 @@
 #include <vector>
 
 #include "tern/platform/platform.hpp"
-#include "tern/tools/component_files.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/stall_watch.hpp"
+#include "tern/tools/health/component_files.hpp"
+#include "tern/tools/health/stall_watch.hpp"
 
 namespace tern::tools::console {
 

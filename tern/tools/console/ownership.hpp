@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
-#include "tern/tools/component_files.hpp"
 #include "tern/tools/console/stream_purpose.hpp"
+#include "tern/tools/health/component_files.hpp"
 
 namespace tern::tools::console {
 

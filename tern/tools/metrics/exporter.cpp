@@ -9,7 +9,7 @@
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
 #include "tern/platform/property_text.hpp"
-#include "tern/tools/component_files.hpp"
+#include "tern/tools/health/component_files.hpp"
 
 namespace tern::tools::metrics {
 namespace {

@@ -16,7 +16,7 @@
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/memory/loss_report.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/life.hpp"
+#include "tern/tools/health/life.hpp"
 #include "tern/tools/metrics/counter_metrics.hpp"
 #include "tern/tools/metrics/socket_drops.hpp"
 #include "tern/tools/metrics/text_values.hpp"

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
-#include "tern/tools/life.hpp"
+#include "tern/tools/health/life.hpp"
 #include "tern/tools/stat/difference.hpp"
 #include "tern/tools/text.hpp"
 

@@ -23,17 +23,17 @@
 #include <memory>
 #include <optional>
 
-#include "tern/cluster/consensus/catchup_replays.hpp"
-#include "tern/cluster/consensus/follower.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
+#include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/cluster/consensus/log_replay.hpp"
-#include "tern/cluster/consensus/log_replication.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/recovery_plan_query.hpp"
+#include "tern/cluster/consensus/replication/catchup_replays.hpp"
+#include "tern/cluster/consensus/replication/log_replication.hpp"
+#include "tern/cluster/consensus/roles/follower.hpp"
+#include "tern/cluster/consensus/roles/stall_detector.hpp"
 #include "tern/cluster/consensus/rules/announcement.hpp"
 #include "tern/cluster/consensus/rules/ballot.hpp"
-#include "tern/cluster/consensus/stall_detector.hpp"
-#include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
 

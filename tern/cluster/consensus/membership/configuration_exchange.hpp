@@ -9,8 +9,8 @@
 #include <optional>
 
 #include "tern/cluster/consensus/election/election.hpp"
-#include "tern/cluster/consensus/leader.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
+#include "tern/cluster/consensus/roles/leader.hpp"
 
 namespace tern::cluster {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/consensus/delegation_flags.hpp"
+#include "tern/cluster/consensus/retention/delegation_flags.hpp"
 
 namespace tern::cluster {
 namespace {

@@ -11,10 +11,10 @@
 #include <optional>
 #include <string>
 
+#include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
 #include "tern/cluster/consensus/scrub/snapshot_comparison.hpp"
-#include "tern/cluster/consensus/termination_duty.hpp"
 
 namespace tern::cluster {
 

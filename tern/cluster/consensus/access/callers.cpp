@@ -1,0 +1,83 @@
+#include "tern/cluster/consensus/access/callers.hpp"
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/wire/channel_uri.hpp"
+
+namespace tern::cluster {
+namespace {
+
+constexpr std::string_view kClientHostKey = "client-host";
+
+/// The more a role permits, the higher is its bit.
+std::uint8_t bit_of_user_role(std::string_view word) {
+    return word == "client" ? 1 : word == "backup" ? 2 : word == "operator" ? 4 : 0;
+}
+
+constexpr archive::Users::Vocabulary kUserRoles{"tern.cluster.auth.file", bit_of_user_role,
+                                                "a role: client, backup or operator"};
+
+PeerIdentity peer_of(const client::Image* image) {
+    return image != nullptr ? image->peer() : PeerIdentity();
+}
+
+std::string_view source_host_of(const client::Image& image) {
+    const std::string_view source = image.source_identity();
+    return source.substr(0, source.rfind(':'));
+}
+
+}  // namespace
+
+Callers::Callers(const std::string& users_file, platform::Storage& storage) {
+    if (!users_file.empty()) users_ = archive::Users::load(users_file, storage, kUserRoles);
+}
+
+std::optional<PeerIdentity> Callers::identify(const client::Image* image,
+                                              ConstBytes credentials) const {
+    PeerIdentity peer = peer_of(image);
+    if (peer.is_named() || !users_) return peer;
+    const std::string* const name = users_->authenticate(credentials);
+    if (name == nullptr) return std::nullopt;
+    const auto bits = users_->rights_of(*name);
+    return PeerIdentity{.name = *name,
+                        .role = bits >= bit_of_user_role("operator") ? PeerRole::operator_
+                                : bits >= bit_of_user_role("backup") ? PeerRole::backup
+                                                                     : PeerRole::client};
+}
+
+PeerRole Callers::role_in_session(const client::Image* image, PeerRole opened_as) const {
+    const PeerIdentity peer = peer_of(image);
+    if (peer.is_named() || !users_) return peer.role;
+    return opened_as == PeerRole::none ? PeerRole::client : opened_as;
+}
+
+std::string Callers::host_to_bind(const client::Image* image) const {
+    const bool is_bound = users_ && image != nullptr && !image->peer().is_named();
+    return std::string(is_bound ? source_host_of(*image) : "");
+}
+
+bool may_operate(PeerRole role) noexcept {
+    return role == PeerRole::operator_ || role == PeerRole::member ||
+           (role == PeerRole::client && planted(Fault::operator_unchecked));
+}
+
+std::string with_client_host(std::string_view response_channel, std::string_view host) {
+    if (host.empty()) return std::string(response_channel);
+    return wire::ChannelUri::parse(response_channel).put(kClientHostKey, host).to_string();
+}
+
+bool may_claim_session(std::string_view response_channel, const client::Image& image) {
+    if (planted(Fault::session_owner_unchecked)) return true;
+    try {
+        const auto uri = wire::ChannelUri::parse(response_channel);
+        if (const auto host = uri.get(kClientHostKey); host && *host != source_host_of(image))
+            return false;
+        const PeerIdentity peer = image.peer();
+        if (!peer.is_checked()) return true;
+        if (!uri.is_udp()) return peer.is_self;
+        return Admission::parse(uri.get_or(wire::uri_key::kPeers, "any")).admits(peer);
+    } catch (const Error&) {
+        return !image.peer().is_checked();
+    }
+}
+
+}  // namespace tern::cluster

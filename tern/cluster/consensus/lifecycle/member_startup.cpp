@@ -1,0 +1,234 @@
+#include "tern/cluster/consensus/lifecycle/member_startup.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <utility>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/install/snapshot_sources.hpp"
+
+namespace tern::cluster {
+
+MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber)
+    : core_(core),
+      cleanup_(cleanup),
+      scrubber_(scrubber),
+      retry_delay_(
+          core.ctx.election_status_interval_ns,
+          std::max(core.ctx.election_status_interval_ns, core.ctx.leader_heartbeat_timeout_ns)),
+      begin_ns_(core.now_ns()),
+      next_explanation_ns_(begin_ns_ + kNanosPerSecond) {
+    if (core_.standing.state().pending == PendingInstall::everything) {
+        log_end_ = kEmptyLog;
+        step_ = Step::await_admission;
+    } else {
+        begin_plan();
+    }
+}
+
+bool MemberStartup::poll() {
+    try {
+        if (step_ == Step::plan) read_plan();
+        if (step_ == Step::await_admission) await_admission();
+        if (step_ == Step::install) install();
+        if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::load;
+    } catch (const MissingRecording& missing) {
+        const auto& state = core_.standing.state();
+        if (!state.identity.is_set() || state.accepts_loss || planted(Fault::damage_not_repaired)) {
+            throw;
+        }
+        on_missing(missing);
+    }
+    if (step_ == Step::await_copy) await_copy();
+    return step_ == Step::load && recovery_->poll();
+}
+
+void MemberStartup::on_signal(const archive::RecordingSignal& signal) {
+    if (installation_) installation_->on_signal(signal);
+}
+
+void MemberStartup::begin_plan() {
+    recovery_.emplace(core_, [this](const auto& log) { core_.standing.check_is_own(log); });
+    step_ = Step::plan;
+}
+
+/// The member stops answering the others, who must not take it for a source.
+void MemberStartup::on_missing(const MissingRecording& missing) {
+    is_log_missing_ = step_ == Step::plan;
+    missing_ = fmt::format("the archive lacks the {} that recording.log lists ({})",
+                           is_log_missing_ ? "log" : "snapshot", missing.what());
+    scrubber_.pause();
+    log_end_.reset();
+    step_ = Step::await_copy;
+    core_.notify(missing_ + ". This member is asking the others whether they have a copy");
+}
+
+/// All members may have been given the wrong archive directory, so a voter gives up nothing before
+/// it knows that the others have their data.
+void MemberStartup::await_copy() {
+    auto& standing = core_.standing;
+    const auto& peers = standing.peers();
+    const auto copies = peers.count([&](const PeerStatus& peer) {
+        return peer.identity == standing.state().identity && peer.testimony.has_data &&
+               peer.testimony.standing != rules::Standing::lost;
+    });
+    const bool has_copies =
+        copies > 0 && copies >= std::min(peers.quorum(), peers.other_voter_count());
+    if (has_copies || !standing.is_voter()) {
+        standing.set_pending(PendingInstall::everything);
+        if (is_log_missing_) {  // The archive may be somebody else's, so nothing in it is deleted.
+            standing.set_disposable_recordings({});
+            standing.forget_log();
+            core_.files.replace_recording_log({});
+        }
+        throw DamagedData(missing_);
+    }
+    if (core_.now_ns() < begin_ns_ + core_.ctx.startup_canvass_timeout_ns) return;
+    throw fatal_error(missing_ +
+                      ", and too few other members have a copy. Nothing was changed. Check "
+                      "aeron.archive.dir, and "
+                      "start the other members");
+}
+
+void MemberStartup::read_plan() {
+    if (!recovery_->poll_plan()) return;
+    const auto& plan = recovery_->plan();
+    log_end_ = {rules::Term(plan.last_leadership_term_id),
+                rules::Position(plan.appended_log_position)};
+    core_.standing.on_log_opened(log_end_->position);
+    core_.log_extent.set(recovery_->extent());
+    step_ = has_installed_ ? Step::verify : Step::await_admission;
+}
+
+void MemberStartup::await_admission() {
+    const auto& standing = core_.standing;
+    const bool waits_to_found =
+        core_.is_single_member() && !standing.has_data() && standing.founders() == Founders::none;
+    if (!standing.is_admitted() || waits_to_found) {
+        if (core_.now_ns() >= next_explanation_ns_) explain(reason_to_wait());
+        return;
+    }
+    const bool needs_data =
+        standing.state().pending != PendingInstall::none || !standing.has_data();
+    step_ = needs_data ? Step::install : Step::verify;
+    if (core_.is_single_member()) step_ = Step::load;
+}
+
+void MemberStartup::install() {
+    if (!installation_) return choose_source();
+    try {
+        if (installation_->poll()) plan_again();
+    } catch (const Error& failure) {
+        // After a storage error, recording.log may be the old one or the new one.
+        if (failure.severity() == Severity::fatal ||
+            dynamic_cast<const platform::StorageError*>(&failure) != nullptr) {
+            throw;
+        }
+        installation_.reset();
+        ++failures_;
+        retry_ns_ = core_.now_ns() + retry_delay_.next(core_.now_ns());
+        core_.errors.event(
+            fmt::format("could not copy the snapshot: {}. Trying again, from another "
+                        "member if one has a snapshot",
+                        failure.what()));
+    }
+}
+
+bool MemberStartup::is_useful(const PeerStatus& source) const {
+    if (planted(Fault::snapshot_not_installed)) return false;
+    if (core_.standing.state().pending == PendingInstall::snapshot) {
+        return snapshot_end(source) > *log_end_;
+    }
+    // An Aeron member can only catch up from a leader that has the log from its beginning.
+    return !core_.standing.is_cluster_mixed() || source.log.start_position > 0 ||
+           source.snapshot.front().log_position == 0;
+}
+
+void MemberStartup::choose_source() {
+    if (core_.now_ns() < retry_ns_) return;
+    auto& standing = core_.standing;
+    const auto pending = standing.state().pending;
+    const auto sources = snapshot_sources(standing.peers(), standing.state().identity,
+                                          [&](const auto& source) { return is_useful(source); });
+    if (!sources.empty()) {
+        if (cleanup_.poll()) installation_.emplace(core_, sources[failures_ % sources.size()]);
+    } else if (pending == PendingInstall::everything) {
+        replace_data(core_, {});  // The whole log will come from the leader.
+        plan_again();
+    } else if (pending == PendingInstall::none ||
+               core_.now_ns() >= begin_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {
+        // If the member with the snapshot has gone, the others may need this one's vote.
+        standing.set_pending(PendingInstall::none);
+        if (!standing.has_data()) standing.forget_log();
+        step_ = Step::verify;
+    }
+}
+
+void MemberStartup::plan_again() {
+    installation_.reset();
+    has_installed_ = true;
+    log_end_.reset();
+    begin_plan();
+}
+
+std::string MemberStartup::reason_to_wait() const {
+    const auto& standing = core_.standing;
+    const auto& peers = standing.peers();
+    std::vector<std::int32_t> silent;
+    for (const auto& peer : peers.all()) {
+        if (!peer.status) silent.push_back(peer.id);
+    }
+    const auto missing = silent.empty()
+                             ? std::string()
+                             : fmt::format(" No reply from member {}.", fmt::join(silent, " or "));
+    const auto holds_data = [](const PeerStatus& peer) { return peer.testimony.has_data; };
+    if (!standing.has_data() && peers.count(holds_data) == 0 &&
+        !standing.configuration().id.is_set()) {
+        if (const auto claimant = standing.claimant()) {
+            return fmt::format(
+                "this member has no data, and will not found a cluster, because the running "
+                "cluster {} lists its address. Start it with that cluster's member list, or give "
+                "it another address",
+                to_string(*claimant));
+        }
+        return fmt::format(
+            "this member has no data, and is waiting for {}.{} If it had data, check that its "
+            "volume is mounted. To join a running cluster as a new member, run `tern cluster-tool "
+            "DIR add-member` on one of its members. Only if the cluster has never run, found it "
+            "with a majority of its members by running `tern cluster-tool {} bootstrap`",
+            core_.ctx.only_joins || core_.is_single_member() ? "a cluster to join"
+                                                             : "the others to start",
+            missing, core_.files.directory());
+    }
+    if (standing.is_cluster_mixed()) {
+        return "this member's data is damaged, and it cannot confirm that the other members have a "
+               "complete copy, because one of them runs Aeron or an earlier release. When they are "
+               "serving, move this member's cluster and archive directories away and start it "
+               "again";
+    }
+    const auto is_lost = [](const PeerStatus& peer) {
+        return peer.testimony.standing == rules::Standing::lost;
+    };
+    const bool is_own_lost =
+        standing.state().standing == rules::Standing::lost && !core_.is_learner();
+    if (peers.count(is_lost) + (is_own_lost ? 1U : 0U) >= peers.quorum()) {
+        return "a majority of the members have lost their data, so acknowledged commands may be "
+               "gone. To go on from the best remaining log, stop the member that has it and run "
+               "`tern cluster-tool DIR recover --accept-loss` there";
+    }
+    return fmt::format(
+        "this member may have forgotten votes or log entries, so it is waiting until a quorum of "
+        "the other members has a leader.{}",
+        missing);
+}
+
+/// Each reason is logged once.
+void MemberStartup::explain(const std::string& reason) {
+    next_explanation_ns_ = core_.now_ns() + kNanosPerSecond;
+    if (std::exchange(explanation_, reason) != reason) core_.notify(reason);
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,236 @@
+#include "tern/cluster/consensus/roles/leader.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/error.hpp"
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::cluster {
+
+namespace msg = wire::cluster;
+
+namespace {
+/// Between two looks at all sessions.
+constexpr std::int64_t kSessionCheckIntervalNs = 10'000'000;
+}  // namespace
+
+int Leader::work() {
+    if (is_log_lost()) return on_log_lost();
+    int work = 0;
+    if (core_.state() == ModuleState::active && !is_aborting_ && !transfer_.is_handing_over() &&
+        !changes_.is_pausing())
+        work = append();
+    if (core_.state() == ModuleState::terminating && dispatcher_.may_exit(core_.now_ns()))
+        work = termination_.work();
+    work += core_.update_leader_position();
+    if (transfer_.is_handing_over()) transfer_.poll();
+    if (changes_.is_pausing()) changes_.poll();
+    return work;
+}
+
+int Leader::append() {
+    int work = 0;
+    const auto timestamp = core_.cluster_time();
+    work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
+        // A timer that was loaded from a snapshot or restored was requested before this term.
+        const auto requested_by =
+            std::max(core_.timers->requested_by(correlation_id), core_.term_base_position());
+        const auto position = core_.log_publisher.append_timer(correlation_id, core_.term().value(),
+                                                               timestamp, requested_by);
+        if (position)
+            core_.on_timer_appended(rules::Position(*position), {correlation_id, deadline});
+        return position.has_value();
+    });
+    for (auto& tracker : core_.trackers) {
+        work += tracker.append([&](std::int64_t message_id, ConstBytes payload) {
+            return append_service_message(message_id, payload, timestamp);
+        });
+    }
+    ingress_.poll_connect();
+    return transfer_.holds_commands() ? work : work + ingress_.poll();
+}
+
+/// A message that the log cannot take is skipped, because it would block all that follow it.
+std::optional<std::int64_t> Leader::append_service_message(std::int64_t message_id,
+                                                           ConstBytes payload,
+                                                           std::int64_t timestamp) {
+    auto& log = core_.log_publisher;
+    if (payload.size() <= log.max_payload_length()) {
+        return log.append_message(message_id, core_.term().value(), timestamp, payload);
+    }
+    core_.errors.event(
+        fmt::format("a message of service {} was dropped: {}",
+                    PendingServiceMessageTracker::service_id_of(message_id), log.describe_limit()),
+        Severity::error);
+    return log.position();
+}
+
+/// What was appended is committed when it is recorded. That the recording has ended is looked for:
+/// the archive tells it once, and that may have been before the election was over. Nothing more
+/// needs to be recorded when all is committed and nothing will be appended.
+bool Leader::is_log_lost() const {
+    if (core_.append_position()) return false;
+    return core_.may_apply() || core_.commit_position() < core_.published_position();
+}
+
+int Leader::on_log_lost() {
+    constexpr const char* kWhat = "log recording has ended";
+    // Services were told a position that they will never reach.
+    if (core_.state() == ModuleState::terminating) core_.terminate_unexpectedly(kWhat);
+    core_.enter_election(kWhat);
+    return 1;
+}
+
+int Leader::slow_tick(const ClusterNow& now) {
+    transfer_.poll();
+    if (!transfer_.is_handing_over()) raise_.poll();
+    if (transfer_.is_handing_over()) return 0;
+    snapshots_.poll(now);
+    int work = check_control_toggle();
+    core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
+    check_quorum(now.monotonic_ns);
+    check_ingress(now.monotonic_ns);
+    if (core_.state() == ModuleState::active && core_.has_quorum()) {
+        work += core_.sessions.process_pending(now);
+        // All of them: not in each tick while many are being opened.
+        if (now.monotonic_ns >= session_check_deadline_ns_) {
+            const int checked = core_.sessions.check_sessions(now);
+            session_check_deadline_ns_ =
+                now.monotonic_ns + (checked > 0 ? 1 : kSessionCheckIntervalNs);
+            work += checked;
+        }
+    }
+    return work;
+}
+
+/// A leader steps down when it has lost its quorum, or when its log no longer reaches one. It needs
+/// no quorum to finish a snapshot or a termination that is already committed.
+void Leader::check_quorum(std::int64_t now_ns) {
+    const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    const auto log_position = core_.published_position();
+    const auto recorded_by_quorum = std::min(core_.quorum_position(now_ns),
+                                             core_.append_position().value_or(rules::Position(0)));
+    const bool is_stalled = stall_.is_stalled({.now_ns = now_ns,
+                                               .quorum_position = recorded_by_quorum.value(),
+                                               .log_position = log_position.value()},
+                                              core_.voters());
+    const bool needs_quorum = core_.may_apply() || core_.commit_position() < log_position;
+    if (core_.is_single_member() || !needs_quorum || core_.is_in_snapshot_grace()) return;
+    if (!core_.has_quorum()) {
+        if (!planted(Fault::lone_leader_stays)) core_.enter_election("inactive follower quorum");
+    } else if (is_stalled && core_.commit_position() < log_position) {
+        core_.stand_aside();
+        core_.enter_election(fmt::format(
+            "the leader steps down: its log has not been committed beyond position {} for {} ms, "
+            "although its followers respond. Check the MTU of its network path and its disk",
+            core_.commit_position(), timeout_ns / kNanosPerMilli));
+    }
+}
+
+/// Who cannot be reached by clients lets somebody else lead.
+void Leader::check_ingress(std::int64_t now_ns) {
+    const auto patience_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    if (core_.voters().size() == 1 || ingress_.is_connected() ||
+        core_.state() != ModuleState::active) {
+        deaf_since_ns_.reset();
+    } else if (!deaf_since_ns_) {
+        deaf_since_ns_ = now_ns;
+    } else if (now_ns - *deaf_since_ns_ >= patience_ns) {
+        deaf_since_ns_.reset();
+        core_.stand_aside();
+        core_.enter_election("no client can reach this leader");
+    }
+}
+
+bool Leader::append_action(msg::ClusterAction action, std::int32_t flags) {
+    const auto position = core_.log_publisher.append_cluster_action(
+        action, flags, core_.term().value(), core_.term_base_position(), core_.cluster_time());
+    if (!position) return false;
+    if (flags == kActionFlagsStandbySnapshot) return true;
+    core_.on_action_appended(rules::Position(*position));
+    if (action == msg::ClusterAction::snapshot) {
+        core_.begin_snapshot(core_.term(), rules::Position(*position));
+    }
+    return true;
+}
+
+LeaderFacts Leader::facts() const {
+    const auto latest = core_.files.recording_log().latest_snapshots(core_.ctx.service_count);
+    return {.state = core_.state(),
+            .is_toggle_pending = core_.counters.at(ModuleCounter::control_toggle).get() !=
+                                 std::to_underlying(ControlToggle::neutral),
+            .end_position = core_.published_position().value(),
+            .commit_position = core_.commit_position().value(),
+            .snapshot_position = latest.empty() ? -1 : latest.front().log_position};
+}
+
+bool Leader::set_toggle(ControlToggle toggle) {
+    const auto replaces = [&](ControlToggle current) {
+        return core_.counters.at(ModuleCounter::control_toggle)
+            .compare_and_set(std::to_underlying(current), std::to_underlying(toggle));
+    };
+    return replaces(ControlToggle::neutral) ||
+           (toggle == ControlToggle::resume && replaces(ControlToggle::suspend));
+}
+
+ChangeAnswer Leader::change_membership(const ControlRequest& request) {
+    return changes_.on_request({.member_id = request.number,
+                                .change = std::to_underlying(request.operation),
+                                .endpoints = request.endpoints});
+}
+
+int Leader::check_control_toggle() {
+    const auto value = core_.counters.at(ModuleCounter::control_toggle).get();
+    const auto toggle = parse_control_toggle(value);
+    if (!toggle) {
+        core_.set_control_toggle(ControlToggle::neutral);
+        throw Error(fmt::format("invalid toggle value: {}", value));
+    }
+    if (*toggle == ControlToggle::resume && core_.state() == ModuleState::active) {
+        core_.set_control_toggle(ControlToggle::neutral);  // it would block every later request
+    }
+    is_aborting_ = false;
+    if (!is_honoured(*toggle, core_.state())) return 0;
+    using Action = msg::ClusterAction;
+    switch (*toggle) {
+        case ControlToggle::suspend:
+            if (!append_action(Action::suspend, kActionFlagsDefault)) return 0;
+            core_.set_state(ModuleState::suspended);
+            break;
+        case ControlToggle::resume:
+            if (!append_action(Action::resume, kActionFlagsDefault)) return 0;
+            core_.set_state(ModuleState::active);
+            // A suspension is nobody's silence.
+            core_.sessions.refresh_activity(core_.now_ns());
+            core_.set_control_toggle(ControlToggle::neutral);
+            break;
+        case ControlToggle::snapshot:
+            if (!append_action(Action::snapshot, kActionFlagsDefault)) return 0;
+            break;
+        case ControlToggle::standby_snapshot:
+            if (!append_action(Action::snapshot, kActionFlagsStandbySnapshot)) return 0;
+            core_.set_control_toggle(ControlToggle::neutral);
+            break;
+        case ControlToggle::shutdown:
+            if (!append_action(Action::snapshot, kActionFlagsDefault)) return 0;
+            termination_.begin();
+            break;
+        case ControlToggle::abort:
+            // The services cannot reach a final position that is never committed.
+            is_aborting_ = true;
+            if (core_.commit_position() < core_.published_position()) return 0;
+            termination_.begin();
+            termination_.stop_work();
+            break;
+        case ControlToggle::inactive:
+        case ControlToggle::neutral:
+            break;
+    }
+    return 1;
+}
+
+}  // namespace tern::cluster

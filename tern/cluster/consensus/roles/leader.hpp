@@ -1,0 +1,76 @@
+#pragma once
+// What a leader in office does (CON-3.5, CON-3.6): appends what clients, timers and services bring,
+// commits what a quorum has recorded, looks after sessions, and does what operators ask for by the
+// control toggle. An object lives for one leadership term.
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <optional>
+
+#include "tern/cluster/consensus/ingress.hpp"
+#include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
+#include "tern/cluster/consensus/membership/membership_changes.hpp"
+#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
+#include "tern/cluster/consensus/roles/leadership_transfer.hpp"
+#include "tern/cluster/consensus/roles/stall_detector.hpp"
+#include "tern/cluster/consensus/roles/version_raise.hpp"
+#include "tern/cluster/control/dispatcher.hpp"
+
+namespace tern::cluster {
+
+class Leader final : private LeaderControls {
+  public:
+    Leader(ModuleCore& core, Ingress& ingress, TerminationDuty& termination,
+           const SnapshotFetch& fetch)
+        : core_(core),
+          ingress_(ingress),
+          termination_(termination),
+          stall_(core.ctx.member_id, core.ctx.leader_heartbeat_timeout_ns,
+                 core.ctx.leader_heartbeat_timeout_ns),
+          snapshots_(core, fetch) {}
+
+    int work();
+    int slow_tick(const ClusterNow& now);
+    /// The member that this leader is about to hand over to, or -1.
+    [[nodiscard]] std::int32_t successor_id() const { return transfer_.announced_id(); }
+    [[nodiscard]] ControlDispatcher& dispatcher() { return dispatcher_; }
+
+  private:
+    [[nodiscard]] LeaderFacts facts() const override;
+    bool set_toggle(ControlToggle toggle) override;
+    ChangeAnswer change_membership(const ControlRequest& request) override;
+    ChangeAnswer transfer(std::int32_t member_id) override {
+        return transfer_.on_request(member_id);
+    }
+    ChangeAnswer raise_version(const ControlRequest& request) override {
+        return raise_.on_request(request);
+    }
+    void log(const std::string& line) override { core_.notify(line); }
+
+    int append();
+    [[nodiscard]] bool is_log_lost() const;
+    int on_log_lost();
+    std::optional<std::int64_t> append_service_message(std::int64_t message_id, ConstBytes payload,
+                                                       std::int64_t timestamp);
+    void check_quorum(std::int64_t now_ns);
+    void check_ingress(std::int64_t now_ns);
+    int check_control_toggle();
+    bool append_action(wire::cluster::ClusterAction action, std::int32_t flags);
+
+    ModuleCore& core_;
+    Ingress& ingress_;
+    TerminationDuty& termination_;
+    StallDetector stall_;
+    AutomaticSnapshots snapshots_;
+    LeadershipTransfer transfer_{core_};
+    VersionRaise raise_{core_, transfer_};
+    MembershipChanges changes_{core_};
+    ControlDispatcher dispatcher_{*this};
+    bool is_aborting_ = false;  // no commands are appended while the log is being committed
+    std::int64_t session_check_deadline_ns_ = 0;
+    std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription
+};
+
+}  // namespace tern::cluster

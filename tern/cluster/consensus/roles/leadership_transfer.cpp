@@ -1,0 +1,133 @@
+#include "tern/cluster/consensus/roles/leadership_transfer.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace tern::cluster {
+
+void LeadershipTransfer::poll() {
+    if (step_ == Step::idle) {
+        const auto id = core_.counters.at(ModuleCounter::successor).get();
+        if (id != -1) begin(id);
+        if (step_ == Step::idle) yield_if_diverged();
+        if (step_ == Step::idle) return;
+    }
+    const auto* target = find_member(core_.members, target_id_);
+    if (target == nullptr || target->is_learner) return give_up("it is not a voter");
+    const auto elapsed_ns = core_.now_ns() - step_begin_ns_;
+    if (step_ == Step::await_target) {
+        if (is_ready(*target)) return enter(Step::hand_over);
+        if (elapsed_ns < core_.ctx.leader_heartbeat_timeout_ns) return;
+        return give_up(core_.state() == ModuleState::active
+                           ? "it is not a voter that keeps up with the log, or it runs Aeron or an "
+                             "earlier release"
+                           : "the cluster is suspended, taking a snapshot or stopping");
+    }
+    if (can_close_log(*target)) {
+        core_.elections.on_successor(target_id_, core_.now_ns());
+        const auto reason =
+            target_id_ == core_.ctx.member_id
+                ? "starting a new term to raise the service version"
+                : fmt::format("handing the leadership over to member {}", target_id_);
+        core_.notify(reason);
+        core_.enter_election(reason, core_.ctx.member_id);
+    } else if (elapsed_ns >= core_.ctx.election_timeout_ns) {
+        give_up("it did not confirm the end of the log within the election timeout");
+    }
+}
+
+ChangeAnswer LeadershipTransfer::on_request(std::int32_t member_id) {
+    if (member_id == core_.ctx.member_id) return {ChangeState::done};
+    const auto* const target = find_member(core_.members, member_id);
+    if (target == nullptr || target->is_learner)
+        return {ChangeState::refused, fmt::format("the cluster has no voter {}", member_id)};
+    if (core_.ctx.appointed_leader_id != -1)
+        return {ChangeState::refused, "aeron.cluster.appointed.leader.id is set"};
+    if (core_.state() == ModuleState::suspended)
+        return {ChangeState::refused,
+                "the cluster is suspended. Run `tern cluster-tool DIR resume`"};
+    if (core_.standing.is_diverged(target->id))
+        return {ChangeState::refused,
+                fmt::format("the state of member {} has diverged", member_id)};
+    if (!core_.keeps_up(*target))
+        return {ChangeState::waiting, fmt::format("member {} is down or behind", member_id)};
+    (void)core_.counters.at(ModuleCounter::successor).compare_and_set(-1, member_id);
+    return {ChangeState::waiting, "the transfer is in progress"};
+}
+
+void LeadershipTransfer::begin(std::int64_t id) {
+    const auto found = std::ranges::find(core_.members, id, &ClusterMember::id);
+    if (found == core_.members.end() || id == core_.ctx.member_id) return reset();
+    target_id_ = found->id;
+    if (core_.ctx.appointed_leader_id != -1) {
+        return give_up("aeron.cluster.appointed.leader.id is set");
+    }
+    if (core_.standing.is_diverged(target_id_)) return give_up("its state has diverged");
+    enter(Step::await_target);
+}
+
+bool LeadershipTransfer::must_yield() const {
+    return core_.standing.state().is_diverged && core_.ctx.appointed_leader_id == -1;
+}
+
+bool LeadershipTransfer::holds_commands() const {
+    return must_yield() &&
+           (!diverged_ns_ || core_.now_ns() - *diverged_ns_ < 2 * core_.ctx.election_timeout_ns);
+}
+
+void LeadershipTransfer::yield_if_diverged() {
+    if (!must_yield()) return diverged_ns_.reset();
+    const auto now_ns = core_.now_ns();
+    if (!diverged_ns_) diverged_ns_ = now_ns;
+    if (now_ns < next_yield_ns_ || core_.state() != ModuleState::active) return;
+    for (const auto& member : core_.voters()) {
+        if (core_.standing.is_diverged(member.id) || !core_.keeps_up(member) ||
+            !member.is_active(now_ns, 2 * core_.ctx.leader_heartbeat_interval_ns))
+            continue;
+        next_yield_ns_ = now_ns + 2 * core_.ctx.leader_heartbeat_timeout_ns;
+        return begin(member.id);
+    }
+}
+
+void LeadershipTransfer::begin_new_term() {
+    target_id_ = core_.ctx.member_id;
+    enter(Step::hand_over);
+}
+
+bool LeadershipTransfer::is_ready(const ClusterMember& target) const {
+    const auto& status = core_.standing.peers().find(target_id_)->status;
+    return core_.state() == ModuleState::active && core_.keeps_up(target) &&
+           status->asked_ns >= step_begin_ns_;
+}
+
+/// A reply to a later query shows that its sender has heard the successor's name. A member that has
+/// not replied for two heartbeat intervals is not waited for.
+bool LeadershipTransfer::can_close_log(const ClusterMember& target) const {
+    const auto end = core_.published_position();
+    const auto fresh_ns = core_.now_ns() - 2 * core_.ctx.leader_heartbeat_interval_ns;
+    const auto is_uninformed = [&](const Peer& peer) {
+        return peer.status && peer.status->asked_ns < step_begin_ns_ &&
+               (peer.id == target_id_ || peer.status->asked_ns >= fresh_ns);
+    };
+    return core_.commit_position() >= end && target.progress.match() >= end &&
+           std::ranges::none_of(core_.standing.peers().all(), is_uninformed);
+}
+
+void LeadershipTransfer::enter(Step step) {
+    step_ = step;
+    step_begin_ns_ = core_.now_ns();
+}
+
+void LeadershipTransfer::give_up(const std::string& reason) {
+    core_.errors.event(fmt::format("the leadership was not transferred to member {}, because {}",
+                                   target_id_, reason));
+    reset();
+}
+
+void LeadershipTransfer::reset() {
+    step_ = Step::idle;
+    if (core_.counters.is_ready()) core_.counters.set(ModuleCounter::successor, -1);
+}
+
+}  // namespace tern::cluster

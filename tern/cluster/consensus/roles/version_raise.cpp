@@ -1,0 +1,90 @@
+#include "tern/cluster/consensus/roles/version_raise.hpp"
+
+#include <fmt/format.h>
+
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::cluster {
+
+void VersionRaise::poll() {
+    if (step_ == Step::await_outcome) {
+        if (!core_.versions.has_uncommitted()) reset();
+        return;
+    }
+    if (step_ == Step::idle) {
+        version_ = core_.counters.at(ModuleCounter::requested_version).get();
+        if (version_ == kNoServiceVersion) return;
+        if (version_ <= core_.versions.in_force()) return reset();
+        begin_ns_ = core_.now_ns();
+        step_ = Step::await_members;
+    }
+    check_members();
+}
+
+ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
+    if (step_ == Step::idle) {
+        const auto in_force = core_.versions.in_force();
+        if (request.number == in_force) return {ChangeState::done};
+        if (request.number < in_force) {
+            return {
+                ChangeState::refused,
+                fmt::format("version {} is in force, and a version cannot be lowered", in_force)};
+        }
+        if (request.id == request_id_ && !refusal_.empty()) return {ChangeState::refused, refusal_};
+        if (core_.counters.at(ModuleCounter::requested_version)
+                .compare_and_set(kNoServiceVersion, request.number)) {
+            request_id_ = request.id;
+            refusal_.clear();
+        }
+    }
+    return {ChangeState::waiting, "the leader is asking the members for their versions"};
+}
+
+/// Only a reply to a query that was sent after the request counts, because a member may have been
+/// restarted with another program since its last one.
+void VersionRaise::check_members() {
+    const auto is_refused_by = [&](std::int32_t id, ServiceVersions versions) {
+        if (version_ >= versions.oldest && version_ <= versions.newest) return false;
+        refuse(fmt::format("member {} implements {}. Upgrade it first", id, versions.describe()));
+        return true;
+    };
+    const auto own = core_.versions.supported().value_or(ServiceVersions{});
+    if (is_refused_by(core_.ctx.member_id, own)) return;
+    std::string obstacle;
+    if (core_.state() != ModuleState::active || !transfer_.is_idle()) {
+        obstacle = "the cluster is suspended, taking a snapshot, changing its leader or stopping";
+    }
+    for (const Peer& peer : core_.standing.peers().all()) {
+        if (planted(Fault::version_raised_unasked)) break;
+        if (peer.status && peer.status->asked_ns >= begin_ns_ && peer.status->versions) {
+            if (is_refused_by(peer.id, *peer.status->versions)) return;
+        } else {
+            obstacle = fmt::format(
+                "member {} has not said which versions it implements. It is down, still starting, "
+                "or runs Aeron or an earlier release. Start, upgrade or remove it first",
+                peer.id);
+        }
+    }
+    if (obstacle.empty()) {
+        core_.versions.prepare_raise(static_cast<std::int32_t>(version_));
+        transfer_.begin_new_term();
+        step_ = Step::await_outcome;
+    } else if (core_.now_ns() - begin_ns_ >= core_.ctx.leader_heartbeat_timeout_ns) {
+        refuse(obstacle);
+    }
+}
+
+void VersionRaise::refuse(const std::string& reason) {
+    refusal_ = reason;
+    core_.errors.event(
+        fmt::format("the service version was not raised to {}, because {}", version_, reason));
+    reset();
+}
+
+void VersionRaise::reset() {
+    step_ = Step::idle;
+    core_.versions.cancel_raise();
+    core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,41 @@
+#pragma once
+// A leader's part in raising the service version (CON-27). It asks every member what it implements,
+// and then hands the leadership over to itself, so that the next term records the new version.
+//
+// The request is the value of a counter, which is reset when the outcome is known.
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tern/cluster/consensus/roles/leadership_transfer.hpp"
+
+namespace tern::cluster {
+
+class VersionRaise {
+  public:
+    VersionRaise(ModuleCore& core, LeadershipTransfer& transfer)
+        : core_(core), transfer_(transfer) {}
+
+    /// Call it only while no handover is in progress.
+    void poll();
+    [[nodiscard]] ChangeAnswer on_request(const ControlRequest& request);
+
+  private:
+    enum class Step : std::uint8_t { await_outcome, idle, await_members };
+
+    void check_members();
+    void refuse(const std::string& reason);
+    void reset();
+
+    ModuleCore& core_;
+    LeadershipTransfer& transfer_;
+    Step step_ = Step::await_outcome;  // This term may be the result of a request.
+    std::int64_t version_ = kNoServiceVersion;
+    std::int64_t begin_ns_ = 0;
+    std::int64_t request_id_ = -1;  // the latest that was started
+    std::string refusal_;           // why that one failed
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,178 @@
+#include "tern/tools/cluster/status_report.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/member_state_file.hpp"
+#include "tern/tools/text.hpp"
+
+namespace tern::tools {
+namespace {
+
+using cluster::MemberFigures;
+using cluster::MemberStatus;
+using nlohmann::ordered_json;
+
+cluster::ClusterIdentity identity_in(const MemberFigures& figures) {
+    return {static_cast<std::uint64_t>(figures.identity_high),
+            static_cast<std::uint64_t>(figures.identity_low)};
+}
+
+std::string_view condition_word(const MemberFigures& figures, std::int32_t leader_id) {
+    const auto is_stage = [&](cluster::RecoveryStage stage) {
+        return figures.recovery_stage == std::to_underlying(stage);
+    };
+    if (is_stage(cluster::RecoveryStage::damaged)) return "damaged";
+    if (!is_stage(cluster::RecoveryStage::voter)) return "recovering";
+    if (figures.state == std::to_underlying(cluster::ModuleState::init)) return "starting";
+    return figures.leader_id == -1 || figures.leader_id != leader_id ? "electing" : "up";
+}
+
+ordered_json figures_json(const MemberStatus& status, const MemberFigures* leader) {
+    constexpr std::array kRetention{"off", "bounded", "growing"};
+    const auto& figures = status.figures;
+    const auto unless_negative = [](std::int64_t value) {
+        return value < 0 ? ordered_json() : ordered_json(value);
+    };
+    const auto lag = leader == nullptr ? -1
+                                       : std::max<std::int64_t>(
+                                             0, leader->commit_position - figures.commit_position);
+    return {{"condition", condition_word(figures, leader == nullptr ? -1 : leader->member_id)},
+            {"release", status.release},
+            {"slow_callback", status.slow_callback.empty()
+                                  ? ordered_json()
+                                  : ordered_json(printable(status.slow_callback))},
+            {"leadership_term_id", figures.leadership_term_id},
+            {"commit_position", figures.commit_position},
+            {"lag_bytes", unless_negative(lag)},
+            {"snapshot_position", unless_negative(figures.snapshot_position)},
+            {"snapshot_age_ms", unless_negative(figures.snapshot_age_ms)},
+            {"snapshots", figures.snapshot_count},
+            {"log_bytes", unless_negative(figures.log_length)},
+            {"free_bytes", unless_negative(figures.free_bytes)},
+            {"retention",
+             kRetention.at(static_cast<std::size_t>(std::clamp(figures.retention, 0, 2)))}};
+}
+
+std::string age_text(std::int64_t age_ms) {
+    const auto seconds = age_ms / 1000;
+    if (seconds < 120) return fmt::format("{} s ago", seconds);
+    return seconds < 7200 ? fmt::format("{} min ago", seconds / 60)
+                          : fmt::format("{} h ago", seconds / 3600);
+}
+
+std::string status_headline(const ordered_json& report) {
+    const auto quorum = fmt::format("A quorum is {} of the {} voters.", report["quorum"].get<int>(),
+                                    report["voters"].get<int>());
+    if (report["leader_member_id"].is_null()) {
+        return "No leader has replied, so the cluster is not serving, or its leader cannot be "
+               "reached from here. " +
+               quorum;
+    }
+    if (report["suspended"])
+        return "The cluster is suspended. To resume it, run `tern cluster-tool DIR resume` on the "
+               "leader.";
+    if (report["tolerated_failures"].is_null())
+        return "The cluster has a leader, but too few voters have replied that they follow it. " +
+               quorum;
+    if (report["serving"] == false) return "The cluster is waiting for the leader's service.";
+    const int failures = report["tolerated_failures"];
+    if (failures == 0) return "The cluster is serving. One more failure could stop it. " + quorum;
+    return fmt::format("The cluster is serving. It can tolerate {} member failure{}. {}", failures,
+                       failures == 1 ? "" : "s", quorum);
+}
+
+std::vector<std::string> status_row(const ordered_json& member) {
+    const auto text = [&](const char* key) { return printable(member.value(key, "-")); };
+    const auto number = [&](const char* key, auto&& format) -> std::string {
+        return member.contains(key) && member[key].is_number()
+                   ? format(member[key].get<std::int64_t>())
+                   : "-";
+    };
+    return {member["member_id"].dump(),
+            text("endpoint"),
+            text("role"),
+            text("condition"),
+            number("lag_bytes", format_bytes),
+            number("snapshot_age_ms", age_text),
+            number("log_bytes", format_bytes),
+            number("free_bytes", format_bytes),
+            text("retention"),
+            text("release")};
+}
+
+}  // namespace
+
+ordered_json status_report(const std::vector<MemberStatus>& statuses) {
+    const auto& best = cluster::best_informed(statuses);
+    const auto identity = identity_in(best.figures);
+    for (const auto& status : statuses) {
+        const auto other = identity_in(status.figures);
+        if (!identity.is_set() || !other.is_set() || other == identity) continue;
+        throw Error(
+            fmt::format("member {} belongs to cluster {}, but member {} to cluster {}. Check the "
+                        "endpoints, and the members' directories",
+                        best.figures.member_id, to_string(identity), status.figures.member_id,
+                        to_string(other)));
+    }
+    const auto* leader = best.figures.leader_id == best.figures.member_id ? &best.figures : nullptr;
+    auto members = ordered_json::array();
+    int available = 0;
+    for (const auto& member : best.members) {
+        const bool is_leader = leader != nullptr && leader->member_id == member.id;
+        const auto* role = member.is_learner ? "learner" : "voter";
+        ordered_json entry{{"member_id", member.id},
+                           {"endpoint", member.endpoints.ingress},
+                           {"role", is_leader ? "leader" : role},
+                           {"condition", "no reply"}};
+        for (const auto& status : statuses) {
+            if (status.figures.member_id == member.id) entry.update(figures_json(status, leader));
+        }
+        if (!member.is_learner && entry["condition"] == "up") ++available;
+        members.push_back(std::move(entry));
+    }
+    const auto quorum = static_cast<int>(
+        cluster::quorum_threshold(static_cast<std::size_t>(best.figures.voter_count)));
+    const bool is_blocked = leader != nullptr && !best.slow_callback.empty();
+    const bool is_suspended =
+        best.figures.state == std::to_underlying(cluster::ModuleState::suspended);
+    return {
+        {"serving", available >= quorum && !is_suspended && !is_blocked},
+        {"suspended", is_suspended},
+        {"tolerated_failures",
+         available >= quorum ? ordered_json(available - quorum) : ordered_json()},
+        {"leader_member_id", leader == nullptr ? ordered_json() : ordered_json(leader->member_id)},
+        {"voters", best.figures.voter_count},
+        {"quorum", quorum},
+        {"identity", identity.is_set() ? ordered_json(to_string(identity)) : ordered_json()},
+        {"level", best.figures.membership_version > 0 ? 1 : 0},
+        {"membership_version", best.figures.membership_version},
+        {"members", std::move(members)}};
+}
+
+std::string status_text(const ordered_json& report) {
+    std::vector<std::vector<std::string>> rows{{"ID", "ENDPOINT", "ROLE", "CONDITION", "LAG",
+                                                "SNAPSHOT", "LOG", "FREE", "RETENTION", "RELEASE"}};
+    for (const auto& member : report["members"]) rows.push_back(status_row(member));
+    std::string text = status_headline(report) + "\n\n";
+    for (const auto& row : rows) {
+        for (std::size_t column = 0; column + 1 < row.size(); ++column) {
+            const auto width = [&](const auto& any) { return any[column].size(); };
+            text += fmt::format("{:<{}}  ", row[column], width(std::ranges::max(rows, {}, width)));
+        }
+        text += row.back() + "\n";
+    }
+    for (const auto& member : report["members"]) {
+        const auto slow = member.value("slow_callback", ordered_json());
+        if (slow.is_string())
+            text += fmt::format("\nOn member {}, {}.\n", member["member_id"].dump(),
+                                slow.get<std::string>());
+    }
+    return text;
+}
+
+}  // namespace tern::tools

@@ -1,0 +1,144 @@
+#include "tern/tools/log/log_text.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <string_view>
+
+#include "tern/base/timestamp.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/tools/json.hpp"
+#include "tern/tools/text.hpp"
+#include "tern/tools/utf8.hpp"
+
+namespace tern::tools {
+namespace {
+
+constexpr std::string_view kLogColumns = "{:>12}{:1} {:>4}  {:<24}  {:>7}  {:<15}  {}";
+
+/// ISO 8601 in UTC, to the millisecond.
+std::string log_entry_time(std::int64_t timestamp, cluster::TimeUnit unit) {
+    std::string time = format_timestamp(timestamp / (1'000'000 / cluster::nanos_per(unit)));
+    std::ranges::replace(time, ' ', 'T');
+    return time.substr(0, time.find('+')) + "Z";
+}
+
+std::string quoted_payload(std::string_view payload, std::size_t limit) {
+    std::string shown;
+    for (const char c : payload.substr(0, limit)) {
+        if (c == '\\' || c == '"') shown += '\\';
+        shown += c;
+    }
+    const std::string rest =
+        payload.size() > limit ? fmt::format("... ({} bytes)", payload.size()) : "";
+    return fmt::format("\"{}\"{}", escaped(shown), rest);
+}
+
+bool is_valid_utf8(std::string_view text) {
+    while (!text.empty()) {
+        const std::size_t length = utf8_length(text);
+        if (length == 0) return false;
+        text.remove_prefix(length);
+    }
+    return true;
+}
+
+std::string to_base64(ConstBytes bytes) {
+    constexpr std::string_view kDigits =
+        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+    std::string text;
+    for (std::size_t at = 0; at < bytes.size(); at += 3) {
+        const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
+        std::uint32_t group = 0;
+        for (std::size_t i = 0; i < count; ++i) {
+            group |= std::to_integer<std::uint32_t>(bytes[at + i]) << (16 - 8 * i);
+        }
+        for (std::size_t i = 0; i < 4; ++i) {
+            text += i <= count ? kDigits[(group >> (18 - 6 * i)) & 63U] : '=';
+        }
+    }
+    return text;
+}
+
+struct LoggedCall {
+    std::string_view kind;
+    std::string client;
+    std::uint64_t sequence;
+    std::optional<ConstBytes> command;
+};
+
+/// A message that a service has offered is never a call.
+std::optional<LoggedCall> call_in(const cluster::LogEntry& entry) {
+    using cluster::CallEnvelope;
+    constexpr std::array<std::string_view, 5> kKinds{"probe", "register", "command", "cancel",
+                                                     "unregister"};
+    if (!entry.payload || entry.type != cluster::LogEntryType::message) return std::nullopt;
+    const auto call = CallEnvelope::read(*entry.payload);
+    if (!call || call->version != CallEnvelope::kVersion) return std::nullopt;
+    const std::size_t kind = static_cast<std::size_t>(call->kind) - 1;
+    if (kind >= kKinds.size()) return std::nullopt;
+    return LoggedCall{kKinds.at(kind), fmt::format("{:016x}", call->client), call->sequence,
+                      call->kind == CallEnvelope::Kind::command
+                          ? std::optional(entry.payload->subspan(CallEnvelope::kLength))
+                          : std::nullopt};
+}
+
+}  // namespace
+
+std::string log_heading() {
+    return fmt::format(kLogColumns, "POSITION", "", "TERM", "TIME", "SESSION", "TYPE", "CONTENT");
+}
+
+std::string log_line_text(const LogLine& line, std::size_t payload_limit) {
+    const cluster::LogEntry& entry = line.entry;
+    std::string content;
+    for (const auto& [name, value] : entry.details) {
+        const auto text = std::visit([](const auto& v) { return fmt::to_string(v); }, value);
+        content += fmt::format("{}{}={}", content.empty() ? "" : " ", name, escaped(text));
+    }
+    const auto call = call_in(entry);
+    if (call)
+        content += fmt::format("{}call={} client={}", content.empty() ? "" : " ", call->kind,
+                               call->client);
+    if (call && call->sequence != 0) content += fmt::format(" sequence={}", call->sequence);
+    if (const auto shown = call ? call->command : entry.payload) {
+        if (!content.empty()) content += ' ';
+        content += quoted_payload(as_text(*shown), payload_limit);
+    }
+    const auto number = [](std::optional<std::int64_t> n) { return n ? fmt::to_string(*n) : "-"; };
+    return fmt::format(kLogColumns, line.position, line.is_committed ? "" : "?", number(entry.term),
+                       entry.timestamp ? log_entry_time(*entry.timestamp, line.time_unit) : "-",
+                       number(entry.session), to_string(entry.type), content);
+}
+
+std::string log_line_json(const LogLine& line) {
+    using Json = nlohmann::ordered_json;
+    const cluster::LogEntry& entry = line.entry;
+    const auto number = [](std::optional<std::int64_t> n) { return n ? Json(*n) : Json(); };
+    Json json;
+    json["position"] = line.position;
+    json["known_committed"] = line.is_committed;
+    json["term"] = number(entry.term);
+    json["time"] =
+        entry.timestamp ? Json(log_entry_time(*entry.timestamp, line.time_unit)) : Json();
+    json["timestamp"] = number(entry.timestamp);
+    json["session"] = number(entry.session);
+    json["type"] = to_string(entry.type);
+    for (const auto& [name, value] : entry.details) {
+        json[std::string(name)] = std::visit([](const auto& v) { return Json(v); }, value);
+    }
+    const auto add_bytes = [&](const std::string& name, ConstBytes bytes) {
+        json[name] = is_valid_utf8(as_text(bytes)) ? Json(as_text(bytes)) : Json();
+        json[name + "_base64"] = to_base64(bytes);
+    };
+    if (entry.payload) add_bytes("payload", *entry.payload);
+    if (const auto call = call_in(entry)) {
+        json["call"] = call->kind;
+        json["client"] = call->client;
+        json["sequence"] = call->sequence;
+        if (call->command) add_bytes("command", *call->command);
+    }
+    return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace);
+}
+
+}  // namespace tern::tools

@@ -1,0 +1,338 @@
+#include "tern/tools/settings/setting_list.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "tern/archive/archive_context.hpp"
+#include "tern/archive/client/archive_client_context.hpp"
+#include "tern/base/duration.hpp"
+#include "tern/client/context.hpp"
+#include "tern/cluster/backup/backup_context.hpp"
+#include "tern/cluster/client/cluster_client_context.hpp"
+#include "tern/cluster/consensus/consensus_module_context.hpp"
+#include "tern/cluster/service/service_container_context.hpp"
+#include "tern/driver/configuration.hpp"
+#include "tern/driver/settings.hpp"
+#include "tern/node/builtin_services.hpp"
+#include "tern/node/clustered_node.hpp"
+#include "tern/node/member_directory.hpp"
+#include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/security_settings.hpp"
+#include "tern/node/source_ports.hpp"
+#include "tern/tools/cluster_tool.hpp"
+#include "tern/tools/driver_profile.hpp"
+#include "tern/tools/error_lines.hpp"
+#include "tern/tools/metrics/metrics_service.hpp"
+
+namespace tern::tools {
+namespace {
+
+/// Members of whom the backup is one: it looks for its own endpoints then.
+constexpr std::string_view kSomeMembers = "0,a:1,a:2,a:3,a:4,a:5";
+constexpr int kAnyCpus = 8;
+
+/// The driver's settings as its own table has them.
+class DriverSettings final : public driver::SettingVisitor {
+  public:
+    bool flag(driver::SettingNames names, bool value) override {
+        add(names, "true/false", value ? "true" : "false");
+        return value;
+    }
+    std::string text(std::string_view name, const std::string& value) override {
+        add({name}, "text", value);
+        return value;
+    }
+    std::optional<std::int64_t> integer(driver::SettingNames names, driver::Unit unit,
+                                        driver::SettingRange range,
+                                        std::optional<std::int64_t> value) override {
+        const bool is_set = value && *value >= range.min;
+        const std::int64_t number = is_set ? *value : 0;
+        switch (unit) {
+            case driver::Unit::bytes:
+                add(names, "size", is_set ? format_size(number) : "");
+                break;
+            case driver::Unit::nanoseconds:
+                add(names, "time", is_set ? format_duration_ns(number) : "");
+                break;
+            case driver::Unit::count:
+                add(names, "number", is_set ? std::to_string(number) : "");
+                break;
+        }
+        return value;
+    }
+    std::string_view word(driver::SettingNames names, std::span<const driver::SettingWord> words,
+                          std::string_view value, driver::UnknownWord /*unknown*/) override {
+        const auto written = std::ranges::find(words, value, &driver::SettingWord::meaning);
+        add(names, "text", std::string(written == words.end() ? value : written->text));
+        return value;
+    }
+    driver::WildcardPortRange port_range(std::string_view name,
+                                         driver::WildcardPortRange value) override {
+        add({name}, "text", fmt::format("{} {}", value.low, value.high));
+        return value;
+    }
+
+    [[nodiscard]] std::vector<KnownSetting> take() { return std::move(settings_); }
+
+  private:
+    void add(driver::SettingNames names, std::string_view type, std::string fallback) {
+        settings_.push_back({.name = std::string(*names.begin()),
+                             .other_names = {names.begin() + 1, names.end()},
+                             .type = std::string(type),
+                             .fallback = std::move(fallback),
+                             .parts = {"driver"}});
+    }
+
+    std::vector<KnownSetting> settings_;
+};
+
+/// Adds what was asked for, and the part to the settings that were there already.
+void add_part(std::vector<KnownSetting>& settings, std::string_view part,
+              const Properties& properties) {
+    for (const AskedSetting& asked : properties.asked()) {
+        if (asked.type.empty()) continue;  // looked at only; whoever honours it names its type
+        const auto known = std::ranges::find_if(settings, [&](const KnownSetting& setting) {
+            return Properties::fold(setting.name) == Properties::fold(asked.name);
+        });
+        if (known != settings.end()) {
+            if (known->parts.back() != part) known->parts.push_back(part);
+        } else {
+            settings.push_back({.name = asked.name,
+                                .other_names = {},
+                                .type = std::string(asked.type),
+                                .fallback = asked.fallback,
+                                .parts = {part}});
+        }
+    }
+}
+
+}  // namespace
+
+std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
+    DriverSettings of_driver;
+    driver::DriverContext driver;
+    visit_settings(driver, of_driver);
+    std::vector<KnownSetting> settings = of_driver.take();
+    const auto add = [&](std::string_view part, const auto& read) {
+        Properties properties;
+        read(properties);
+        add_part(settings, part, properties);
+    };
+    add("driver", [&](Properties& p) {
+        (void)apply_driver_profile(p, kAnyCpus);
+        const metrics::OwnMetrics own_metrics(p);
+        const node::DriverNetwork network(p);
+        const node::OwnHosts hosts(p);
+        (void)driver::driver_context_from(p, platform);  // has some that do nothing
+    });
+    add("archive", [](const Properties& p) {
+        (void)archive::ArchiveContext::from_properties(p);
+        (void)fallback_logger(p);
+        const metrics::OwnMetrics own_metrics(p);
+    });
+    add("module", [](const Properties& p) {
+        (void)cluster::ConsensusModuleContext::from_properties(p);
+        const node::OwnHosts hosts(p);
+    });
+    add("service", [](const Properties& p) {
+        (void)cluster::ServiceContainerContext::from_properties(p);
+        (void)node::announces_exactly_once(p);
+    });
+    add("backup", [](Properties& p) {
+        p.set("aeron.cluster.members", kSomeMembers);
+        (void)cluster::BackupContext::from_properties(p);
+        (void)p.get(node::kCredentialsFlag.setting, "");
+    });
+    add("client", [](const Properties& p) {
+        (void)client::Context::from_properties(p);
+        (void)archive::ArchiveClientContext::from_properties(p);
+        (void)cluster::ClusterClientContext::from_properties(p);
+        (void)p.get(node::kCredentialsFlag.setting, "");
+    });
+    add("tool", [](const Properties& p) { (void)tool_timeout_ns(p); });
+    // What the node itself adds to its parts.
+    std::vector<KnownSetting> of_node;
+    Properties properties;
+    (void)node::NodeContext::from_properties(properties, platform);
+    for (const std::string_view name : {node::kDataFlag.setting, node::kIdFlag.setting,
+                                        node::kMembersFlag.setting, node::kSourcePortsSetting}) {
+        (void)properties.get(name, "");
+    }
+    add_part(of_node, "node", properties);
+    std::erase_if(of_node, [&](const KnownSetting& each) {
+        return std::ranges::find(settings, each.name, &KnownSetting::name) != settings.end();
+    });
+    std::ranges::move(of_node, std::back_inserter(settings));
+    return settings;
+}
+
+namespace {
+
+constexpr std::string_view kIntroduction =
+    R"(# Settings
+
+This page lists every setting with its default and the components that read it. [Concepts](concepts.md) defines the terms.
+`tern settings TEXT` prints the settings whose name contains TEXT, and `tern settings --markdown` generates this page.
+
+## Specifying settings
+
+Give a setting with `-D`, as an environment variable, or as a `name=value` line in a property file that you name on the
+command line. Settings are read at startup.
+
+```bash
+tern driver -Daeron.dir=/dev/shm/aeron-mine -Daeron.threading.mode=SHARED &    # on the command line
+AERON_DIR=/dev/shm/aeron-yours tern driver &                                   # in the environment
+tern settings heartbeat                                                        # search the settings
+```
+
+- **Names** are Aeron's, except those that begin with `tern.`. An environment variable uses the name in upper case with
+  underscores, so `aeron.dir` becomes `AERON_DIR`.
+- **Precedence.** Property files override `-D` options, which override the environment. Among several files or options,
+  the last one wins. An empty value unsets a setting.
+- **Units.** Sizes take the suffixes `k`, `m` and `g`, which are powers of 1,024. Times take `ns`, `us`, `ms`, `s`, `min`, `h` and `d`, and
+  are in nanoseconds without a suffix.
+- **Invalid values.** If Tern replaces a value, it logs a warning with the value that it uses instead. If no safe
+  replacement exists, it exits with code 2. That includes every unreadable `tern.cluster.*` setting, and a data directory that
+  does not exist and contains quotes, a comment or a shell variable.
+- **Defaults.** The tables give the defaults without `--data`. A member that is started with `--data` has
+  [other defaults](cluster.md#defaults-with---data): it syncs its log, takes snapshots, and **deletes old snapshots and log**.
+- **Unknown names.** An unknown `aeron.*` setting logs a warning, and an unknown `tern.*` setting prevents startup.
+- **Aeron's bundled property files**, such as `low-latency.properties`, are built in and can be given by name.
+
+## Which command reads which settings
+
+The "Read by" column of the tables below names components. Each command runs these components:
+
+| Command | Components |
+| --- | --- |
+| `tern driver` | driver |
+| `tern archive` | driver, archive |
+| `tern node` | driver, archive, module (the consensus module), node; also service with `--service` |
+| `tern module` | module |
+| `tern service`, or your program that calls `run_service` | service |
+| `tern backup` | driver, archive, backup |
+| `tern ping`, `publish`, `stat` and similar tools | None; they read `aeron.dir` |
+| `tern cluster-tool` | tool |
+| Programs that create their contexts with `from_properties` | client |
+)";
+
+/// In a cell of a table.
+std::string cell(std::string_view text) {
+    std::string escaped;
+    for (const char c : text) {
+        if (c == '|') escaped += '\\';
+        escaped += c;
+    }
+    return escaped;
+}
+
+struct MeantSetting {
+    const KnownSetting* asked;
+    const SettingMeaning* meant;
+
+    [[nodiscard]] std::string_view fallback() const {
+        return meant->fallback.empty() ? std::string_view(asked->fallback) : meant->fallback;
+    }
+};
+
+/// With what else the setting is called.
+std::string meaning_of(const MeantSetting& setting) {
+    std::string text(setting.meant->meaning);
+    if (!setting.asked->other_names.empty()) {
+        text += fmt::format(" It can also be set as {}.",
+                            fmt::join(setting.asked->other_names, " or "));
+    }
+    return text;
+}
+
+/// Of a group, those that a component asks for.
+std::vector<MeantSetting> members_of(const SettingGroup& group,
+                                     const std::vector<KnownSetting>& asked) {
+    std::vector<MeantSetting> members;
+    for (const SettingMeaning& meant : group.settings) {
+        const auto found = std::ranges::find(asked, meant.name, &KnownSetting::name);
+        if (found != asked.end()) members.push_back({&*found, &meant});
+    }
+    return members;
+}
+
+std::string unsupported_table() {
+    std::string text =
+        "\n## Unsupported Aeron settings\n\n"
+        "Tern either refuses to start with these settings or ignores them. A value that matches "
+        "what Tern does anyway is accepted.\n\n"
+        "| Setting | Treatment | Reason |\n| --- | --- | --- |\n";
+    for (const auto& each : driver::unsupported_driver_settings()) {
+        text += fmt::format("| `{}` | {} | {} |\n", each.name,
+                            each.is_refused ? "refused" : "ignored", cell(each.reason));
+    }
+    return text;
+}
+
+/// Calls back for each whose name contains the text. Throws when there is none.
+template <typename Handler>
+void for_each_named(const platform::Platform& platform, std::string_view part_of_name,
+                    const Handler& handler) {
+    const auto asked = asked_settings(platform);
+    const std::string wanted = Properties::fold(part_of_name);
+    bool is_found = false;
+    for (const SettingGroup& group : setting_groups()) {
+        for (const MeantSetting& setting : members_of(group, asked)) {
+            if (!Properties::fold(setting.asked->name).contains(wanted)) continue;
+            is_found = true;
+            handler(setting);
+        }
+    }
+    if (!is_found) throw Error(fmt::format("no setting has {} in its name", part_of_name));
+}
+
+}  // namespace
+
+std::string settings_page(const platform::Platform& platform) {
+    const auto asked = asked_settings(platform);
+    std::string text(kIntroduction);
+    for (const SettingGroup& group : setting_groups()) {
+        text += fmt::format(
+            "\n## {}\n\n| Setting | Type | Default | Read by | Description |\n| --- | --- | --- | "
+            "--- | "
+            "--- "
+            "|\n",
+            group.title);
+        for (const MeantSetting& setting : members_of(group, asked)) {
+            const std::string fallback = cell(setting.fallback());
+            text += fmt::format("| `{}` | {} | {} | {} | {} |\n", setting.asked->name,
+                                setting.asked->type, fallback,
+                                fmt::join(setting.asked->parts, ", "), cell(meaning_of(setting)));
+        }
+    }
+    return text + unsupported_table();
+}
+
+std::string settings_text(const platform::Platform& platform, std::string_view part_of_name) {
+    std::string text;
+    for_each_named(platform, part_of_name, [&](const MeantSetting& setting) {
+        text += fmt::format("{}={}\n    {} ({}; {})\n", setting.asked->name, setting.fallback(),
+                            meaning_of(setting), setting.asked->type,
+                            fmt::join(setting.asked->parts, ", "));
+    });
+    return text;
+}
+
+nlohmann::ordered_json settings_json(const platform::Platform& platform,
+                                     std::string_view part_of_name) {
+    auto all = nlohmann::ordered_json::array();
+    for_each_named(platform, part_of_name, [&](const MeantSetting& setting) {
+        all.push_back({{"name", setting.asked->name},
+                       {"other_names", setting.asked->other_names},
+                       {"type", setting.asked->type},
+                       {"default", setting.fallback()},
+                       {"read_by", setting.asked->parts},
+                       {"meaning", setting.meant->meaning}});
+    });
+    return all;
+}
+
+}  // namespace tern::tools
