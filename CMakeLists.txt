@@ -121,7 +121,7 @@ set(tools_demo cluster/cluster_tool.* cluster/module_snapshot_text.cpp cluster/o
     cluster_tool.* configuration.cpp demo/.* demo_command.cpp directory_argument.cpp error_text.cpp health/health.cpp
     metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
-set(tools_load bench/bare_quorum.cpp bench/echo.cpp bench/exactly_once_bench.cpp
+set(tools_load bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/exactly_once_bench.cpp
     bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
     USES tern_node nlohmann_json::nlohmann_json CLI11::CLI11)
@@ -233,7 +233,7 @@ set_source_files_properties(tests/cost/counted_calls.cpp PROPERTIES
     SKIP_UNITY_BUILD_INCLUSION ON)  # calls that it counts must find its functions by linking
 tern_test_suite(integration_tests DIR tests/integration USES tern_test_support tern_tools)
 tern_test_suite(interop_tests     DIR tests/interop     USES tern_test_support tern_tools)
-tern_test_suite(fault_tests       DIR tests/faults      USES tern_sim tern_test_support tern_tools)
+tern_test_suite(fault_tests       DIR tests/faults      USES tern_sim tern_test_support tern_tools ${XDP_LINK_LIBRARIES})
 include(cmake/tidy.cmake)
 get_property(examples GLOBAL PROPERTY TERN_EXAMPLES)
 add_dependencies(integration_tests tern_demo ${examples})  # it runs them

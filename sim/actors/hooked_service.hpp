@@ -20,6 +20,7 @@ class HookedService final : public cluster::ClusteredService {
         /// The argument is the number of bytes between the term's base and its first entry.
         std::function<void(std::int64_t)> on_entries_before_term{};
         bool has_canonical_snapshots = false;
+        std::function<void()> before_load{};
     };
 
     HookedService(std::shared_ptr<ClusteredService> kv, Hooks hooks)
@@ -27,6 +28,7 @@ class HookedService final : public cluster::ClusteredService {
 
     void on_start(cluster::Cluster& cluster, client::Image* snapshot) override {
         cluster_ = &cluster;
+        if (snapshot != nullptr && hooks_.before_load) hooks_.before_load();
         kv_->on_start(cluster, snapshot);
     }
     void on_session_open(cluster::ClientSession& session, std::int64_t timestamp) override {

@@ -20,6 +20,7 @@ void add_bench_command(Command& tern) {
     bench::add_security_bench(command);
     bench::add_join_bench(command);
     bench::add_languages_bench(command);
+    bench::add_defaults_bench(command);
     bench::add_metrics_bench(command);
     bench::add_network_bench(command);
     bench::add_node_bench(command);

@@ -51,7 +51,7 @@ class CommandLine : public ::testing::Test {
 TEST_F(CommandLine, ADriverIsConfiguredAndClosedLikeUpstreams) {
     const std::string directory = scratch_.path() + "/from-environment";
     const std::string file = write_file("file.properties", "aeron.threading.mode=INVOKER\n");
-    const bool has_room = platform::posix::usable_cpus() >= tools::kCpusForThreads;
+    const bool has_room = platform::posix::usable_cpus() >= node::kCpusForThreads;
     for (const int signal : {SIGINT, SIGTERM}) {
         auto by_default = start_tern({"driver"}, {{"AERON_DIR", directory}});
         EXPECT_THAT(await_line(*by_default, "ready"),

@@ -40,6 +40,10 @@ class Switchboard(tern.StateMachine):
     def pad(self, sender, length):
         self.answer(sender, bytes(int(length)))
 
+    def burst(self, sender, count):
+        for number in range(int(count)):
+            self.answer(sender, b"%-65536d" % number)
+
     def remind(self, sender, seconds):
         self.cluster.schedule_timer(sender, self.cluster.time_ns + int(seconds) * SECOND)
 

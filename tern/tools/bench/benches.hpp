@@ -15,6 +15,7 @@ void add_exactly_once_bench(Command& bench);
 void add_security_bench(Command& bench);
 void add_join_bench(Command& bench);
 void add_languages_bench(Command& bench);
+void add_defaults_bench(Command& bench);
 void add_metrics_bench(Command& bench);
 void add_network_bench(Command& bench);
 void add_node_bench(Command& bench);

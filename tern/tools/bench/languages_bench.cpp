@@ -9,11 +9,11 @@
 #include <vector>
 
 #include "tern/cluster/service/state_machine.hpp"
-#include "tern/node/member_list.hpp"
 #include "tern/node/run_member.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/client_driver.hpp"
+#include "tern/tools/bench/member_ports.hpp"
 #include "tern/tools/bench/ratio_estimate.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
@@ -63,25 +63,10 @@ std::vector<EchoProgram> echo_programs(const LanguagesBenchOptions& options,
     return programs;
 }
 
-/// The first of the consecutive ports that a member needs.
-std::string free_member_endpoint(platform::Network& network) {
-    constexpr int kMaxAttempts = 100;
-    const auto port = [](const std::string& endpoint) {
-        return node::parse_member_list(endpoint).front().first_port;
-    };
-    for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
-        const auto endpoints = free_endpoints(network, node::kPortsPerMember);
-        if (port(endpoints.back()) - port(endpoints.front()) == node::kPortsPerMember - 1) {
-            return endpoints.front();
-        }
-    }
-    throw Error("the loopback interface has no range of free UDP ports for a member");
-}
-
 void measure_echo_program(EchoProgram& program, const LanguagesBenchOptions& options,
                           const platform::Platform& platform) {
     ScratchProcess member(program.name, platform);
-    const std::string endpoint = free_member_endpoint(platform.network);
+    const std::string endpoint = free_member_list(platform.network, 1);
     std::vector<std::string> command{"env", "AERON_DIR=" + member.directory() + "/aeron"};
     command.insert(command.end(), program.command.begin(), program.command.end());
     command.insert(command.end(), {"--data", member.directory() + "/data", "--members", endpoint});
@@ -136,7 +121,7 @@ void compare_languages(const LanguagesBenchOptions& options) {
 void add_echo_member(Command& bench) {
     auto flags = std::make_shared<std::array<std::string, 2>>();
     Command command =
-        bench.add_command("echo-member", "Run the C++ member that `bench languages` measures");
+        bench.add_command("echo-member", "Run the C++ member that other benchmarks measure");
     command.add_option("--data", flags->at(0), "Directory for the member's data").required();
     command.add_option("--members", flags->at(1), "The member's endpoint").required();
     command.footer("Example: tern bench echo-member --data echo --members localhost:9000");

@@ -120,9 +120,12 @@ void ScratchProcess::stop(const std::function<void()>& beside) {
 }
 
 std::int64_t ScratchProcess::resident_bytes() {
+    return resident_bytes_of(pid(), platform_.storage);
+}
+
+std::int64_t resident_bytes_of(std::int64_t pid, platform::Storage& storage) {
     // "size resident shared ...", in pages.
-    const auto statm = read_text(platform_.storage, fmt::format("/proc/{}/statm", process_->pid()),
-                                 128, /*tail=*/false);
+    const auto statm = read_text(storage, fmt::format("/proc/{}/statm", pid), 128, /*tail=*/false);
     const auto space = statm.find(' ');
     std::int64_t pages = 0;
     if (space != std::string::npos) {

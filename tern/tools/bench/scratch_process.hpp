@@ -37,6 +37,8 @@ struct UpstreamFiles {
 [[nodiscard]] std::vector<std::string> free_endpoints(platform::Network& network,
                                                       std::size_t count);
 
+[[nodiscard]] std::int64_t resident_bytes_of(std::int64_t pid, platform::Storage& storage);
+
 class ScratchProcess {
   public:
     /// Makes the directory. Nothing runs yet.

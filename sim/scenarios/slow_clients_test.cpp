@@ -1,0 +1,128 @@
+// Clients that read slowly or not at all, on lean streams and a network that loses datagrams.
+
+#include <gtest/gtest.h>
+
+#include <list>
+
+#include "sim/scenarios/trio.hpp"
+#include "tern/client/aeron.hpp"
+#include "tern/cluster/client/cluster_client.hpp"
+#include "tern/cluster/service/state_machine.hpp"
+
+namespace tern::sim {
+namespace {
+
+constexpr int kBurstLength = 1000;
+constexpr const char* kReadersDirectory = "/dev/shm/readers";
+
+std::string burst_message(int number) { return fmt::format("{:*<{}}", number, 900 + number % 700); }
+
+/// Answers every message with a numbered burst, and then closes the session.
+class BurstService final : public cluster::StateMachine {
+  public:
+    explicit BurstService(sim::Run& run) : run_(run) {}
+
+  private:
+    void on_message(cluster::ClientSession* sender, ConstBytes /*message*/) override {
+        for (int number = 0; number < kBurstLength; ++number) {
+            answer(sender, burst_message(number));
+            if (number % 100 == 0)
+                run_.world().scheduler().delay(2 * kNanosPerMilli);  // The window moves on.
+        }
+        if (sender->is_closing()) throw AgentTermination("the service has seen a queue", false);
+        sender->close();
+    }
+    void save(cluster::SnapshotWriter& /*snapshot*/) override {}
+    void load(ConstBytes /*record*/) override {}
+
+    sim::Run& run_;
+};
+
+class BurstReader final : public Actor {
+  public:
+    BurstReader(sim::Run& run, virtual_world::Host& host, std::string endpoint)
+        : Actor(run, host, "reader"), endpoint_(std::move(endpoint)) {}
+    ~BurstReader() override { kill(); }
+
+    bool is_reading = false;
+    std::int64_t asked_ns = 0;
+    std::int64_t first_answer_ns = 0;
+    int received = 0;
+
+  private:
+    void live(platform::Platform platform) override {
+        cluster::ClusterClientContext context;
+        context.ingress_channel = "aeron:udp?term-length=64k|lean=true";
+        context.ingress_endpoints = endpoint_;
+        context.egress_channel =
+            fmt::format("aeron:udp?endpoint={}:0|term-length=256k|lean=true", ip_of(host()));
+        context.listener.on_message = [this](const cluster::EgressMessage& message) {
+            if (received == 0) first_answer_ns = the_run().now_ns();
+            if (as_text(message.payload) != burst_message(received++))
+                throw Error("a gap in the responses");
+        };
+        client::Context aeron;
+        aeron.aeron_directory = kReadersDirectory;
+        aeron.await_idle = [this] { idle(0); };
+        const auto client = cluster::ClusterClient::connect(context, aeron, platform,
+                                                            [this](int work) { idle(work); });
+        client->send(as_bytes("burst"));
+        asked_ns = the_run().now_ns();
+        while (!should_end() && !client->is_closed()) idle(is_reading ? client->poll() : 0);
+    }
+
+    std::string endpoint_;
+};
+
+void read_beside_stopped_clients(sim::Run& run) {
+    auto& world = in_fair_weather(run).world();
+    auto& server = world.add_host("node");
+    auto& clients = world.add_host("clients");
+    auto options = member_options({ip_of(server)}, 0);
+    options.has_data_defaults = true;
+    options.make_service = [&](const auto& /*process*/) {
+        return std::make_shared<BurstService>(run);
+    };
+    NodeActor node(run, server, options);
+    DriverActor driver(run, clients,
+                       make_driver_context(kReadersDirectory, driver::ThreadingMode::shared));
+    node.start();
+    driver.start();
+    run.await("a leader", kStoryPatienceNs, [&] { return node.is_serving(); });
+
+    std::list<BurstReader> stopped;
+    for (int i = 0; i < 3; ++i)
+        stopped.emplace_back(run, clients, options.layout.ingress_endpoint).start();
+    run.await("their requests", kStoryPatienceNs, [&] {
+        return std::ranges::all_of(stopped, [](const auto& each) { return each.asked_ns != 0; });
+    });
+    world.network().set_editor(
+        [&run](auto /*from*/, auto /*to*/, auto /*port*/, std::span<std::byte> datagram) {
+            if (datagram.size() > 900 && run.prng().between({0, 50}) == 0)
+                std::ranges::fill(datagram, std::byte{0xFF});
+        });
+    BurstReader healthy(run, clients, options.layout.ingress_endpoint);
+    healthy.is_reading = true;
+    healthy.start();
+    run.await("the end of its session", 8 * kNanosPerSecond, [&] { return !healthy.is_running(); });
+    if (healthy.received != kBurstLength)
+        run.violation(fmt::format("only {} responses", healthy.received));
+    if (healthy.first_answer_ns - healthy.asked_ns > 500 * kNanosPerMilli)
+        run.violation("it waited for the others");
+    run.await("the others to be closed", 2 * kNanosPerSecond,
+              [&] { return node.node()->container()->status().session_count == 0; });
+    for (auto& each : stopped) each.is_reading = true;  // What they get must have no gap.
+    run.pass(kNanosPerSecond);
+}
+
+TEST(AStoppedClient, DelaysNobody) { expect_to_work(read_beside_stopped_clients); }
+
+TEST(AStoppedClientPlantedFaults, AreFound) {
+    for (const Fault fault :
+         {Fault::reply_overtakes_queue, Fault::sent_pages_released, Fault::unread_pages_released}) {
+        expect_to_depend_on(fault, read_beside_stopped_clients);
+    }
+}
+
+}  // namespace
+}  // namespace tern::sim
