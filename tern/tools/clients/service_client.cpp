@@ -214,7 +214,7 @@ bool ServiceClient::is_exactly_once_announced() {
 
 ServiceClient::Message ServiceClient::call_exactly_once(ConstBytes command) {
     session_->close();  // The members allow only a few sessions.
-    const auto aeron = client::Aeron::connect(aeron_context(), platform_);
+    const auto aeron = client::Aeron::connect(aeron_context(), setup_.platform());
     cluster::ExactlyOnceClient caller(setup_.context(), {.timeout_ns = timeout_ns_}, *aeron,
                                       platform_, [this](int work_count) { idle(work_count); });
     try {
