@@ -48,6 +48,7 @@ constexpr Regression kRegressions[] = {
     {"members", 960078},
     {"members", 961088},
     {"members", 964406},
+    {"members", 123000299},
     {"persistent", 21},
     {"persistent", 27},
     {"persistent", 5038},

@@ -115,6 +115,23 @@ void read_beside_stopped_clients(sim::Run& run) {
     run.pass(kNanosPerSecond);
 }
 
+/// The streams keep their pages while they are fast, and free them with messages in flight.
+TEST(ALeanStream, LosesNothingWhenItChangesItsPace) {
+    expect_to_work([](sim::Run& run) {
+        Trio cluster(run, {.max_unanswered = 8,
+                           .settings = {{"aeron.timer.interval", "50ms"}},
+                           .has_data_defaults = true});
+        for (int round = 0; round < 12; ++round) {
+            for (const auto& client : cluster.clients())
+                client->set_max_value_length(round % 2 == 0 ? 7000 : 8);
+            cluster.pass(600 * kNanosPerMilli);
+            cluster.serve_again("at another pace");
+        }
+        for (const auto& client : cluster.clients()) EXPECT_EQ(client->lost_sessions(), 0);
+        cluster.finish();
+    });
+}
+
 TEST(AStoppedClient, DelaysNobody) { expect_to_work(read_beside_stopped_clients); }
 
 TEST(AStoppedClientPlantedFaults, AreFound) {

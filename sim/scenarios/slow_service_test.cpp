@@ -39,7 +39,11 @@ MembersSpec with_slowness(sim::Run& run, const Slowness& slow) {
                 .after_command = after_command,
                 .before_load = [block, &slow] { block(slow.load_ns); }});
     };
-    return {.sync_level = 1, .wrap_service = wrap, .has_data_defaults = true};
+    // A minute then has as many unread pings as a snapshot of 20 minutes.
+    return {.sync_level = 1,
+            .settings = {{"aeron.archive.session.liveness.check.interval", "50ms"}},
+            .wrap_service = wrap,
+            .has_data_defaults = true};
 }
 
 void restart_slowly(Trio& cluster) {

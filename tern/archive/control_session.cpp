@@ -197,13 +197,22 @@ int ControlSession::resend_rejected() {
     return 1;
 }
 
+// A service container reads no pings while its service saves or loads a snapshot, which may take
+// any time. It shares this driver, so the publication disconnects if the container dies.
+bool ControlSession::is_of_busy_service() const {
+    constexpr std::int64_t kRoomForResponses = 4096;
+    return spec_.response_channel.starts_with("aeron:ipc") &&
+           spec_.response_channel.contains("alias=sc-") &&
+           publication_->available_window() < kRoomForResponses;
+}
+
 int ControlSession::serve() {
     if (!publication_->is_connected()) {
         on_left();
         return 1;
     }
     int work = 0;
-    if (now_ns_ >= ping_at_ns_) {
+    if (now_ns_ >= ping_at_ns_ && !is_of_busy_service()) {
         ping_at_ns_ = now_ns_ + services_.context.session_liveness_check_interval_ns;
         const auto result =
             write(encode(wire::archive::Ping{.control_session_id = spec_.session_id}));

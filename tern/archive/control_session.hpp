@@ -121,6 +121,7 @@ class ControlSession final : public SessionProxy {
     int resend_connected();
     int resend_rejected();
     int serve();
+    [[nodiscard]] bool is_of_busy_service() const;
     bool resend_is_due();
     void check_deadline();
     void start_deadline();

@@ -189,8 +189,8 @@ struct DriverContext {
     NameResolution name_resolution = {};
     SecurityOptions security = {};
 
-    /// The default of a channel's `lean` parameter (log_store.hpp).
-    bool lean_logs = false;
+    /// The default of a subscription's `lean` parameter (log_store.hpp).
+    bool lean_subscriptions = false;
     /// Lean publications are files in the driver's directory up to this total length.
     std::int64_t lean_directory_length = 0;
     /// An endpoint that has never replied moves on to the next address of its name.

@@ -61,7 +61,6 @@ void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns
         stream->endpoint = endpoint;
         endpoint->images.push_back(stream.get());
         build(*stream, request, matches, *peer, now_ns);
-        if (matches.front()->params.lean) stream->image->release_pages_of(*stream->mapping);
     } catch (...) {
         cancel_init(*endpoint, request.setup);
         free(*stream);
@@ -218,6 +217,7 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
         make_congestion_control(stream, setup),
         feedback_delay(first, channel, context, group, services_.platform.random),
         services_.system_counters, now_ns);
+    stream.image->set_lean_pages(file.lean);
     publish_peer(stream);
     for (Subscription* const subscription : matches) {
         linker_.link(stream.stream, *subscription, join_position, now_ns);

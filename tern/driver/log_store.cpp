@@ -15,6 +15,9 @@ namespace {
 /// the same stream another text, and fill the error log.
 constexpr std::int64_t kToldStep = std::int64_t{64} << 10;
 
+/// Up to this many lean logs may each take as much memory as an ordinary one.
+constexpr std::size_t kFewLogs = 20;
+
 std::int64_t told(std::int64_t usable) {
     return std::max<std::int64_t>(usable, 0) / kToldStep * kToldStep;
 }
@@ -40,7 +43,6 @@ std::int32_t max_lean_logs(const DriverContext& context) noexcept {
 }
 
 std::int32_t LogStore::lean_window(std::int32_t wanted) const noexcept {
-    constexpr std::size_t kFewLogs = 32;
     constexpr std::int32_t kShortWindow = 128 << 10;
     return lean_logs_.size() <= kFewLogs ? wanted : std::min(wanted, kShortWindow);
 }
@@ -87,7 +89,10 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
     const auto log = logbuffer::LogBuffers::initialise(mapping->bytes(), parameters);
     const auto pages =
         is_sparse && !is_lean ? PagesAhead(*mapping, log.term_length()) : PagesAhead();
-    return {std::move(mapping), log, pages};
+    const auto lean = is_lean
+                          ? LeanPages(*mapping, log.term_length(), lean_logs_.size() <= kFewLogs)
+                          : LeanPages();
+    return {std::move(mapping), log, pages, lean};
 }
 
 /// Ids of clients begin anew with each driver: a file made there could be in its way.

@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "tern/driver/context.hpp"
+#include "tern/driver/lean_pages.hpp"
 #include "tern/driver/pages_ahead.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/system_counters.hpp"
@@ -32,10 +33,8 @@ struct LogFile {
     std::unique_ptr<platform::Mapping> mapping;
     logbuffer::LogBuffers log;
     PagesAhead pages{};
+    LeanPages lean{};
 };
-
-/// Lean logs free their pages in pieces of this length.
-inline constexpr std::int64_t kLeanReleaseLength = std::int64_t{128} << 10;
 
 /// This leaves counters and mappings for the other streams.
 [[nodiscard]] std::int32_t max_lean_logs(const DriverContext& context) noexcept;

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
-#include "tern/driver/log_store.hpp"
 #include "tern/driver/send_channel_endpoint.hpp"
 #include "tern/logbuffer/log_unblocker.hpp"
 #include "tern/logbuffer/term_cleaner.hpp"
@@ -87,13 +86,7 @@ int NetworkPublication::move_publisher_limit(const WorkingPositions& spies) {
             max_spy_position_.store(spies.max, std::memory_order_release);
         }
     }
-    if (lean_mapping_ != nullptr) {
-        const std::int64_t acknowledged =
-            planted(Fault::sent_pages_released)
-                ? min_consumer
-                : acknowledged_position_.load(std::memory_order_acquire);
-        clean_towards(std::min(acknowledged, min_consumer) & -kLeanReleaseLength);
-    }
+    if (lean_.is_releasing()) release_acknowledged(min_consumer);
     const std::int64_t new_limit = min_consumer + params_.window_length;
     if (new_limit <= current_limit) return 0;
     clean_towards(min_consumer - log_.term_length());
@@ -106,18 +99,41 @@ int NetworkPublication::move_publisher_limit(const WorkingPositions& spies) {
     return 1;
 }
 
+void NetworkPublication::release_acknowledged(std::int64_t min_consumer) {
+    const std::int64_t acknowledged = planted(Fault::sent_pages_released)
+                                          ? min_consumer
+                                          : acknowledged_position_.load(std::memory_order_acquire);
+    const std::int64_t end = lean_.piece_start(std::min(acknowledged, min_consumer));
+    if (end > clean_position_) lean_.release(std::exchange(clean_position_, end), end);
+}
+
+/// Frees the clean pages that no publisher can be writing. Publishers stay within the term of their
+/// limit. A single one can be stopped, and then finishes at most one more message.
+void NetworkPublication::release_ahead() {
+    const std::int64_t limit = counters_.publisher_limit.get_plain();
+    const std::int64_t term_length = log_.term_length();
+    std::int64_t reach =
+        align_up(counters_.sender_position.get() + params_.window_length + 1, term_length);
+    if (params_.is_exclusive) {
+        counters_.publisher_limit.set(0);
+        news_.exchange(true,
+                       std::memory_order_seq_cst);  // also a fence between the store and the load
+        constexpr std::int64_t kStoresInFlight = std::int64_t{64} << 10;
+        const std::int64_t frames = logbuffer::max_message_length(log_.term_length()) /
+                                        (params_.mtu_length - wire::kDataHeaderLength) +
+                                    1;
+        reach = producer_position() + frames * params_.mtu_length + kStoresInFlight;
+    }
+    lean_.release(reach, clean_position_ + lean_.log_length());
+    counters_.publisher_limit.set(limit);
+}
+
 void NetworkPublication::clean_towards(std::int64_t position) {
     if (position <= clean_position_) return;
     const std::int32_t offset = logbuffer::term_offset_of(clean_position_, log_.term_length());
     const auto length = static_cast<std::int32_t>(
         std::min<std::int64_t>(position - clean_position_, log_.term_length() - offset));
-    if (lean_mapping_ != nullptr) {
-        lean_mapping_->release(
-            log_.term_at(clean_position_)
-                .subspan(static_cast<std::size_t>(offset), static_cast<std::size_t>(length)));
-    } else {
-        logbuffer::clean_term(log_.term_at(clean_position_), offset, length);
-    }
+    logbuffer::clean_term(log_.term_at(clean_position_), offset, length);
     clean_position_ += length;
 }
 
@@ -222,6 +238,7 @@ PublicationAction NetworkPublication::on_active(std::int64_t now_ns,
     }
     set_connected(has_subscribers(spies));
     counters_.publisher_position.set(producer);
+    if (lean_.has_slowed(counters_.sender_position.get(), now_ns)) release_ahead();
     wake_conductor();
     if (!params_.is_exclusive) check_for_blocked_publisher(now_ns, producer);
     return PublicationAction::none;

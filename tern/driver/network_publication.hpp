@@ -17,6 +17,7 @@
 
 #include "tern/base/peer.hpp"
 #include "tern/driver/flow_control.hpp"
+#include "tern/driver/lean_pages.hpp"
 #include "tern/driver/retransmit_handler.hpp"
 #include "tern/driver/term_trains.hpp"
 #include "tern/driver/timestamps.hpp"
@@ -26,7 +27,6 @@
 #include "tern/memory/system_counters.hpp"
 #include "tern/platform/clock.hpp"
 #include "tern/platform/network.hpp"
-#include "tern/platform/storage.hpp"
 #include "tern/wire/udp_frames.hpp"
 
 namespace tern::driver {
@@ -129,8 +129,7 @@ class NetworkPublication final : private RetransmitSender {
     [[nodiscard]] std::int32_t references() const noexcept { return references_; }
     /// Marks the log; the state machine acts on it at the next time event.
     void revoke();
-    /// Makes the log lean: what the receiver has acknowledged is freed.
-    void release_pages_of(platform::Mapping& mapping) noexcept { lean_mapping_ = &mapping; }
+    void set_lean_pages(const LeanPages& pages) noexcept { lean_ = pages; }
 
     /// Whether a spy may join now, and where.
     [[nodiscard]] bool accepts_spies(const WorkingPositions& spies) const;
@@ -204,6 +203,8 @@ class NetworkPublication final : private RetransmitSender {
     void hurry_sender() noexcept;
     int move_publisher_limit(const WorkingPositions& spies);
     [[nodiscard]] bool has_subscribers(const WorkingPositions& spies) const;
+    void release_acknowledged(std::int64_t min_consumer);
+    void release_ahead();
     void clean_towards(std::int64_t position);
     [[nodiscard]] PublicationAction on_active(std::int64_t now_ns, const WorkingPositions& spies);
     [[nodiscard]] PublicationAction on_draining(std::int64_t now_ns, const WorkingPositions& spies);
@@ -224,7 +225,7 @@ class NetworkPublication final : private RetransmitSender {
     // Conductor's.
     alignas(64) PublicationState state_ = PublicationState::active;
     std::int32_t references_ = 0;
-    platform::Mapping* lean_mapping_ = nullptr;
+    LeanPages lean_;
     std::int64_t clean_position_;
     std::int64_t time_of_last_activity_ns_;  // of the state, or of the last unblock progress
     std::int64_t last_checked_position_;

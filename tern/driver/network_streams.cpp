@@ -273,7 +273,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         make_flow_control(flow_control, defaults, channel.has_group_semantics(),
                           stream.flow_control_receivers, receiver_listener(publication, channel)),
         services_.system_counters, now_ns);
-    if (is_lean) stream.publication->release_pages_of(*stream.mapping);
+    stream.publication->set_lean_pages(file.lean);
 }
 
 /// For the event log; empty when that is not to have it.

@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
-#include "tern/driver/log_store.hpp"
 
 namespace tern::driver {
 
@@ -61,10 +60,6 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
     const std::int64_t consumed = planted(Fault::unread_bytes_acknowledged)
                                       ? counters_.receiver_position.get_plain()
                                       : subscribers.min;
-    if (lean_mapping_ != nullptr) {
-        release_up_to(planted(Fault::unread_pages_released) ? scan.rebuild_position
-                                                            : std::min(consumed, high_water_mark));
-    }
     const auto decision = congestion_control_->on_track_rebuild(
         now_ns, {.loss_found = scan.loss_found,
                  .consumed_position = consumed,
@@ -85,18 +80,6 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
                              next_status_position_ >= consumed && !decision.is_growing;
     if (work != 0 || !all_is_done) resting_position_ = -1;
     return work;
-}
-
-/// A piece is at most one term, so the receiver cannot have wrapped around to it.
-void PublicationImage::release_up_to(std::int64_t position) noexcept {
-    const std::int64_t piece = std::min<std::int64_t>(kLeanReleaseLength, log_.term_length());
-    for (released_position_ &= -piece; released_position_ + piece <= position;
-         released_position_ += piece) {
-        const auto offset = static_cast<std::size_t>(
-            logbuffer::term_offset_of(released_position_, log_.term_length()));
-        lean_mapping_->release(
-            log_.term_at(released_position_).subspan(offset, static_cast<std::size_t>(piece)));
-    }
 }
 
 void PublicationImage::wake_receiver() noexcept {

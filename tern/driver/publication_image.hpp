@@ -22,13 +22,13 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/driver/congestion_control.hpp"
 #include "tern/driver/latest_value.hpp"
+#include "tern/driver/lean_pages.hpp"
 #include "tern/driver/loss_detector.hpp"
 #include "tern/driver/receive_channel_endpoint.hpp"
 #include "tern/driver/working_positions.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/system_counters.hpp"
-#include "tern/platform/storage.hpp"
 #include "tern/wire/udp_frames.hpp"
 
 namespace tern::driver {
@@ -163,14 +163,11 @@ class PublicationImage {
     /// From now on nothing is accepted, and the sender is told so by ERR frames.
     void reject(std::string reason);
 
-    /// For the conductor. It makes the log lean: what all subscribers have read is freed.
-    void release_pages_of(platform::Mapping& mapping) noexcept {
-        lean_mapping_ = &mapping;
-        released_position_ = params_.join_position;
-    }
+    /// Call it before the receiver has the image.
+    void set_lean_pages(const LeanPages& pages) noexcept { lean_ = pages; }
 
   private:
-    void release_up_to(std::int64_t position) noexcept;
+    void release_read_pages(std::int64_t position, std::int64_t now_ns) noexcept;
     static constexpr std::int64_t kNever = INT64_MIN;
     static constexpr std::int64_t kNoResponseSession = INT64_MIN;
     static constexpr std::int32_t kImageRejectedCode = 13;  // TRN-8
@@ -251,8 +248,6 @@ class PublicationImage {
 
     // Conductor's.
     alignas(64) LossDetector loss_detector_;
-    platform::Mapping* lean_mapping_ = nullptr;
-    std::int64_t released_position_ = 0;
     std::int64_t next_status_position_;
     std::int32_t next_window_length_;
     std::int64_t time_of_next_status_ns_;  // when next_status_position_ was set
@@ -277,7 +272,8 @@ class PublicationImage {
     std::atomic<std::int64_t> whole_limit_;  // what came in order need not be looked for
 
     // Receiver's.
-    alignas(64) std::int64_t last_status_position_;
+    alignas(64) LeanPages lean_;
+    std::int64_t last_status_position_;
     std::int64_t overrun_threshold_;
     /// Before it the log has frames of this pass, or zeroes; at it, a length word of zero.
     std::int64_t clean_limit_;

@@ -397,11 +397,27 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
     if (connections_.size() > 1) ask_new_senders(acknowledgement->position, now_ns);
 
     was_leaving_ = is_leaving;
+    release_read_pages(acknowledgement->position, now_ns);
     last_status_position_ = acknowledgement->position;
     overrun_threshold_ = acknowledgement->position + log_.term_length() / 2;
     status_deadline_ns_ = now_ns + params_.status_message_timeout_ns;
     update_transport_count(now_ns);
     return 1;
+}
+
+void PublicationImage::release_read_pages(std::int64_t position, std::int64_t now_ns) noexcept {
+    // Other processes write the subscribers' positions.
+    const auto within_log = [&](std::int64_t any) {
+        return std::clamp(
+            any, std::max<std::int64_t>(0, clean_limit_ - 2 * std::int64_t{log_.term_length()}),
+            clean_limit_);
+    };
+    position = planted(Fault::unread_pages_released) ? clean_limit_ : within_log(position);
+    if (lean_.has_slowed(position, now_ns))
+        lean_.release(clean_limit_, position + lean_.log_length());
+    if (lean_.is_releasing())
+        lean_.release(lean_.piece_start(within_log(last_status_position_)),
+                      lean_.piece_start(position));
 }
 
 int PublicationImage::send_pending_loss(std::int64_t now_ns) {

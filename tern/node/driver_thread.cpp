@@ -39,7 +39,7 @@ driver::DriverContext as_private(driver::DriverContext context) {
     context.publication_linger_timeout_ns = 0;
     context.client_liveness_timeout_ns = kNeverNs;
     context.publication_unblock_timeout_ns = 2 * kNeverNs;
-    context.lean_logs = true;
+    context.lean_subscriptions = true;
     context.tries_every_address = true;
     context.re_resolution_check_interval_ns =
         std::min(context.re_resolution_check_interval_ns, DriverThread::kLongestSleepNs / 2);

@@ -241,7 +241,10 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
     header = (prefix / "include/tern/capi/tern.h").read_text()
     declared = re.findall(r"^\w[\w *]+ (tern_\w+)\(", header, re.MULTILINE)
     for_debuggers = ["tern_replay_break", "tern_replay_position"]
-    exported = set(run("nm", "-D", "--defined-only", "-j", library).split()) - {"TERN_1", "TERN_1.1"}
+    exported = set(run("nm", "-D", "--defined-only", "-j", library).split()) - {
+        "TERN_1",
+        "TERN_1.1",
+    }
     added = {"tern_client_reconnects": "TERN_1.1"}
     assert exported == {f"{name}@@{added.get(name, 'TERN_1')}" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))

@@ -157,6 +157,31 @@ TEST_F(Security, AnOperatorChangesTheMembersFromAnotherMachine) {
     EXPECT_EQ(ask({"counter", "add", "1"}, client), "2\n");
 }
 
+TEST_F(Security, AnOperatorReplacesAMemberAndStopsTheClusterFromAnotherMachine) {
+    const Words client{"--certs", issue("web", "client")};
+    const Words ops{"--certs", issue("ops", "operator")};
+    const auto newcomer = issue("m3", "member:3");
+    start_members("counter");
+    EXPECT_EQ(ask({"counter", "add", "1"}, client), "1\n");
+    EXPECT_THAT(ask({"admin", "shutdown"}, client, 1), HasSubstr("is not an operator"));
+    EXPECT_THAT(ask({"admin", "raise-service-version", "7"}, ops, 1), HasSubstr("version 7"));
+    ask({"admin", "suspend"}, ops);
+    ask({"admin", "suspend"}, ops);
+    ask({"admin", "resume"}, ops);
+    ask({"admin", "raise-level"}, ops);
+    start(3, {"--members", std::string(kMembers) + ",10.77.0.4:9000", "--service", "counter",
+              "--certs", newcomer});
+    ask({"admin", "replace-member", "0", "3=10.77.0.4:9000"}, ops);
+    EXPECT_EQ(ask({"counter", "add", "1"}, client), "2\n");
+    for (const char* stop : {"shutdown", "abort"}) {
+        ask({"admin", stop}, ops);
+        for (const int id : {1, 2, 3}) expect_exit(*members_.at(id), 0);
+        for (const int id : {1, 2, 3}) start(id, {});
+        for (const int id : {1, 2, 3}) await_health(id);
+        EXPECT_EQ(ask({"counter", "read"}, client), "2\n");
+    }
+}
+
 TEST_F(Security, AUsersFileAdmitsOnlyItsUsers) {
     // Two of these files begin with a byte order mark, as a Windows editor saves them.
     const auto users = write_secret(

@@ -17,6 +17,13 @@ from members import PATIENCE_SECONDS, TERN, running_cluster
 MEMBERS = [shlex.split(command) for command in sys.argv[1::2]]
 CLIENTS = [shlex.split(command) for command in sys.argv[2::2]]
 MODE_REQUIRE = 3
+# C's exit() runs the libraries' exit handlers while the driver's thread is in a handshake.
+EXIT_WHILE_CONNECTING = """
+import ctypes, sys, threading, time, tern_cluster
+threading.Thread(target=tern_cluster.Client(sys.argv[1]).call, args=["Ada"]).start()
+time.sleep(float(sys.argv[2]))
+ctypes.PyDLL(None).exit(0)
+"""
 
 
 def visit(client, cluster, **environment):
@@ -48,6 +55,12 @@ def check_certificates(certs):
         for member in cluster.members:
             assert member.metrics()["aeron_driver_security_mode"] == MODE_REQUIRE
         expect_all_served(cluster, TERN_DRIVER_CERTS=web)
+        for step in range(30):
+            subprocess.check_call(
+                [sys.executable, "-c", EXIT_WHILE_CONNECTING, cluster.endpoints, str(step / 2500)],
+                env={**os.environ, "TERN_DRIVER_CERTS": web},
+                timeout=PATIENCE_SECONDS,
+            )
 
 
 def check_users(users, credentials):

@@ -33,12 +33,20 @@ def with_mount(mount, *command):
 def test_every_address_of_a_name_is_tried(switchboard, tmp_path):
     (tmp_path / "hosts").write_text("".join(f"127.0.0.{n} members\n" for n in (1, 2, 3)))
     port = switchboard.split(":")[1]
-    member = [*SWITCHBOARD, "--data", tmp_path / "data", "--members", f"127.0.0.3:{int(port) + 100}"]
+    member = [
+        *SWITCHBOARD,
+        "--data",
+        tmp_path / "data",
+        "--members",
+        f"127.0.0.3:{int(port) + 100}",
+    ]
     program = f"import tern_cluster as t; t.Client('members:{int(port) + 100}').call('echo')"
     with subprocess.Popen(member) as process:
         try:
             client = with_mount("--bind hosts /etc/hosts", sys.executable, "-c", program)
-            subprocess.run(client, cwd=tmp_path, env=os.environ | {"RESOLV_MULTI": "on"}, check=True)
+            subprocess.run(
+                client, cwd=tmp_path, env=os.environ | {"RESOLV_MULTI": "on"}, check=True
+            )
         finally:
             process.terminate()
 

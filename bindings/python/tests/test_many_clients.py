@@ -49,6 +49,25 @@ def test_the_longest_command_and_reply_fit(switchboard):
         assert len(client.call(f"pad {longest}")) == longest
 
 
+def test_a_client_frees_its_buffers_while_it_goes_on_calling(switchboard):
+    def resident_mib():
+        return (
+            int(pathlib.Path("/proc/self/statm").read_text().split()[1])
+            * resource.getpagesize()
+            / 2**20
+        )
+
+    with tern.Client(switchboard) as client:
+        client.call("echo")
+        before = resident_mib()
+        for number in range(3000):
+            text = b"%-32768d" % number
+            assert client.call(b"echo " + text) == text
+        wait_for(
+            "the memory", lambda: client.call("echo 1") == b"1" and resident_mib() < before + 6
+        )
+
+
 def test_a_burst_arrives_in_order_beside_clients_that_do_not_read():
     patient = [*SWITCHBOARD, "-Dtern.cluster.service.slow.session.limit=1h"]
     with running_cluster(patient) as cluster, contextlib.ExitStack() as stack:

@@ -9,6 +9,7 @@
 
 #include "tern/client/aeron.hpp"
 #include "tern/client/async_resource.hpp"
+#include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
 
@@ -17,9 +18,14 @@ class IngressPublication {
     explicit IngressPublication(bool is_exclusive) noexcept : is_exclusive_(is_exclusive) {}
 
     /// `aeron` outlives this object, or its close().
-    void begin(client::Aeron& aeron, const std::string& channel, std::int32_t stream_id) {
+    void begin(client::Aeron& aeron, std::string channel, std::int32_t stream_id) {
         channel_ = channel;
         wake_driver_ = aeron.context().wake_driver;
+        if (wake_driver_) {  // The driver is embedded.
+            auto uri = wire::ChannelUri::parse(channel);
+            uri.put_bool(wire::uri_key::kLean, true);
+            channel = uri.to_string();
+        }
         if (is_exclusive_) {
             exclusive_.begin(aeron, aeron.async_add_exclusive_publication(channel, stream_id));
         } else {

@@ -1,6 +1,6 @@
 #pragma once
 // Lets a service's callback take any time. Another thread sends the container's heartbeats
-// meanwhile, and names a callback that has not returned (CST-15).
+// meanwhile, and names a callback that has not returned (CST-16.1).
 
 #include <atomic>
 #include <cstdint>

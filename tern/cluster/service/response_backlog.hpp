@@ -27,6 +27,7 @@ class ResponseBacklog {
         : stall_limit_ns_(stall_limit_ns), warn_(std::move(warn)) {}
 
     [[nodiscard]] bool is_idle() const noexcept { return queues_.empty() && closes_.empty(); }
+    [[nodiscard]] bool has_responses() const noexcept { return bytes_ > 0; }
     /// Sends what it can of one session's queue. After a dropped response, no other may follow.
     [[nodiscard]] Standing catch_up(std::int64_t session_id);
     /// Gives up the longest queues until there is room. Returns false instead if the responses to

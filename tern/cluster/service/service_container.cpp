@@ -403,6 +403,7 @@ int ServiceContainer::Impl::handle_requests() {
         log_image_ ? std::max(log_position_, std::min(log_image_->position(), max_log_position_))
                    : log_position_;
     if (requests_.termination_position && position >= *requests_.termination_position) {
+        if (is_flushing_before_termination()) return work;
         log_position_ = position;  // past padding, as the module counts
         begin_termination();
         return work + 1;
@@ -445,6 +446,13 @@ int ServiceContainer::Impl::take_snapshot() {
 }
 
 // Ending (CST-8.2).
+
+bool ServiceContainer::Impl::is_flushing_before_termination() {
+    if (!backlog_.has_responses() || !requests_.is_termination_ack_required) return false;
+    const std::int64_t now_ns = platform_.clock.nano_time();
+    if (!last_flush_since_ns_) last_flush_since_ns_ = now_ns;
+    return (now_ns - *last_flush_since_ns_) / 2 < context_.slow_session_limit_ns;
+}
 
 void ServiceContainer::Impl::begin_termination() {
     const std::int64_t position = *requests_.termination_position;

@@ -126,6 +126,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     int do_active();
     int handle_requests();
     int take_snapshot();
+    [[nodiscard]] bool is_flushing_before_termination();
     void begin_termination();
     int terminate();
     void end(const std::string& why, bool expected);
@@ -217,6 +218,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::unique_ptr<ServiceSnapshotTaker> taker_;
     std::int64_t snapshot_started_ns_ = 0;
     std::int64_t termination_deadline_ns_ = 0;
+    std::optional<std::int64_t> last_flush_since_ns_;
     bool is_termination_expected_ = false;
 
     // The log.

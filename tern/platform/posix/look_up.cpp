@@ -12,7 +12,8 @@ PosixLookUp::PosixLookUp(std::string_view host) {
     std::packaged_task<Addresses()> task([name = std::string(host)] {
         name_thread("look-up");
         unpin_thread();
-        return resolve_all(name, false);
+        const auto found = resolve_all(name, false);
+        return found ? Addresses(*found, "") : Addresses({}, found.error());
     });
     pending_ = task.get_future();
     try {
@@ -28,8 +29,9 @@ const LookUp::Answer* PosixLookUp::answer() noexcept {
     using std::chrono::seconds;
     if (!answer_ && pending_.wait_for(seconds(0)) == std::future_status::ready) {
         Addresses found = pending_.get();
-        answer_ = found ? Answer(found->front()) : std::unexpected(found.error());
-        if (found) addresses_ = *std::move(found);
+        addresses_ = std::move(found.first);
+        answer_ = addresses_.empty() ? Answer(std::unexpect, std::move(found.second))
+                                     : Answer(addresses_.front());
     }
     return answer_ ? &*answer_ : nullptr;
 }

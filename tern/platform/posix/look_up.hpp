@@ -7,6 +7,7 @@
 #include <chrono>
 #include <future>
 #include <optional>
+#include <utility>
 
 #include "tern/platform/network.hpp"
 
@@ -23,7 +24,7 @@ class PosixLookUp final : public LookUp {
     [[nodiscard]] std::vector<SocketAddress> addresses() const override { return addresses_; }
 
   private:
-    using Addresses = std::expected<std::vector<SocketAddress>, std::string>;
+    using Addresses = std::pair<std::vector<SocketAddress>, std::string>;  // or why there are none
 
     std::future<Addresses> pending_;
     std::vector<SocketAddress> addresses_;

@@ -56,6 +56,28 @@ fn both_clients_work_with_one_member() -> Result<()> {
 }
 
 #[test]
+fn threads_that_share_a_client_get_their_own_replies() -> Result<()> {
+    let site = Site::new(1);
+    let _member = Member::start(|| Chatty, site.flags(0))?;
+    let client = &Client::new(&site.members)?;
+    std::thread::scope(|scope| {
+        for thread in 0..8 {
+            scope.spawn(move || {
+                for command in (0..100).map(|call| format!("{thread} {call}")) {
+                    assert_eq!(client.call_shared(&command).unwrap(), command.as_bytes());
+                }
+            });
+        }
+    });
+    assert_eq!(client.reconnects()?, 0);
+    wait_for("a new session", || {
+        client.call_shared("leave").unwrap();
+        (client.reconnects().unwrap() > 0).then_some(())
+    });
+    Ok(())
+}
+
+#[test]
 fn without_a_cluster_nothing_is_applied() -> Result<()> {
     let site = Site::new(1);
     let options = ClientOptions {
