@@ -12,7 +12,7 @@
 namespace tern::sim {
 namespace {
 
-constexpr int kBurstLength = 1000;
+constexpr int kRepliesInBurst = 1000;
 constexpr const char* kReadersDirectory = "/dev/shm/readers";
 
 std::string burst_message(int number) { return fmt::format("{:*<{}}", number, 900 + number % 700); }
@@ -24,7 +24,7 @@ class BurstService final : public cluster::StateMachine {
 
   private:
     void on_message(cluster::ClientSession* sender, ConstBytes /*message*/) override {
-        for (int number = 0; number < kBurstLength; ++number) {
+        for (int number = 0; number < kRepliesInBurst; ++number) {
             answer(sender, burst_message(number));
             if (number % 100 == 0)
                 run_.world().scheduler().delay(2 * kNanosPerMilli);  // The window moves on.
@@ -105,7 +105,7 @@ void read_beside_stopped_clients(sim::Run& run) {
     healthy.is_reading = true;
     healthy.start();
     run.await("the end of its session", 8 * kNanosPerSecond, [&] { return !healthy.is_running(); });
-    if (healthy.received != kBurstLength)
+    if (healthy.received != kRepliesInBurst)
         run.violation(fmt::format("only {} responses", healthy.received));
     if (healthy.first_answer_ns - healthy.asked_ns > 500 * kNanosPerMilli)
         run.violation("it waited for the others");

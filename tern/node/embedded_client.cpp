@@ -24,9 +24,8 @@ std::shared_ptr<Client> with_embedded_driver(cluster::ClusterClientContext& cont
     read_credentials(context.credentials, properties, platform.storage);
     auto both =
         std::make_shared<ClientWithDriver<Client>>(ClientDriver(properties, platform), nullptr);
-    both->client = connect(both->driver, [idle = both->driver.make_idle()](int work_count) {
-        idle(work_count, INT64_MAX);
-    });
+    const auto idle = both->driver.make_idle();
+    both->client = connect(both->driver, [idle](int work_count) { idle(work_count, INT64_MAX); });
     return {both, both->client.get()};
 }
 

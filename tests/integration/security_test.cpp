@@ -164,7 +164,8 @@ TEST_F(Security, AnOperatorReplacesAMemberAndStopsTheClusterFromAnotherMachine) 
     start_members("counter");
     EXPECT_EQ(ask({"counter", "add", "1"}, client), "1\n");
     EXPECT_THAT(ask({"admin", "shutdown"}, client, 1), HasSubstr("is not an operator"));
-    EXPECT_THAT(ask({"admin", "raise-service-version", "7"}, ops, 1), HasSubstr("version 7"));
+    EXPECT_THAT(ask({"admin", "raise-service-version", "7"}, ops, 1),
+                HasSubstr("Upgrade it first"));
     ask({"admin", "suspend"}, ops);
     ask({"admin", "suspend"}, ops);
     ask({"admin", "resume"}, ops);

@@ -79,6 +79,16 @@ def test_a_burst_arrives_in_order_beside_clients_that_do_not_read():
         cluster.members[0].await_output("closing session 1: 256 MiB of responses are queued")
 
 
+def test_a_refused_client_backs_off():
+    member = [*SWITCHBOARD, "-Daeron.cluster.max.sessions=1", "-Daeron.cluster.session.timeout=1h"]
+    with running_cluster(member) as cluster, tern.Client(cluster.endpoints) as first:
+        first.call("echo")
+        with tern.Client(cluster.endpoints, timeout=3) as second:
+            with pytest.raises(tern.NotAppliedError, match="concurrent session limit"):
+                second.call("echo")
+            assert 1 <= cluster.members[0].output().count("concurrent session limit") <= 5
+
+
 def test_a_crowd_fills_the_sessions_and_a_follower_still_rejoins():
     _, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (min(hard, 8192), hard))
@@ -93,7 +103,6 @@ def test_a_crowd_fills_the_sessions_and_a_follower_still_rejoins():
             assert all(pool.map(lambda client: client.call("echo 1"), crowd))
         with pytest.raises(tern.NotAppliedError, match=r"raise aeron\.cluster\.max\.sessions"):
             stack.enter_context(tern.Client(endpoint, timeout=3)).call("echo 1")
-        assert leader.output().count("concurrent session limit") <= 5
 
         follower = cluster.members[leader.id - 1]
         follower.kill()

@@ -9,14 +9,23 @@
 
 #include "tern/platform/posix/shared_library.hpp"
 
-#define TERN_XDP_FUNCTIONS(X)                                                             \
-    X(bpf_link_create)                                                                    \
-    X(bpf_map_create)                                                                     \
-    X(bpf_map_delete_elem) X(bpf_map_update_elem) X(bpf_prog_load) X(libbpf_set_print)    \
-        X(libxdp_set_print) X(xsk_socket__create) X(xsk_socket__delete) X(xsk_socket__fd) \
-            X(xsk_umem__create) X(xsk_umem__delete)
+// clang-format off
+#define TERN_XDP_FUNCTIONS(X) \
+    X(bpf_link_create) \
+    X(bpf_map_create) \
+    X(bpf_map_delete_elem) \
+    X(bpf_map_update_elem) \
+    X(bpf_prog_load) \
+    X(libbpf_set_print) \
+    X(libxdp_set_print) \
+    X(xsk_socket__create) \
+    X(xsk_socket__delete) \
+    X(xsk_socket__fd) \
+    X(xsk_umem__create) \
+    X(xsk_umem__delete)
+// clang-format on
 
-// NOLINTBEGIN(bugprone-macro-parentheses, readability-redundant-declaration)
+// NOLINTBEGIN(bugprone-macro-parentheses, readability-redundant-declaration, *-reserved-identifier)
 #define TERN_DECLARE_WEAK(name) extern "C" [[gnu::weak]] decltype(name) name;
 TERN_XDP_FUNCTIONS(TERN_DECLARE_WEAK)
 
@@ -38,7 +47,7 @@ struct Libraries {
 #define TERN_FIND_FUNCTION(name) decltype(&::name) name = find(&::name, #name);
     TERN_XDP_FUNCTIONS(TERN_FIND_FUNCTION)
 };
-// NOLINTEND(bugprone-macro-parentheses, readability-redundant-declaration)
+// NOLINTEND(bugprone-macro-parentheses, readability-redundant-declaration, *-reserved-identifier)
 
 [[nodiscard]] inline const Libraries& libraries() noexcept {
     static const Libraries found;
