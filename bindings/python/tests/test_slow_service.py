@@ -4,8 +4,10 @@ import json
 import subprocess
 import sys
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+import slow_counter
 import switchboard
 import tern_cluster as tern
 from members import PATIENCE_SECONDS, TERN, reserved_endpoints, running_cluster, wait_for
@@ -43,6 +45,36 @@ def test_a_slow_command_is_named_and_then_served(mode, tmp_path):
         wait_for("the member to be healthy", lambda: tool("health", member.data).returncode == 0)
         with tern.Client(cluster.endpoints) as patient:
             assert patient.call("echo again") == b"again"
+
+
+def test_a_cluster_survives_a_slow_burst_replay_save_and_load():
+    command = [sys.executable, slow_counter.__file__, IMPATIENT[-1]]
+    with (
+        running_cluster(command, command, command) as cluster,
+        tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
+        ThreadPoolExecutor(10) as pool,
+    ):
+
+        def restart():
+            assert [member.process.poll() for member in cluster.members] == [None] * 3
+            for member in cluster.members:
+                member.kill()
+            for member in cluster.members:
+                member.start()
+            for member in cluster.members:
+                member.await_output(": ready")
+            assert client.call("read") == b"10"
+
+        def has_snapshot(member):
+            return "SNAPSHOT" in tool("cluster-tool", member.data, "recording-log").stdout
+
+        assert sorted(map(int, pool.map(client.call, ["add"] * 10))) == list(range(1, 11))
+        restart()
+        cluster.leader().tool("snapshot")
+        wait_for("the snapshots", lambda: all(map(has_snapshot, cluster.members)))
+        assert client.call("read") == b"10"
+        restart()
+        assert all("loaded 10" in member.output() for member in cluster.members)
 
 
 def test_sigterm_ends_a_member_whose_callback_never_returns(tmp_path):
