@@ -437,8 +437,14 @@ int ClusteredNode::invoke_others(const Part* waiting) {
 void ClusteredNode::on_part_ended(const AgentTermination& termination) {
     if (!termination.expected()) {
         const std::lock_guard lock(failure_mutex_);
-        const bool is_explained = !failure_.empty() && failure_ != cluster::kUnexplainedTermination;
-        if (!is_explained) failure_ = termination.what();
+        // A part that ends because another has failed can be the first to report, without a cause.
+        const auto is_explained = [](std::string_view text) {
+            return text != cluster::kUnexplainedTermination &&
+                   text != "failed to start clustered service(s)";
+        };
+        if (failure_.empty() || failure_ == cluster::kUnexplainedTermination ||
+            (!is_explained(failure_) && is_explained(termination.what())))
+            failure_ = termination.what();
     }
     if (!ended_.exchange(true, std::memory_order_acq_rel) && context_.on_end) context_.on_end();
 }

@@ -57,6 +57,8 @@ class ArchiveDisk : public ArchiveWorld {
         await(
             [&] {
                 while (live.publication->offer(stream_message(messages)) > 0) ++messages;
+                if (live.publication->position() > 32 << 20)
+                    throw Error("the recording goes on far beyond the disk's capacity");
                 return has_signal(kSignalStop, live.id);
             },
             "the stop signal");

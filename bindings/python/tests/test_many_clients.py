@@ -2,6 +2,7 @@
 
 import contextlib
 import pathlib
+import re
 import resource
 import subprocess
 import sys
@@ -83,10 +84,16 @@ def test_a_refused_client_backs_off():
     member = [*SWITCHBOARD, "-Daeron.cluster.max.sessions=1", "-Daeron.cluster.session.timeout=1h"]
     with running_cluster(member) as cluster, tern.Client(cluster.endpoints) as first:
         first.call("echo")
-        with tern.Client(cluster.endpoints, timeout=3) as second:
-            with pytest.raises(tern.NotAppliedError, match="concurrent session limit"):
-                second.call("echo")
-            assert 1 <= cluster.members[0].output().count("concurrent session limit") <= 5
+        with (
+            tern.Client(cluster.endpoints, timeout=3) as second,
+            pytest.raises(tern.NotAppliedError, match="concurrent session limit"),
+        ):
+            second.call("echo")
+        errors = subprocess.run(
+            [TERN, "errors", cluster.members[0].data], capture_output=True, text=True, check=False
+        ).stdout
+        [refusals] = re.findall(r"(\d+) observations.*\n.*concurrent session limit", errors)
+        assert int(refusals) <= 5
 
 
 def test_a_crowd_fills_the_sessions_and_a_follower_still_rejoins():

@@ -155,7 +155,11 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
         session->reject_code = EventCode::authentication_rejected;
         session->reject_detail = kUnknownUserText;
     } else if (sessions >= static_cast<std::size_t>(std::max(0, ctx_.max_concurrent_sessions))) {
-        reject(*session, EventCode::error, "concurrent session limit");
+        session->reject_code = EventCode::error;
+        session->reject_detail = "concurrent session limit";
+        // Without the session's id, all refusals share one entry and cannot fill the error log.
+        errors_.event(
+            fmt::format("ERROR {}, clusterMemberId={}", session->reject_detail, ctx_.member_id));
     } else {
         session->caller = *request.caller;
         session->ingress_image_correlation_id = request.image_correlation_id;
