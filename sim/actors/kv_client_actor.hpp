@@ -54,6 +54,8 @@ class KvClientActor final : public Actor {
     [[nodiscard]] bool is_served() const noexcept { return is_served_ && is_running(); }
     /// It keeps its session and, once served, sends nothing but keep-alives.
     void set_quiet(bool is_quiet) noexcept { is_quiet_ = is_quiet; }
+    /// It has no more long silences, and so shows how promptly it is served.
+    void never_rest() noexcept { options_.max_quiet_ns = options_.max_pause_ns; }
     void set_max_value_length(std::int64_t length) noexcept { options_.max_value_length = length; }
 
   private:

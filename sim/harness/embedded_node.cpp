@@ -1,6 +1,7 @@
 #include "sim/harness/embedded_node.hpp"
 
 #include "tern/node/builtin_services.hpp"
+#include "tern/node/runtime/member_plan.hpp"
 
 namespace tern::sim {
 
@@ -10,9 +11,8 @@ void EmbeddedNode::start() {
         findings_.clear();
     }
     const platform::Platform platform = begin_process();
-    const Properties properties = options_.layout.properties();
-    node::NodeContext context = node::NodeContext::from_properties(properties, platform);
-    context.container = cluster::ServiceContainerContext::from_properties(properties);
+    Properties properties = options_.layout.properties();
+    node::NodeContext context = node::plan_member(properties, {}, platform).context;
     context.container->service = node::make_builtin_service("counter");
     context.threading = options_.threading;
     context.is_owner_driven = options_.threading == node::NodeThreading::single;

@@ -16,6 +16,7 @@
 #include "sim/scenarios/intruder.hpp"
 #include "sim/scenarios/loss.hpp"
 #include "sim/scenarios/members.hpp"
+#include "sim/scenarios/minority.hpp"
 #include "sim/scenarios/persistent.hpp"
 #include "sim/scenarios/replication.hpp"
 #include "sim/scenarios/shutdown_cycle.hpp"
@@ -57,6 +58,9 @@ constexpr std::array kScenarios{
              "archive", play_persistent, true},
     Scenario{"durability", "an archive crashes after a chosen disk operation, and restarts",
              "archive", play_durability},
+    Scenario{"minority",
+             "a minority keeps its faults for good, and the cluster must serve promptly", "cluster",
+             play_minority},
     Scenario{"replication",
              "an archive replicates another archive's recordings, including live ones", "archive",
              play_replication},

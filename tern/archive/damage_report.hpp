@@ -25,7 +25,17 @@ inline constexpr std::string_view kUncheckedFrameAdvice =
 /// An error that only quotes another archive, as a failed replication does, does not count.
 [[nodiscard]] inline bool reports_damage(std::string_view error) noexcept {
     return error.starts_with("CRC checksum mismatch") ||
-           (error.starts_with("unexpected end of recording") && error.ends_with(kDamageRemedy));
+           ((error.starts_with("unexpected end of recording") ||
+             error.starts_with("recording segment not found")) &&
+            error.ends_with(kDamageRemedy));
+}
+
+/// Whether a replay was refused because no frame lies at its start. That proves damage to a caller
+/// who knows that one was recorded there.
+[[nodiscard]] inline bool reports_missing_frame(std::string_view error) noexcept {
+    return error.starts_with("recording segment file not created") ||
+           (error.starts_with("replayPosition=") &&
+            error.contains("does not point to a valid frame"));
 }
 
 /// Whether such an error proves damage. A replay checksum that does not suit the data causes one

@@ -16,7 +16,6 @@ namespace msg = wire::archive;
 
 constexpr std::string_view kBlanks = " \t\r";
 constexpr std::string_view kChallenge = "name:secret";
-constexpr std::uint32_t kOthersMode = 077;
 
 [[noreturn]] void fail(const std::string& source, std::size_t line, std::string_view what) {
     throw ConfigurationError(fmt::format("{}, line {}: {}", source, line, what));
@@ -223,8 +222,9 @@ Users Users::load(const std::string& path, platform::Storage& storage,
         const auto file = storage.open(path, platform::Access::read_only);
         const platform::FileProtection protection = file->protection();
         if (!protection.is_regular) refuse("it is not a regular file");
-        if (!protection.is_own) refuse("it is not owned by the user that this process runs as");
-        if ((protection.mode & kOthersMode) != 0) {
+        if (!protection.is_own && !protection.is_owned_by_root)
+            refuse("it is not owned by the user that this process runs as");
+        if (!protection.is_private()) {
             refuse(
                 fmt::format("other users have access to it (mode {:04o}); run chmod 600 on it, and "
                             "change the secrets if others could read them",

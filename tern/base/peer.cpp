@@ -36,10 +36,10 @@ std::optional<PeerRole> parse_peer_role(std::string_view text) noexcept {
 }
 
 bool is_peer_name(std::string_view text) noexcept {
+    const std::string_view marks = text.contains("://") ? ".-_:/" : ".-_";
     return !text.empty() && text.size() <= kMaxPeerNameLength && is_letter_or_digit(text.front()) &&
-           std::ranges::all_of(text, [](char c) {
-               return is_letter_or_digit(c) || c == '.' || c == '-' || c == '_';
-           });
+           std::ranges::all_of(text,
+                               [&](char c) { return is_letter_or_digit(c) || marks.contains(c); });
 }
 
 std::string PeerIdentity::role_text() const {

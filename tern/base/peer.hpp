@@ -18,9 +18,10 @@ enum class PeerRole : std::uint8_t { none, member, backup, operator_, client };
 /// Returns nothing for "none", which no peer can be given.
 [[nodiscard]] std::optional<PeerRole> parse_peer_role(std::string_view text) noexcept;
 
-inline constexpr std::size_t kMaxPeerNameLength = 64;
+inline constexpr std::size_t kMaxPeerNameLength = 255;
 inline constexpr std::string_view kPeerNameRule =
-    "a name has 1 to 64 letters, digits, dots, hyphens and underscores, and begins with a letter "
+    "a name has 1 to 255 letters, digits, dots, hyphens and underscores, in a URI also colons and "
+    "slashes, and begins with a letter "
     "or a digit";
 [[nodiscard]] bool is_peer_name(std::string_view text) noexcept;
 

@@ -261,6 +261,17 @@
       "a backup never recovers once the log is purged past it")                                    \
     /* Membership changes. */                                                                      \
     X(voter_awaits_lost_ballot, "cluster", "a voter waits for a candidate that has given up")      \
+    X(impaired_leader_stays, "cluster", "a leader that cannot do its job keeps leading")           \
+    X(shared_fault_causes_elections, "cluster", "a leader yields to a member that is no fitter")   \
+    X(client_deposes_leader, "cluster", "a leader does not test that ingress ports can be probed") \
+    X(silent_leader_unsuspected, "cluster", "a frozen leader is missed only after the timeout")    \
+    X(slow_disk_keeps_leading, "cluster", "a leader whose disk stalls does not resign")            \
+    X(full_disk_takes_commands, "cluster", "a leader appends until the disks have no space")       \
+    X(nothing_deleted_early, "cluster", "retention ignores that disk space is short")              \
+    X(joining_member_outrun, "cluster", "the log that a joining member needs is deleted")          \
+    X(scrub_blocks_deletion, "cluster", "the scrub keeps reading data that is to be deleted")      \
+    X(missing_data_not_repaired, "cluster", "a missing file does not count as damage")             \
+    X(restored_sessions_stay_open, "cluster", "a restored cluster keeps the old one's sessions")   \
     X(closed_leader_port_ignored, "cluster", "a killed leader is missed only after the timeout")   \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \
     X(change_before_settled, "cluster", "a change follows one that no quorum has stored")          \

@@ -82,6 +82,10 @@ std::int32_t ForeignService::invoke(const Site& site,
     if (status == TERN_OK || (status == TERN_AGAIN && site.kind == Callback::Kind::save)) {
         return status;
     }
+    if (table_.continues_after_failure != 0 && site.kind == Callback::Kind::log_entry &&
+        status == TERN_ERROR_CALLBACK && !is_queueing_) {
+        throw Error(describe_callback_failure(status));
+    }
     fail(site.name, describe_callback_failure(status));
 }
 
@@ -104,10 +108,12 @@ void ForeignService::queue(Request kind, std::int64_t id, ConstBytes bytes,
     if (queued + bytes.size() > kMaxQueuedBytes) {
         throw StatusError(TERN_ERROR_STATE, "one callback cannot queue more than 1 GiB");
     }
+    const bool has_failed = std::exchange(is_queueing_, true);
     // A failed allocation must not leave bytes without their request.
     if (requests_.size() == requests_.capacity()) requests_.reserve(2 * requests_.size() + 1);
     queued_bytes_.insert(queued_bytes_.end(), bytes.begin(), bytes.end());
     requests_.push_back({kind, id, deadline_ns, bytes.size()});
+    is_queueing_ = has_failed;
 }
 
 void ForeignService::carry_out_requests(cluster::SnapshotWriter* snapshot) {

@@ -99,6 +99,7 @@ class ForeignService final : public cluster::StateMachine {
     void* instance_ = nullptr;
     bool is_created_ = false;
     bool is_started_ = false;
+    bool is_queueing_ = false;  // It stays set if an allocation for a request fails.
     std::string failure_;
 
     cluster::ClientSession* subject_ = nullptr;  // the session that the last callback was about

@@ -153,6 +153,11 @@ typedef struct tern_service {
     /// Optional, for a member whose options are known only to an instance. It is called after
     /// `create` with a copy of this table, in which it may change the versions and what follows.
     int32_t (*configure)(void* instance, struct tern_service* service);
+
+    /// Not 0: if the callback of a log entry returns tern_fail(), only that entry fails, and its
+    /// caller gets TERN_CALL_FAILED. Return TERN_ERROR_FAILED for a failure that other members may
+    /// not share, such as a lack of memory: that still ends the member.
+    int64_t continues_after_failure;
 } tern_service;
 
 typedef struct tern_cluster_info {
@@ -228,7 +233,7 @@ enum tern_event_kind {
 
 enum tern_call_status {
     TERN_CALL_OK = 0,              ///< applied once, and this is the reply
-    TERN_CALL_FAILED = 1,          ///< applied once, and a C++ service threw an exception
+    TERN_CALL_FAILED = 1,          ///< applied once, and the service failed or threw in it
     TERN_CALL_REPLY_LOST = 2,      ///< applied once, but the reply is not available
     TERN_CALL_NOT_APPLIED = 3,     ///< not applied, and safe to repeat
     TERN_CALL_OUTCOME_UNKNOWN = 4  ///< applied once or not at all

@@ -20,6 +20,9 @@ namespace tern::cluster {
 inline constexpr std::string_view kMemberStateFileName = "tern-state.dat";
 /// `cluster-tool bootstrap` creates this empty file, and the member removes it.
 inline constexpr std::string_view kBootstrapFileName = "bootstrap.request";
+/// This empty file exists while `tern restore` writes the directory, and keeps a member from
+/// starting.
+inline constexpr std::string_view kRestoreMarkerFileName = "restore.incomplete";
 
 /// 128 random bits that all members of one cluster share. All zeros means that there is none yet.
 struct ClusterIdentity {

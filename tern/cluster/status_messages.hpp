@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "tern/cluster/impairments.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
 namespace tern::cluster {
@@ -76,12 +77,16 @@ struct MemberStatusResponse {
 };
 
 /// Follows a MemberStatusResponse in the same message, where older tools do not look.
-struct SlowCallbackNotice {
+struct ConditionNotice {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30009};
 
-    std::string_view text{};  ///< empty unless a callback has not returned
+    Impairments impairments = 0;
+    std::string_view slow_callback{};  ///< empty unless a callback has not returned
 
-    static constexpr void fields(auto& m, auto& visit) { visit.data("text", m.text); }
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("impairments", m.impairments);
+        visit.data("slowCallback", m.slow_callback);
+    }
 };
 
 }  // namespace tern::cluster

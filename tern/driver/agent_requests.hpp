@@ -21,6 +21,7 @@ struct ReResolveControlRequest {
 struct ReResolveEndpointRequest {
     std::int64_t endpoint_id;
     std::int64_t destination_id;
+    bool is_routine = false;  ///< The destination may be replying.
 };
 struct ResponseSetupRequest {
     std::int64_t response_correlation_id;

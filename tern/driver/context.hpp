@@ -195,6 +195,9 @@ struct DriverContext {
     std::int64_t lean_directory_length = 0;
     /// An endpoint that has never replied moves on to the next address of its name.
     bool tries_every_address = false;
+    /// A cluster member's driver watches its shared memory, and regularly looks up the names of its
+    /// destinations, even those that reply.
+    bool serves_member = false;
 };
 
 /// Throws ConfigurationError, naming the setting, when the context cannot work (DRV-2.6, DRV-4.4).

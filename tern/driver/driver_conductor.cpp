@@ -99,6 +99,15 @@ void DriverConductor::on_timer_tick(std::int64_t now_ns) {
     ipc_.begin_round(now_ns);
     services_.logs.retry_deletions();
     check_for_blocked_command(now_ns);
+    if (!context_.serves_member) return;
+    try {
+        services_.logs.check_crowded_out();
+    } catch (const platform::StorageError& failure) {
+        services_.errors.record(failure);
+    }
+    if (context_.re_resolution_check_interval_ns == 0 || now_ns < name_check_ns_) return;
+    name_check_ns_ = now_ns + kDestinationTimeoutNs;
+    for (const auto& request : network_.named_destinations()) on_re_resolve(request);
 }
 
 void DriverConductor::remove_client(Client& client) {

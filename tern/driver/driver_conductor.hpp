@@ -118,6 +118,7 @@ class DriverConductor final : public Agent, private RequestHandler {
     ImageStreams images_;
     WaitingWork waiting_commands_;
     WaitingWork waiting_re_resolutions_;
+    std::int64_t name_check_ns_ = INT64_MIN;
     DutyCycleTracker duty_cycle_;
 
     std::int64_t now_ns_;

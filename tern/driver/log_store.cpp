@@ -79,6 +79,7 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
             storage_.create_mapped(path, length, {.sparse = is_sparse, .pre_touch = !is_sparse});
     }
     bytes_mapped_.add(length);
+    if (!is_lean) ordinary_length_ += length;
     if (is_lean) {
         lean_logs_.emplace(path, taken);
         lean_length_ += taken;
@@ -126,6 +127,24 @@ void LogStore::check_space(std::int64_t length) {
     }
 }
 
+void LogStore::check_crowded_out() {
+    if (!context_.perform_storage_checks) return;
+    const std::int64_t needed =
+        std::int64_t{logbuffer::kPartitionCount} *
+        std::max(context_.term_buffer_length, context_.ipc_term_buffer_length);
+    const auto measure = [&] {
+        return storage_.free_space(context_.aeron_directory) - lean_length_ - promised_;
+    };
+    std::int64_t usable = measure();
+    if (usable <= needed) {
+        review_promises();
+        usable = measure();
+    }
+    const std::int64_t room = usable + lean_length_ + ordinary_length_;
+    largest_room_ = std::max(largest_room_, room);
+    is_crowded_out_ = usable <= needed && largest_room_ - room > needed;
+}
+
 void LogStore::review_promises() {
     promised_ = 0;
     for (auto& [path, promise] : promises_) {
@@ -139,7 +158,11 @@ void LogStore::review_promises() {
 
 void LogStore::free(std::unique_ptr<platform::Mapping> mapping) {
     if (!mapping) return;
-    if (const auto lean = lean_logs_.extract(mapping->path())) lean_length_ -= lean.mapped();
+    if (const auto lean = lean_logs_.extract(mapping->path())) {
+        lean_length_ -= lean.mapped();
+    } else {
+        ordinary_length_ -= mapping->size();
+    }
     if (const auto promise = promises_.find(mapping->path()); promise != promises_.end()) {
         promised_ -= promise->second;
         promises_.erase(promise);

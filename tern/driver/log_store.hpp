@@ -11,6 +11,7 @@
 //
 // Thread safety: the conductor's thread only.
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <string>
@@ -61,6 +62,10 @@ class LogStore {
     void free(std::unique_ptr<platform::Mapping> mapping);
     /// Once per timer tick.
     void retry_deletions();
+    /// Once per timer tick. This driver's own logs do not count, so that no client can cause it.
+    void check_crowded_out();
+    /// Any thread.
+    [[nodiscard]] bool is_crowded_out() const noexcept { return is_crowded_out_; }
 
   private:
     [[nodiscard]] LogFile create(std::string_view directory,
@@ -84,6 +89,9 @@ class LogStore {
     /// The length that each lean log takes in the directory, and the sum.
     std::unordered_map<std::string, std::int64_t> lean_logs_;
     std::int64_t lean_length_ = 0;
+    std::int64_t ordinary_length_ = 0;  // of the other logs
+    std::int64_t largest_room_ = 0;     // that the file system has had for this driver
+    std::atomic<bool> is_crowded_out_ = false;
     std::vector<std::unique_ptr<platform::Mapping>> undeleted_;
 };
 

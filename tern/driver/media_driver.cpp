@@ -372,6 +372,8 @@ void MediaDriver::tell_event(std::string_view component, std::string_view event,
 
 const DriverContext& MediaDriver::context() const noexcept { return parts_->context; }
 
+bool MediaDriver::lacks_shared_memory() const noexcept { return parts_->logs.is_crowded_out(); }
+
 std::optional<PeerIdentity> MediaDriver::identity() const {
     return parts_->security ? parts_->security->identity() : std::nullopt;
 }

@@ -55,6 +55,8 @@ class MediaDriver {
     [[nodiscard]] const DriverContext& context() const noexcept;
     /// Returns nothing unless the driver has a certificate that its own peers file lists.
     [[nodiscard]] std::optional<PeerIdentity> identity() const;
+    /// With DriverContext::serves_member: other programs have left no room for a default stream.
+    [[nodiscard]] bool lacks_shared_memory() const noexcept;
     [[nodiscard]] const std::string& aeron_directory() const noexcept;
     /// Not after close().
     [[nodiscard]] const memory::CountersReader& counters() const noexcept;

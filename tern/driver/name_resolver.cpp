@@ -140,6 +140,11 @@ NameResolver::Result SystemNames::find(const NameRequest& request) {
         if (*answer) fresh_.try_emplace(std::string(request.host), Fresh{**answer, now_ns});
     }
     if (!*answer) return std::unexpected(answer->error());
+    const auto is_current = [&](const SocketAddress& each) {
+        return each.with_port(request.port) == request.after;
+    };
+    if (request.keeps_address && std::ranges::any_of(question.look_up->addresses(), is_current))
+        return request.after;
     return address_after(request.after, question.look_up->addresses())
         .value_or(**answer)
         .with_port(request.port);

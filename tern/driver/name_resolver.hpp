@@ -65,6 +65,8 @@ struct NameRequest {
     bool is_re_resolution = false;
     /// An address that does not reply. The answer is the host's next one, if it has another.
     platform::SocketAddress after{};
+    /// `after` does reply, and is the answer for as long as the host has it.
+    bool keeps_address = false;
 };
 
 class NameResolver {

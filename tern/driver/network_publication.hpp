@@ -18,6 +18,7 @@
 #include "tern/base/peer.hpp"
 #include "tern/driver/flow_control.hpp"
 #include "tern/driver/lean_pages.hpp"
+#include "tern/driver/repeated_nak.hpp"
 #include "tern/driver/retransmit_handler.hpp"
 #include "tern/driver/term_trains.hpp"
 #include "tern/driver/timestamps.hpp"
@@ -169,6 +170,14 @@ class NetworkPublication final : private RetransmitSender {
     /// An SM with SEND_SETUP.
     void on_elicit_setup(const wire::StatusMessage& message, const platform::SocketAddress& source);
     void on_nak(const wire::NakFrame& nak, std::int64_t now_ns);
+    /// Returns the stream's MTU if this NAK suggests that the path cannot carry it, and otherwise
+    /// 0.
+    [[nodiscard]] std::int32_t suspect_mtu(const wire::NakFrame& nak, std::int64_t now_ns) {
+        const bool is_long = nak.length > params_.mtu_length * 3 / 4;
+        return is_long && repeated_nak_.is_futile(nak.term_id, nak.term_offset, now_ns)
+                   ? params_.mtu_length
+                   : 0;
+    }
     void on_rttm(const wire::RttmFrame& rttm, std::int64_t now_ns);
     void on_error(const wire::ErrorFrame& error, const platform::SocketAddress& source,
                   std::int64_t destination_registration_id, ConductorRequests& requests);
@@ -262,6 +271,7 @@ class NetworkPublication final : private RetransmitSender {
     };
     std::vector<LiveReceiver> live_receivers_;
     RetransmitHandler retransmit_handler_;
+    RepeatedNak repeated_nak_;
 };
 
 }  // namespace tern::driver

@@ -86,6 +86,9 @@ class NetworkStreams {
 
     /// Resolves the endpoint's name again; tells the sender when the address has changed.
     void re_resolve(const ReResolveEndpointRequest& request);
+    /// A routine request for each destination that has a host name. One that replies may still be
+    /// the wrong peer, because addresses are reused.
+    [[nodiscard]] std::vector<ReResolveEndpointRequest> named_destinations() const;
 
     int update_publisher_limits();
     /// Once per timer tick; on_time_event() then comes to every stream.
@@ -113,8 +116,8 @@ class NetworkStreams {
     [[nodiscard]] SendEndpoint& manual_endpoint(std::int64_t registration_id);
     void remove_destination(SendEndpoint& endpoint,
                             std::vector<ManualDestination>::iterator destination);
-    void re_resolve(SendEndpoint& endpoint);
-    void re_resolve(SendEndpoint& endpoint, std::int64_t destination_id);
+    void re_resolve(SendEndpoint& endpoint, bool is_routine);
+    void re_resolve(SendEndpoint& endpoint, std::int64_t destination_id, bool is_routine);
     [[nodiscard]] static WorkingPositions working(const NetworkStream& stream);
     void tell_of_revocation(const NetworkStream& stream) const;
     void free(NetworkStream& stream);

@@ -28,22 +28,51 @@ platform::SocketAddress look_up(std::string_view parameter, const std::string& v
     return {};
 }
 
+/// Returns `current` if the name still has that address, or cannot be resolved.
+platform::SocketAddress confirm_address(const std::string& endpoint,
+                                        const platform::SocketAddress& current,
+                                        const DriverServices& services) {
+    const auto parts = split_host_and_port(endpoint);
+    if (!parts) return current;
+    const auto address = services.names.resolve({parts->host, parts->port, true, current, true});
+    return address && address->family() == current.family() ? *address : current;
+}
+
 }  // namespace
+
+std::vector<ReResolveEndpointRequest> NetworkStreams::named_destinations() const {
+    std::vector<ReResolveEndpointRequest> requests;
+    for (const auto& each : endpoints_.all()) {
+        const auto add = [&](const std::string& endpoint, std::int64_t destination_id) {
+            if (!platform::SocketAddress::parse(endpoint))
+                requests.push_back({each->endpoint->id(), destination_id, true});
+        };
+        const UdpChannel& channel = each->endpoint->channel();
+        if (channel.has_explicit_endpoint() && !channel.is_multicast() && !channel.is_response() &&
+            !each->destination_count)
+            add(channel.endpoint(), kNullValue);
+        for (const auto& manual : each->manual_destinations)
+            add(manual.endpoint, manual.registration_id);
+    }
+    return requests;
+}
 
 void NetworkStreams::re_resolve(const ReResolveEndpointRequest& request) {
     SendEndpoint* const endpoint = endpoints_.find(request.endpoint_id);
     if (endpoint == nullptr || endpoint->is_closing) return;
     if (request.destination_id == kNullValue) {
-        re_resolve(*endpoint);
+        re_resolve(*endpoint, request.is_routine);
     } else {
-        re_resolve(*endpoint, request.destination_id);
+        re_resolve(*endpoint, request.destination_id, request.is_routine);
     }
 }
 
-void NetworkStreams::re_resolve(SendEndpoint& endpoint) {
-    const auto address = look_up(
-        wire::uri_key::kEndpoint, endpoint.endpoint->channel().endpoint(), services_,
-        services_.context.tries_every_address ? endpoint.data_address : platform::SocketAddress());
+void NetworkStreams::re_resolve(SendEndpoint& endpoint, bool is_routine) {
+    const std::string& name = endpoint.endpoint->channel().endpoint();
+    const auto silent =
+        services_.context.tries_every_address ? endpoint.data_address : platform::SocketAddress();
+    const auto address = is_routine ? confirm_address(name, endpoint.data_address, services_)
+                                    : look_up(wire::uri_key::kEndpoint, name, services_, silent);
     if (address.empty() || address == endpoint.data_address) return;
     endpoint.data_address = address;
     agents_.sender_commands.execute(
@@ -52,11 +81,13 @@ void NetworkStreams::re_resolve(SendEndpoint& endpoint) {
         });
 }
 
-void NetworkStreams::re_resolve(SendEndpoint& endpoint, std::int64_t destination_id) {
+void NetworkStreams::re_resolve(SendEndpoint& endpoint, std::int64_t destination_id,
+                                bool is_routine) {
     const auto found = std::ranges::find(endpoint.manual_destinations, destination_id,
                                          &ManualDestination::registration_id);
     if (found == endpoint.manual_destinations.end()) return;
-    const auto address = look_up(wire::uri_key::kEndpoint, found->endpoint, services_);
+    const auto address = is_routine ? confirm_address(found->endpoint, found->address, services_)
+                                    : look_up(wire::uri_key::kEndpoint, found->endpoint, services_);
     if (address.empty() || address == found->address) return;
     for (ManualDestination& each : endpoint.manual_destinations) {
         if (each.endpoint == found->endpoint) each.address = address;

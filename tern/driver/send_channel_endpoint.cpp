@@ -210,6 +210,9 @@ void SendChannelEndpoint::on_nak(ConstBytes datagram, const SocketAddress& sourc
          [&] { return nak_text(*nak, source, channel_.uri()); });
     if (auto* publication = find(nak->session_id, nak->stream_id)) {
         publication->on_nak(*nak, now_ns);
+        if (sender_ == nullptr || !sender_->is_named()) return;
+        if (const auto mtu = publication->suspect_mtu(*nak, now_ns))
+            report_path_mtu(mtu, source, on_error_);
     }
 }
 

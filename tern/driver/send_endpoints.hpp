@@ -70,6 +70,7 @@ class SendEndpoints {
 
     /// The endpoint of a request by its id; null when it is gone.
     [[nodiscard]] SendEndpoint* find(std::int64_t id) noexcept;
+    [[nodiscard]] const auto& all() const noexcept { return endpoints_; }
     /// Once per duty cycle: destroys what the sender has let go of.
     int destroy_released();
     void close();

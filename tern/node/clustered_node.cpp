@@ -257,6 +257,9 @@ void ClusteredNode::share_directories() {
     context_.archive.aeron_directory = context_.driver.aeron_directory;
     context_.module.aeron_directory = context_.driver.aeron_directory;
     context_.module.archive_directory = context_.archive.archive_directory;
+    context_.module.low_storage_threshold = context_.archive.low_storage_space_threshold;
+    context_.module.lacks_shared_memory = [this] { return driver_->lacks_shared_memory(); };
+    context_.driver.serves_member = true;
     const auto add_handler = [&](ErrorHandler& handler) {
         if (!handler) handler = context_.error_handler;
     };

@@ -8,6 +8,7 @@
 
 #include "tern/archive/catalog.hpp"
 #include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/node_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/cluster/whole_file.hpp"
@@ -43,6 +44,15 @@ bool is_member_in_use(const std::string& cluster_directory, const platform::Plat
     try {
         return is_module_running(cluster_directory, platform);
     } catch (const Error&) {  // A crash can leave a mark file incomplete.
+        return false;
+    }
+}
+
+bool is_raised(const std::string& cluster_directory, platform::Storage& storage) {
+    if (!storage.exists(join_path(cluster_directory, cluster::kNodeStateFileName))) return false;
+    try {
+        return cluster::NodeStateFile(storage, cluster_directory).is_raised();
+    } catch (const Error&) {  // The consensus module deals with a damaged file.
         return false;
     }
 }
@@ -129,13 +139,18 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
         const auto state = cluster::MemberStateFile(platform.storage, cluster_directory).state();
         if (state && state->configuration.id.is_set())
             found.agreed_members = member_list_of(state->configuration.member_list);
+        found.has_lost_members = !state && is_raised(cluster_directory, platform.storage);
     }
     MemberRecord member = choose_member(request, found, this_machine(platform));
     derive_endpoints(member, properties);
     MemberDirectory directory(std::move(found), std::move(member),
                               {cluster_directory, properties.get("aeron.archive.dir", "")},
                               platform);
-    directory.new_security_file_ = recall_security_settings(*path, properties, platform.storage);
+    directory.security_file_ = recall_security_settings(*path, properties, platform.storage);
+    if (const auto file = join_path(*path, kSecurityFileName);
+        directory.security_file_.empty() && platform.storage.exists(file)) {
+        directory.security_file_ = platform::read_property_text(file, platform.storage);
+    }
     return directory;
 }
 
@@ -175,13 +190,22 @@ void MemberDirectory::check_address() const {
 
 void MemberDirectory::claim() const {
     check_address();
+    write_files(true);
+}
+
+void MemberDirectory::restore_files() const { write_files(false); }
+
+/// After the first time, a file that exists is left alone, because an operator may have edited it.
+void MemberDirectory::write_files(bool is_first) const {
     platform::Storage& storage = platform_.storage;
     create_durably(found_.path, storage);
-    if (!new_security_file_.empty()) {
-        cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kSecurityFileName),
-                                    as_bytes(new_security_file_));
+    const auto security = join_path(found_.path, kSecurityFileName);
+    if (!security_file_.empty() &&
+        (!storage.exists(security) ||
+         (is_first && platform::read_property_text(security, storage) != security_file_))) {
+        cluster::replace_whole_file(storage, found_.path, security, as_bytes(security_file_));
     }
-    if (found_.record == member_) return;
+    if (is_first ? found_.record == member_ : is_data_directory(found_.path, storage)) return;
     for (const std::string& part : parts_) create_durably(storage.absolute(part), storage);
     cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kMemberFileName),
                                 as_bytes(format_member_file(member_)));

@@ -35,16 +35,19 @@ class MemberDirectory {
     /// Checks that the member can run on this machine, and only then creates the directory and
     /// stores member.conf. Call it once everything else has been validated. Throws Error.
     void claim() const;
+    /// Creates whatever has been deleted of that since.
+    void restore_files() const;
 
   private:
     MemberDirectory(DataDirectoryState found, MemberRecord member, std::vector<std::string> parts,
                     const platform::Platform& platform);
     void check_address() const;
+    void write_files(bool is_first) const;
 
     DataDirectoryState found_;
     MemberRecord member_;
     std::vector<std::string> parts_;  // the cluster and archive directories
-    std::string new_security_file_;   // empty if it needs no change
+    std::string security_file_;       // empty if there is none
     platform::Platform platform_;
 };
 

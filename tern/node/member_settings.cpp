@@ -14,6 +14,8 @@ namespace tern::node {
 namespace {
 
 constexpr std::int64_t kShortHeartbeatTimeoutNs = 2 * kNanosPerSecond;
+constexpr std::int64_t kShortHeartbeatIntervalNs = 100 * kNanosPerMilli;
+constexpr std::int64_t kSuspicionIntervals = 5;
 /// How many heartbeat timeouts a restarting majority waits for the remaining members.
 constexpr std::int64_t kStartupCanvassHeartbeats = 3;
 
@@ -122,6 +124,13 @@ void derive_safe_defaults(Properties& properties) {
     set_default(properties, kHeartbeatTimeout, format_duration_ns(heartbeat_ns));
     set_default(properties, "aeron.cluster.startup.canvass.timeout",
                 format_duration_ns(kStartupCanvassHeartbeats * heartbeat_ns));
+    if (!properties.get_bool("tern.cluster.fast.failover", true)) return;
+    constexpr std::string_view kHeartbeatInterval = "aeron.cluster.leader.heartbeat.interval";
+    const std::int64_t interval_ns = properties.get_duration_ns(
+        kHeartbeatInterval, kShortHeartbeatIntervalNs, 0, INT64_MAX / kSuspicionIntervals);
+    set_default(properties, kHeartbeatInterval, format_duration_ns(interval_ns));
+    set_default(properties, "tern.cluster.suspicion.timeout",
+                format_duration_ns(std::max(heartbeat_ns / 4, kSuspicionIntervals * interval_ns)));
 }
 
 MemberRecord choose_member(const MemberRequest& request, const DataDirectoryState& directory,
@@ -135,6 +144,9 @@ MemberRecord choose_member(const MemberRequest& request, const DataDirectoryStat
             // The consensus module explains to a member that has been removed why it cannot start.
             if (std::ranges::count(*directory.agreed_members, member.own()) > 0)
                 member.members = *directory.agreed_members;
+        } else if (directory.has_lost_members && request.members &&
+                   std::ranges::count(*request.members, member.own()) > 0) {
+            member.members = *std::exchange(checked.members, std::nullopt);
         }
         require_same_member(checked, *stored, directory.path);
         return member;

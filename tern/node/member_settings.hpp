@@ -30,6 +30,8 @@ struct DataDirectoryState {
     bool is_in_use = false;
     /// At level 1, the members that the cluster has agreed on. They replace any other list.
     std::optional<MemberList> agreed_members{};
+    /// It was at level 1, but its record of those members is damaged or missing.
+    bool has_lost_members = false;
 };
 
 struct ThisMachine {

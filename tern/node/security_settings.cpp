@@ -26,18 +26,24 @@ void apply_security_file(std::string_view text, const std::string& path, Propert
             "its --certs and --users again",
             path));
     };
-    if (!text.starts_with(kSecurityFileHeader) || text == kSecurityFileHeader) refuse();
-    for (text.remove_prefix(kSecurityFileHeader.size()); !text.empty();) {
-        const auto end = text.find('\n');
-        const auto space = text.find(" /");
+    std::size_t count = 0;
+    for (text = without_byte_order_mark(text); !text.empty();) {
+        auto line = text.substr(0, text.find('\n'));
+        text.remove_prefix(std::min(line.size() + 1, text.size()));
+        if (line.ends_with('\r')) line.remove_suffix(1);
+        line.remove_prefix(std::min(line.find_first_not_of(" \t"), line.size()));
+        if (line.empty() || line.starts_with('#')) continue;
+        if (count++ == 0) {
+            if (line.substr(0, line.find_last_not_of(" \t") + 1) != "version 1") refuse();
+            continue;
+        }
+        const auto space = line.find(" /");
         const auto* const flag =
-            std::ranges::find(kRememberedFlags, text.substr(0, space), &cluster::SettingFlag::flag);
-        if (flag == kRememberedFlags.end() || space > end || end == std::string_view::npos)
-            refuse();
-        if (!properties.find(flag->setting))
-            properties.set(flag->setting, text.substr(space + 1, end - space - 1));
-        text.remove_prefix(end + 1);
+            std::ranges::find(kRememberedFlags, line.substr(0, space), &cluster::SettingFlag::flag);
+        if (flag == kRememberedFlags.end() || space == std::string_view::npos) refuse();
+        if (!properties.find(flag->setting)) properties.set(flag->setting, line.substr(space + 1));
     }
+    if (count < 2) refuse();
 }
 
 }  // namespace

@@ -105,6 +105,7 @@ class ServiceReplay {
                   std::int64_t until)
         : log_(log),
           until_(until),
+          stops_on_exception_(service->stops_on_exception()),
           host_(std::move(service),
                 {.member_id = log.member_id(), .on_output = [this](const auto& output) {
                      if (!is_at_last_) return;
@@ -220,6 +221,7 @@ class ServiceReplay {
         } catch (const AgentTermination& error) {
             throw cluster::locate_error(error, site, entry.end);
         } catch (const std::exception& error) {
+            if (stops_on_exception_) throw cluster::locate_error(error, site, entry.end);
             report(cluster::locate_error(error, site, entry.end));
         }
     }
@@ -237,6 +239,7 @@ class ServiceReplay {
     std::int64_t until_;
     bool is_at_last_ = false;
     std::int64_t exceptions_ = 0;
+    bool stops_on_exception_;
     cluster::OfflineHost host_;
 };
 

@@ -20,6 +20,10 @@ class StopFlag {
     void raise() { set(is_raised_, true); }
     void lower() { set(is_raised_, false); }
 
+    [[nodiscard]] bool is_requested() const {
+        const std::scoped_lock lock(mutex_);
+        return is_requested_;
+    }
     [[nodiscard]] bool is_raised() const {
         const std::scoped_lock lock(mutex_);
         return is_raised_ || is_requested_;

@@ -37,6 +37,14 @@ struct FileProtection {
     bool is_regular = false;  ///< not a directory, pipe, device
     bool is_own = false;      ///< of the user that this process runs as
     std::uint32_t mode = 0;   ///< permission bits, as chmod takes them
+    bool is_owned_by_root = false;
+
+    /// Whether it can hold a secret. Kubernetes and systemd hand one over as a file of root's that
+    /// a group may read.
+    [[nodiscard]] bool is_private() const {
+        const bool is_handed_over = is_owned_by_root && (!is_own || (mode & 0200) == 0);
+        return (mode & (is_handed_over ? 037U : 077U)) == 0;
+    }
 };
 
 /// A mapped file; unmapped by the destructor. The memory is never moved.

@@ -136,6 +136,7 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         oldest_version: (*S::VERSIONS.start()).into(),
         newest_version: (*S::VERSIONS.end()).into(),
         canonical_snapshots: S::CANONICAL_SNAPSHOTS.into(),
+        continues_after_failure: (!S::STOPS_ON_PANIC).into(),
         ..Zeroed::zeroed()
     };
     if S::EXACTLY_ONCE {
@@ -154,8 +155,8 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
 /// Runs the user's code, and turns a panic or an error into a status with a text. `name` describes
 /// that code, and is called only after a failure.
 pub fn guard(name: impl Fn() -> String, body: impl FnOnce() -> Outcome) -> i32 {
-    // An error's Display and Drop are the user's code too. The library never calls an instance again
-    // after a failure, so nothing sees its broken invariants.
+    // An error's Display and Drop are the user's code too. The library calls an instance again
+    // after a failure only if its service has asked for that.
     let outcome = panic::catch_unwind(AssertUnwindSafe(|| body().map_err(|e| e.to_string())));
     match outcome {
         Ok(Ok(status)) => status,

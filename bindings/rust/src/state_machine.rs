@@ -30,6 +30,10 @@ pub trait StateMachine: 'static {
     /// from a quorum's then restarts from theirs.
     const CANONICAL_SNAPSHOTS: bool = false;
 
+    /// Whether a panic in the callback of a log entry stops the member. Otherwise only that entry
+    /// fails, and what it has changed stays changed, so it must panic on every member alike.
+    const STOPS_ON_PANIC: bool = true;
+
     /// Applies a command, or a message from [`Context::offer`].
     fn on_message(&mut self, cx: &mut Context, message: &[u8]);
 

@@ -150,6 +150,7 @@ pub struct tern_service {
             service: *mut tern_service,
         ) -> i32,
     >,
+    pub continues_after_failure: i64,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -261,6 +261,9 @@ void ClusterBackup::Impl::on_error(const std::exception& error) {
     }
     if (state_ == BackupState::reset_backup) return;
     release();
+    // From now on the query is overdue, which is how monitoring sees that nothing is being copied.
+    auto& deadline = counters_.at(BackupCounter::query_deadline);
+    deadline.set(std::min(deadline.get(), platform_.clock.epoch_ms()));
     cool_down_end_ns_ = platform_.clock.nano_time() + ctx_.cool_down_ns;
     set_state(BackupState::reset_backup);
 }

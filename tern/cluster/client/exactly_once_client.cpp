@@ -11,6 +11,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/call_window.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
+#include "tern/cluster/impairments.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::cluster {
@@ -96,7 +97,8 @@ class ExactlyOnceClient::Impl {
     std::map<CallId, std::shared_ptr<Outcome>> awaited_;
 
     std::string obstacle_ = "no leader was reached";
-    bool is_refused_ = false;  // Only a new call is a reason to connect again.
+    std::string_view refusal_;  // why the leader has dropped commands since the last reply
+    bool is_refused_ = false;   // Only a new call is a reason to connect again.
     std::int64_t connect_ns_ = INT64_MIN;
     RetryDelay connect_delay_{100 * kNanosPerMilli, kNanosPerSecond};
     RetryDelay refusal_delay_{500 * kNanosPerMilli, 4 * kNanosPerSecond};
@@ -135,6 +137,7 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
             "ExactlyOnceClient supports on_message, but not on_controlled_message");
     }
     listener.on_message = [this, next = listener.on_message](const EgressMessage& message) {
+        refusal_ = {};
         if (!window_.on_message(message.payload) && next) next(message);
     };
     listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
@@ -144,6 +147,7 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
     };
     listener.on_session_event = [this, next = listener.on_session_event](const auto& event) {
         if (const auto length = refused_length(event)) window_.refuse(*length, event.detail);
+        if (event.detail == kNoSpaceText) refusal_ = kNoSpaceText;
         if (next) next(event);
     };
 }
@@ -202,7 +206,7 @@ int ExactlyOnceClient::Impl::poll() {
         was_connected_ = true;
         if (std::exchange(is_reconnecting_, false) && on_reconnect_) on_reconnect_();
     }
-    window_.advance(now_ns, is_connected() ? std::string_view() : obstacle_);
+    window_.advance(now_ns, is_connected() ? refusal_ : obstacle_);
     return session_ ? work + send() : work;
 }
 
@@ -220,6 +224,7 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     is_refused_ = reason == EndReason::authentication_rejected || reason == EndReason::aeron_closed;
     connect_ns_ = now_ns + connect_delay_.next(now_ns);
     const std::string error = session_->error();
+    if (error == kNoSpaceText) obstacle_ = error;
     if (error == kSessionLimitText) {
         obstacle_ = fmt::format(
             "the cluster refused this client: {}. Close other clients, or raise "

@@ -49,6 +49,12 @@ bool ArchiveReplay::poll() {
         if (!outcome) return false;
         request_id_ = -1;
         if (!outcome->ok()) {
+            if (archive::reports_missing_frame(outcome->message) &&
+                !planted(Fault::missing_data_not_repaired)) {
+                throw DamagedData(
+                    fmt::format("recording {} is missing or damaged at position {}: {}",
+                                spec_.recording_id, spec_.position, outcome->message));
+            }
             throw archive_refusal(fmt::format("failed to replay recording {} from {}",
                                               spec_.recording_id, spec_.position),
                                   *outcome);

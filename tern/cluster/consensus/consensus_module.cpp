@@ -72,6 +72,10 @@ class ConsensusModule::Impl {
     void on_error(const std::exception& error);
     /// Returns the reason to exit with.
     [[nodiscard]] std::string prepare_restart(const std::exception& error);
+    /// A start deletes what it can, and then waits for space.
+    [[nodiscard]] bool has_run_out_of_space() {
+        return phase_ == Phase::running && !core_.fitness.measure_space().can_record();
+    }
     void leave_log();
 
     ModuleCore core_;
@@ -85,7 +89,8 @@ class ConsensusModule::Impl {
     TerminationDuty termination_{core_};
     Snapshotting snapshotting_{core_, termination_};
     LogReader reader_{core_};
-    CatchupReplays catchups_{core_};
+    CatchupReplays catchups_{
+        core_, [this](std::int64_t position) { integrity_.scrubber().check_log_from(position); }};
     RecordingCleanup cleanup_{core_};
     SnapshotFetch fetch_{core_};
 
@@ -100,7 +105,7 @@ class ConsensusModule::Impl {
     DataIntegrity integrity_{core_, termination_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
     Retention retention_{core_, integrity_.scrubber()};
-    BackupSessions backups_{core_, leader_};
+    BackupSessions backups_{core_, leader_, retention_};
     NodeRequests requests_{core_};
     ConsensusInvariants invariants_;
     ModuleConnection connection_{core_, handlers()};
@@ -146,7 +151,7 @@ int ConsensusModule::Impl::recover() {
     publish_standing();
     backups_.process(core_.now(), false);
     if (!requests_.poll_start()) return work;
-    if (!startup_) startup_.emplace(core_, cleanup_, integrity_.scrubber());
+    if (!startup_) startup_.emplace(core_, cleanup_, integrity_.scrubber(), retention_);
     if (!startup_->poll()) return work + (integrity_.scrubber().has_just_read() ? 1 : 0);
     const auto& recovery = startup_->recovery();
     connection_.watch_services(recovery.service_client_ids());
@@ -180,6 +185,8 @@ int ConsensusModule::Impl::do_work() {
         return client_work + (connection_.is_connected() ? recover() : connection_.connect());
     } catch (const AgentTermination& termination) {
         if (!termination.expected()) core_.errors.record(termination);
+        if (!termination.expected() && has_run_out_of_space() && core_.ctx.on_restart_needed)
+            core_.ctx.on_restart_needed();
         if (core_.ctx.termination_hook) core_.ctx.termination_hook();
         throw;
     } catch (const std::exception& error) {
@@ -225,7 +232,10 @@ std::string ConsensusModule::Impl::prepare_restart(const std::exception& error) 
     if (dynamic_cast<const DamagedData*>(&error) != nullptr && has_copy &&
         !planted(Fault::damage_not_repaired)) {
         try {
-            core_.standing.set_pending(PendingInstall::everything);
+            // Without that file, the next start finds out by itself what is missing.
+            if (core_.platform.storage.exists(
+                    platform::join_path(core_.files.directory(), kMemberStateFileName)))
+                core_.standing.set_pending(PendingInstall::everything);
         } catch (const Error& failure) {
             core_.errors.report(failure);
             return reason;
@@ -233,7 +243,7 @@ std::string ConsensusModule::Impl::prepare_restart(const std::exception& error) 
         reason =
             RestartNeeded(reason + ". It will replace its data with a copy from the other members")
                 .what();
-    } else if (dynamic_cast<const RestartNeeded*>(&error) == nullptr) {
+    } else if (dynamic_cast<const RestartNeeded*>(&error) == nullptr && !has_run_out_of_space()) {
         return reason;
     }
     if (core_.ctx.on_restart_needed) core_.ctx.on_restart_needed();
@@ -314,7 +324,7 @@ int ConsensusModule::Impl::slow_tick() {
             core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
             follower_->check_leader();
             // In a shutdown, the leader may exit while this member still records the last entries.
-            if (!termination_.is_pending()) follower_->check_leader_port();
+            if (!termination_.is_pending()) follower_->check_leader_gone();
         }
     }
     core_.counters.set(
@@ -366,6 +376,11 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
 }
 
 void ConsensusModule::Impl::publish_standing() {
+    core_.fitness.poll(
+        {.snapshot_length = integrity_.scrubber().snapshot_length(),
+         .failed_snapshots = snapshotting_.failures(),
+         .lacks_ingress = ingress_.lacks_subscription() && core_.state() == ModuleState::active});
+    integrity_.scrubber().set_urgent(core_.fitness.space().is_short());
     core_.counters.set(ModuleCounter::recovery_stage, std::to_underlying(recovery_stage()));
     core_.counters.set(ModuleCounter::voters, std::ssize(core_.voters()));
     core_.counters.set(ModuleCounter::is_learner, core_.is_learner() ? 1 : 0);
@@ -480,6 +495,7 @@ void ConsensusModule::Impl::close() {
     core_.follower_log.reset();
     core_.recording.reset();
     core_.links.reset();
+    core_.fitness.close();
     core_.archive.reset();
     backups_.close();
     ingress_.disconnect();

@@ -75,6 +75,8 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
                    memory::kMarkMinErrorLogLength, memory::kMarkMaxErrorLogLength));
     ctx.is_new_log_allowed = p.get_bool("tern.cluster.new.log", ctx.is_new_log_allowed);
     ctx.has_fast_failover = p.get_bool("tern.cluster.fast.failover", true);
+    ctx.suspicion_timeout_ns =
+        p.get_duration_ns("tern.cluster.suspicion.timeout", 0, 0, INT64_MAX / 2);
     ctx.does_founding_need_all = p.get_bool("tern.cluster.founding.needs.all", false);
     ctx.only_joins = p.get_bool("tern.cluster.join", false);
     ctx.does_restart_need_admission = p.get_bool("tern.cluster.restart.needs.admission", false);
@@ -238,6 +240,11 @@ std::vector<std::string> unknown_cluster_settings(const Properties& properties) 
 }
 
 void ConsensusModuleContext::validate() const {
+    if (suspicion_timeout_ns > 0 && suspicion_timeout_ns / 2 < leader_heartbeat_interval_ns) {
+        throw ConfigurationError(
+            "tern.cluster.suspicion.timeout must be 0, or at least twice "
+            "aeron.cluster.leader.heartbeat.interval");
+    }
     for (const std::string_view parameter : {"init-term-id", "term-id", "term-offset"}) {
         require(!has_parameter(log_channel, parameter),
                 fmt::format("logChannel must not contain: {}", parameter));

@@ -184,6 +184,14 @@ struct ConsensusModuleContext {
     /// At sync level 0, a member syncs the files in this directory when it stops gracefully. If it
     /// is not set, the member needs admission after each reboot of its machine. A node sets it.
     std::string archive_directory{};
+    /// The archive's aeron.archive.low.storage.space.threshold. With it, the member watches the
+    /// free space in `archive_directory`. A node sets it.
+    std::int64_t low_storage_threshold = 0;
+    /// Returns true while other programs leave the driver no room for a stream. A node sets it.
+    std::function<bool()> lacks_shared_memory{};
+    /// A leader is replaced when a quorum has not heard it for this long, or when only its own disk
+    /// has stalled for this long. 0 leaves both to the heartbeat timeout.
+    std::int64_t suspicion_timeout_ns = 0;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -27,8 +27,7 @@ bool EgressPublisher::change_reply(client::Publication& to, const ChangeReply& r
 }
 
 bool EgressPublisher::status_response(client::Publication& to, const MemberStatusResponse& response,
-                                      std::string_view slow_callback) {
-    const SlowCallbackNotice notice{slow_callback};
+                                      const ConditionNotice& notice) {
     std::vector<std::byte> trailer(wire::encoded_length(notice));
     (void)wire::encode(trailer, notice);
     return send(to, response, trailer);

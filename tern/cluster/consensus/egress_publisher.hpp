@@ -37,7 +37,7 @@ class EgressPublisher {
     bool heartbeat_response(client::Publication& to,
                             const wire::cluster::HeartbeatResponse& response);
     bool status_response(client::Publication& to, const MemberStatusResponse& response,
-                         std::string_view slow_callback);
+                         const ConditionNotice& notice);
     bool change_reply(client::Publication& to, const ChangeReply& reply);
 
   private:

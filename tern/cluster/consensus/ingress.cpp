@@ -61,7 +61,13 @@ void Ingress::open(Entrance& entrance) {
                                             std::move(handlers)));
 }
 
+void Ingress::set_refusing(bool is_refusing) {
+    if (std::exchange(is_refusing_, is_refusing) == is_refusing) return;
+    core_.notify(is_refusing ? kNoSpaceText : "the cluster accepts commands again");
+}
+
 void Ingress::disconnect() noexcept {
+    is_refusing_ = false;
     for (Entrance* const entrance : {&network_, &ipc_}) {
         entrance->subscription.close();
         entrance->channel.clear();
@@ -192,6 +198,10 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         if (session != nullptr) core_.sessions.refuse_long_message(*session, payload.size());
         return ControlledAction::continue_;
     }
+    if (is_refusing_ && session != nullptr) [[unlikely]] {
+        core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
+        return ControlledAction::continue_;
+    }
     const auto appended = core_.log_publisher.append_message(
         request.cluster_session_id, core_.term().value(), arrival().cluster_time, payload);
     if (!appended) return ControlledAction::abort;
@@ -207,6 +217,7 @@ void Ingress::on_connect(ConstBytes message, const client::Header& header) {
         return;
     }
     const auto* image = header.context();
+    core_.fitness.on_connect_request();
     core_.sessions.on_connect(
         {.correlation_id = request->correlation_id,
          .response_stream_id = request->response_stream_id,
@@ -219,7 +230,8 @@ void Ingress::on_connect(ConstBytes message, const client::Header& header) {
          .source_identity = image == nullptr ? "" : std::string_view(image->source_identity()),
          .image = image,
          .caller = core_.callers.identify(image, request->encoded_credentials),
-         .client_host = core_.callers.host_to_bind(image)},
+         .client_host = core_.callers.host_to_bind(image),
+         .lacks_space = is_refusing_},
         is_leader(), core_.now());
 }
 

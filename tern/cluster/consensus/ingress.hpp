@@ -42,10 +42,13 @@ class Ingress {
     void disconnect() noexcept;  ///< harmless when repeated
     /// Advances the subscriptions that are being added.
     void poll_connect();
-    /// Clients can reach this member.
-    [[nodiscard]] bool is_connected() const noexcept {
-        return network_.subscription.get() != nullptr;
+    /// This member should have a subscription for clients, but the driver has not added it.
+    [[nodiscard]] bool lacks_subscription() const noexcept {
+        return !network_.channel.empty() && network_.subscription.get() == nullptr;
     }
+    /// Commands and new sessions are refused for lack of disk space, at most until disconnect().
+    void set_refusing(bool is_refusing);
+    [[nodiscard]] bool is_refusing() const noexcept { return is_refusing_; }
     int poll();
 
   private:
@@ -100,6 +103,7 @@ class Ingress {
     Assembler network_assembler_;
     Assembler ipc_assembler_;
     EgressPublisher egress_;
+    bool is_refusing_ = false;
 };
 
 }  // namespace tern::cluster

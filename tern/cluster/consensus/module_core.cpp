@@ -18,7 +18,7 @@ std::optional<rules::LogEnd> ModuleCore::committed_log() const {
 
 void ModuleCore::save_committed_position() {
     const auto committed = committed_log();
-    if (!committed) return;
+    if (!committed || is_resigning()) return;
     history.on_committed(*committed);
     standing.on_committed(committed->position, log_extent.start_time_ms(committed->position));
 }
@@ -78,7 +78,9 @@ void ModuleCore::tell_of_election(std::string_view reason) const {
 }
 
 void ModuleCore::hear_leader(rules::Term term) {
-    if (terms.may_follow(term)) elections.on_leader_heard(now_ns());
+    if (!terms.may_follow(term)) return;
+    elections.on_leader_heard(now_ns());
+    suspicions.on_leader_heard();
 }
 
 int ModuleCore::update_leader_position() {

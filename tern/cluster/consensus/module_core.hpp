@@ -13,6 +13,8 @@
 
 #include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/cluster/consensus/election/election_memory.hpp"
+#include "tern/cluster/consensus/fitness/fitness.hpp"
+#include "tern/cluster/consensus/fitness/suspicions.hpp"
 #include "tern/cluster/consensus/leader_log.hpp"
 #include "tern/cluster/consensus/peers/log_extent.hpp"
 #include "tern/cluster/consensus/peers/member_links.hpp"
@@ -53,6 +55,8 @@ class ModuleCore : public ReplicaState {
     const Callers callers{ctx.auth_file, platform.storage};
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
+    Fitness fitness{*this, standing};
+    Suspicions suspicions{2 * ctx.leader_heartbeat_interval_ns};
     rules::TermState terms;  ///< set when the recovery plan is known
     ElectionMemory elections{ctx, is_single_member()};
     std::unique_ptr<MemberLinks> links;  ///< once there is a client
@@ -82,6 +86,10 @@ class ModuleCore : public ReplicaState {
     }
     [[nodiscard]] bool is_election_due() const { return election_cause_.has_value(); }
     void stand_aside() { elections.stand_aside(now_ns()); }
+    /// Its disk has stalled, so it must write nothing before the others know that it has resigned.
+    [[nodiscard]] bool is_resigning() const {
+        return role() == Role::leader && !is_electing() && suspicions.abandoned_term() == term();
+    }
     /// To the event log.
     void tell_of_election(std::string_view reason) const;
     /// The leader of this term was heard.

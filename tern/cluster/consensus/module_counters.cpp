@@ -6,6 +6,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
+#include "tern/cluster/impairments.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -57,6 +58,7 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {is_learner, kLearnerTypeId, "Cluster member is a learner"},
         {service_version, kServiceVersionTypeId, "Cluster service version"},
         {requested_version, kRequestedVersionTypeId, "Cluster requested service version"},
+        {impairments, kImpairmentsTypeId, "Cluster member impairments"},
     }};
 }
 

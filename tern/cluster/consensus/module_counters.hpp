@@ -71,8 +71,9 @@ enum class ModuleCounter : std::uint8_t {
     is_learner,              ///< Tern's own
     service_version,         ///< Tern's own: the version in force, or -1
     requested_version,       ///< Tern's own: the version that an operator wants, or -1
+    impairments,             ///< Tern's own: a set of Impairments
 };
-inline constexpr std::size_t kModuleCounterCount = 27;
+inline constexpr std::size_t kModuleCounterCount = 28;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

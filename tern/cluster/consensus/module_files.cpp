@@ -48,6 +48,12 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     auto& storage = platform_.storage;
     const MarkFilePlaces places(storage, context.cluster_directory, context.mark_file_directory);
     directory_ = places.cluster_directory;
+    if (storage.exists(platform::join_path(directory_, kRestoreMarkerFileName))) {
+        throw ConfigurationError(
+            fmt::format("`tern restore` has not finished writing {}. Delete what it has written, "
+                        "and run it again",
+                        directory_));
+    }
     const auto mark_file_path =
         platform::join_path(places.mark_file_directory, memory::kClusterMarkFileName);
     const auto now_ms = platform_.clock.epoch_ms();

@@ -10,6 +10,7 @@
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
+#include "tern/cluster/impairments.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/error_codes.hpp"
@@ -160,6 +161,9 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
         // Without the session's id, all refusals share one entry and cannot fill the error log.
         errors_.event(
             fmt::format("ERROR {}, clusterMemberId={}", session->reject_detail, ctx_.member_id));
+    } else if (request.lacks_space) {
+        session->reject_code = EventCode::error;
+        session->reject_detail = kNoSpaceText;
     } else {
         session->caller = *request.caller;
         session->ingress_image_correlation_id = request.image_correlation_id;
@@ -408,6 +412,11 @@ void SessionManager::refuse_long_message(ClusterSession& session, std::size_t le
     errors_.event("a client's message was refused: " + limit);
     send_event(session, EventCode::error,
                fmt::format("a message of {} bytes was refused: {}", length, limit));
+}
+
+void SessionManager::refuse_for_space(ClusterSession& session, std::int64_t now_ns) {
+    session.time_of_last_activity_ns = now_ns;
+    send_event(session, EventCode::error, kNoSpaceText);
 }
 
 void SessionManager::on_service_close(std::int64_t session_id, bool may_append,

@@ -45,6 +45,7 @@ struct SessionConnect {
     std::optional<PeerIdentity> caller =
         PeerIdentity();         ///< empty if the users file has refused it
     std::string client_host{};  ///< empty unless the session is tied to its host
+    bool lacks_space = false;   ///< The log cannot take a new session.
 };
 
 /// The times of one tick.
@@ -84,6 +85,7 @@ class SessionManager {
     void on_close_request(ClusterSession& session, const ClusterNow& now);
     /// Reports a message that is too long for the log to the client and to the operator.
     void refuse_long_message(ClusterSession& session, std::size_t length);
+    void refuse_for_space(ClusterSession& session, std::int64_t now_ns);
     void on_ingress_image_unavailable(std::int64_t image_correlation_id, const ClusterNow& now);
     /// A service wants the session closed; only an active leader appends it at once.
     void on_service_close(std::int64_t session_id, bool may_append, const ClusterNow& now);

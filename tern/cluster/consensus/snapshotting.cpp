@@ -142,6 +142,10 @@ void Snapshotting::append_rows(const Taken& snapshot) {
 }
 
 void Snapshotting::finish() {
+    const bool is_taken =
+        !taken_.empty() && taken_.back().log_position == core_.snapshot_action().position.value();
+    failures_ = is_taken ? 0 : failures_ + 1;
+    listed_at_failure_ = core_.snapshot_count();
     append_taken();  // before the toggle says that it is done
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);

@@ -33,6 +33,10 @@ class Snapshotting {
     [[nodiscard]] bool has_unlisted_recordings() const {
         return core_.state() == ModuleState::snapshot || !taken_.empty();
     }
+    /// The number of snapshots that have failed in a row, unless one has been copied since.
+    [[nodiscard]] std::int64_t failures() const {
+        return core_.snapshot_count() == listed_at_failure_ ? failures_ : 0;
+    }
     /// Abandons the snapshot in progress, because the module is closing.
     void cancel() noexcept { taker_.reset(); }
 
@@ -57,6 +61,8 @@ class Snapshotting {
     void finish();
 
     ReplicaState& core_;
+    std::int64_t failures_ = 0;
+    std::int64_t listed_at_failure_ = 0;
     TerminationDuty& termination_;
     std::vector<ServiceAck> acks_;  // of the snapshot under way
     std::vector<Taken> taken_;

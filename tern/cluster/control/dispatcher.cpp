@@ -16,7 +16,7 @@ constexpr std::size_t kMaxKnownRequests = 32;
 constexpr std::int64_t kLastAnswerNs = 500 * kNanosPerMilli;
 
 /// In the order of Operation.
-constexpr std::array<std::string_view, 11> kOperationTexts{"raise the cluster's level",
+constexpr std::array<std::string_view, 12> kOperationTexts{"raise the cluster's level",
                                                            "add member {0} ({1:.200})",
                                                            "promote member {0}",
                                                            "remove member {0}",
@@ -26,7 +26,8 @@ constexpr std::array<std::string_view, 11> kOperationTexts{"raise the cluster's 
                                                            "resume the cluster",
                                                            "shut the cluster down",
                                                            "abort the cluster",
-                                                           "raise the service version to {0}"};
+                                                           "raise the service version to {0}",
+                                                           "move member {0} to {1:.200}"};
 
 ChangeAnswer refuse_while_suspended() {
     return {ChangeState::refused, "the cluster is suspended. Run `tern cluster-tool DIR resume`"};

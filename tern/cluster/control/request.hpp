@@ -11,7 +11,7 @@
 
 namespace tern::cluster {
 
-/// The values are sent. The first four are those of Change.
+/// The values are sent. They include those of Change.
 enum class Operation : std::uint8_t {
     raise_level,
     add,
@@ -23,7 +23,8 @@ enum class Operation : std::uint8_t {
     resume,
     shutdown,
     abort,
-    raise_version
+    raise_version,
+    move
 };
 
 [[nodiscard]] constexpr bool stops_cluster(Operation operation) {

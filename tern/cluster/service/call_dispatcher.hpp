@@ -25,7 +25,8 @@ class CallDispatcher {
 
     /// Calls `handle(ConstBytes)` for a plain message or a new command. Its exceptions pass.
     template <typename Handler>
-    void dispatch(ClientSession* sender, ConstBytes message, const Handler& handle) {
+    void dispatch(ClientSession* sender, ConstBytes message, const Handler& handle,
+                  bool stops_on_exception = false) {
         const auto request = sender == nullptr ? std::nullopt : CallEnvelope::read(message);
         if (!request) {
             if (table_.client_count() > 0) table_.evict_idle(now_ns());
@@ -39,7 +40,7 @@ class CallDispatcher {
             caller_ = nullptr;  // Only this member stops. The others finish the command.
             throw;
         } catch (...) {
-            if (is_resource_failure(std::current_exception())) {  // It stops this member, too.
+            if (stops_on_exception || is_resource_failure(std::current_exception())) {
                 caller_ = nullptr;
                 throw;
             }

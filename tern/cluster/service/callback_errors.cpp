@@ -25,6 +25,13 @@ Error locate_error(const std::exception& error, const CallbackSite& site,
     return with_prefix(prefix, error);
 }
 
+std::string poison_remedy(std::int64_t log_position) {
+    return fmt::format(
+        "Correct the service, or drop the log from this entry on with `tern restore DIR NEW "
+        "--before {}`",
+        log_position);
+}
+
 AgentTermination resource_termination(const std::exception& error) {
     return {
         fmt::format("{}. This member lacks memory or another resource, and stops so that its state "

@@ -25,6 +25,9 @@ struct CallbackSite {
 [[nodiscard]] Error locate_error(const std::exception& error, const CallbackSite& site,
                                  std::int64_t log_position);
 
+/// What to do about an entry that stops every member, as a sentence.
+[[nodiscard]] std::string poison_remedy(std::int64_t log_position);
+
 /// Ends the container after a failure that the other members do not share.
 [[nodiscard]] AgentTermination resource_termination(const std::exception& error);
 

@@ -158,6 +158,10 @@ class ClusteredService {
     /// Cluster::service_version() has been raised. This is called in log order, and may change the
     /// state. It is not called for the version with which a log begins.
     virtual void on_service_version_change(std::int32_t /*previous_version*/) {}
+
+    /// By default, an exception from the callback of a log entry fails only that entry. Return true
+    /// to stop the member instead. A lack of memory or another resource always stops it.
+    [[nodiscard]] virtual bool stops_on_exception() const { return false; }
 };
 
 }  // namespace tern::cluster

@@ -40,6 +40,12 @@ void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action
             !planted(Fault::failed_allocation_skipped)) {
             throw resource_termination(locate_error(error, site, log_position_));
         }
+        if (context_.service->stops_on_exception()) {
+            throw AgentTermination(
+                fmt::format("{}. {}", locate_error(error, site, log_position_).what(),
+                            poison_remedy(log_position_)),
+                false);
+        }
         report_callback_error(site, error);
     }
     if (!watch_.is_tick_overdue()) return;

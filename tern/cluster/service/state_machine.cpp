@@ -35,8 +35,9 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
 void StateMachine::on_session_message(ClientSession* session, std::int64_t /*timestamp*/,
                                       ConstBytes message, const client::Header& /*header*/) {
     if (calls_) {
-        calls_->dispatch(session, message,
-                         [&](ConstBytes command) { on_message(session, command); });
+        calls_->dispatch(
+            session, message, [&](ConstBytes command) { on_message(session, command); },
+            stops_on_exception());
     } else {
         on_message(session, message);
     }

@@ -62,16 +62,14 @@ void seed_recording_log_from_snapshot(platform::Storage& storage, const std::str
     auto rows =
         newest_snapshots(RecordingLog(storage, directory, RecordingLog::Open::read_only, 0));
     replace_whole_file(storage, directory, path + ".bak", old);
-    storage.remove(path);
-    storage.sync_directory(directory);
-    if (rows.empty()) return;
-    std::ranges::reverse(rows);  // the module's comes last
-    RecordingLog seeded(storage, directory, RecordingLog::Open::create_or_read_write, 2);
-    for (const RecordingLogEntry& row : rows) {
-        seeded.append_snapshot(row.recording_id, row.leadership_term_id, 0, 0, row.timestamp,
-                               row.service_id);
+    if (rows.empty()) {
+        storage.remove(path);
+        return storage.sync_directory(directory);
     }
-    seeded.force();
+    std::ranges::for_each(rows,
+                          [](auto& row) { row.term_base_log_position = row.log_position = 0; });
+    replace_recording_log(storage, directory, rows);
+    storage.remove(path + ".replaced");
 }
 
 void replace_recording_log(platform::Storage& storage, const std::string& directory,

@@ -32,8 +32,10 @@ std::optional<MemberStatus> read_member_status(ConstBytes message) {
     if (!response) return std::nullopt;
     MemberStatus status{response->figures, std::string(response->release), {}};
     const auto trailer = message.subspan(std::min(message.size(), wire::encoded_length(*response)));
-    if (const auto notice = wire::decode<SlowCallbackNotice>(trailer))
-        status.slow_callback = notice->text;
+    if (const auto notice = wire::decode<ConditionNotice>(trailer)) {
+        status.slow_callback = notice->slow_callback;
+        status.impairments = notice->impairments;
+    }
     try {
         status.members = parse_cluster_members(response->member_list);
     } catch (const ConfigurationError&) {

@@ -26,6 +26,7 @@ struct MemberStatus {
     std::string release;
     ClusterMembers members;  ///< as this member knows them
     std::string slow_callback{};
+    Impairments impairments = 0;
 };
 
 /// Empty if the message is no response, or holds values that no member sends.

@@ -91,10 +91,11 @@ std::string read_certificate_file(const std::string& directory, std::string_view
         throw ConfigurationError(fmt::format("{} must be a regular file of at most {} bytes", path,
                                              kMaxCertificateFileLength));
     }
-    if (name == kKeyFileName && (protection.mode & 077) != 0) {
+    if (name == kKeyFileName && !protection.is_private()) {
         throw ConfigurationError(
-            fmt::format("other users have access to {} (mode {:04o}); run chmod 600 on it", path,
-                        protection.mode));
+            fmt::format("other users have access to {} (mode {:04o}); run chmod 600 on it, or "
+                        "mount its Secret with defaultMode 0400",
+                        path, protection.mode));
     }
     std::string text(static_cast<std::size_t>(file->size()), '\0');
     text.resize(file->read_at(0, std::as_writable_bytes(std::span(text))));

@@ -32,6 +32,18 @@ Admission channel_admission(const UdpChannel& channel, const Security* security,
     return Admission::parse(uri.get_or(wire::uri_key::kPeers, ""), requires_seal);
 }
 
+void report_path_mtu(std::int32_t mtu_length, const platform::SocketAddress& peer,
+                     const ErrorHandler& on_error) {
+    const std::int32_t ip_and_udp =
+        peer.family() == platform::SocketAddress::Family::ipv6 ? 48 : 28;
+    on_error(SecurityWarning(
+        fmt::format("long datagrams do not reach {}. A sealed stream needs a path MTU of {} bytes, "
+                    "or a path that passes fragments. For a path MTU of 1450, set "
+                    "aeron.mtu.length=1344 and aeron.ipc.mtu.length=1344",
+                    peer.host(),
+                    mtu_length + static_cast<std::int32_t>(wire::kEnvelopeOverhead) + ip_and_udp)));
+}
+
 void report_if_envelope(ConstBytes datagram, const UdpChannel& channel,
                         const ErrorHandler& on_error) {
     if (!wire::read_envelope(datagram)) return;

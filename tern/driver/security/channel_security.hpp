@@ -21,4 +21,8 @@ namespace tern::driver {
 void report_if_envelope(ConstBytes datagram, const UdpChannel& channel,
                         const ErrorHandler& on_error);
 
+/// Warns that sealed datagrams of a stream with this MTU do not reach `peer`.
+void report_path_mtu(std::int32_t mtu_length, const platform::SocketAddress& peer,
+                     const ErrorHandler& on_error);
+
 }  // namespace tern::driver

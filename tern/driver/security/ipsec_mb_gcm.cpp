@@ -3,6 +3,7 @@
 #if defined(__x86_64__) && __has_include(<intel-ipsec-mb.h>)
 
 #define NO_COMPAT_IMB_API_053  // Its old names are macros such as SHA1, which OpenSSL declares.
+#include <cpuid.h>
 #include <intel-ipsec-mb.h>
 #include <openssl/crypto.h>
 
@@ -11,10 +12,25 @@
 namespace tern::driver {
 namespace {
 
+/// Before version 2.0, the library trusts CPUID even if the kernel has not enabled those registers.
+bool lists_disabled_instructions() {
+    unsigned eax = 0;
+    unsigned ebx = 0;
+    unsigned ecx = 0;
+    unsigned edx = 0;
+    if (__get_cpuid(1, &eax, &ebx, &ecx, &edx) != 0 && (ecx & bit_AVX) != 0 &&
+        !__builtin_cpu_supports("avx"))
+        return true;
+    return __get_cpuid_count(7, 0, &eax, &ebx, &ecx, &edx) != 0 && (ebx & bit_AVX512F) != 0 &&
+           !__builtin_cpu_supports("avx512f");
+}
+
 /// The manager chooses the functions for this CPU. Its layout changes between minor releases.
 IMB_MGR* load_ipsec_mb() {
     using platform::posix::find_library_function;
-    constexpr const char* kLibrary = "libIPSec_MB.so.1";
+    constexpr const char* kLibrary =
+        IMB_VERSION_NUM >> 16 == 1 ? "libIPSec_MB.so.1" : "libIPSec_MB.so.2";
+    if (lists_disabled_instructions()) return nullptr;
     auto* const version =
         find_library_function<decltype(imb_get_version)>(kLibrary, "imb_get_version");
     auto* const allocate = find_library_function<decltype(alloc_mb_mgr)>(kLibrary, "alloc_mb_mgr");

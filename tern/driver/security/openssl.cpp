@@ -4,6 +4,7 @@
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/rand.h>
+#include <openssl/x509v3.h>
 
 #include "tern/base/error.hpp"
 #include "tern/base/peer.hpp"
@@ -15,6 +16,26 @@ Bio bio_over(std::string_view text) {
     Bio bio(BIO_new_mem_buf(text.empty() ? "" : text.data(), static_cast<int>(text.size())));
     check(bio != nullptr, "allocate a buffer");
     return bio;
+}
+
+std::string valid_peer_name(const ASN1_STRING* text) {
+    const std::string_view name(reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
+                                static_cast<std::size_t>(ASN1_STRING_length(text)));
+    return std::string(is_peer_name(name) ? name : "");
+}
+
+std::string alternative_name_of(const X509& certificate) {
+    const Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(static_cast<GENERAL_NAMES*>(
+        X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
+    for (const int wanted : {GEN_URI, GEN_DNS}) {
+        for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+            int type = 0;
+            const void* const value =
+                GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type);
+            if (type == wanted) return valid_peer_name(static_cast<const ASN1_STRING*>(value));
+        }
+    }
+    return {};
 }
 
 /// Without this callback, OpenSSL would ask on the terminal.
@@ -75,11 +96,9 @@ Key read_key(std::string_view pem, std::string_view source, OSSL_LIB_CTX* librar
 std::string name_of(const X509& certificate) {
     const X509_NAME* const subject = X509_get_subject_name(&certificate);
     const int index = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
-    if (index < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, index) >= 0) return {};
-    const ASN1_STRING* const text = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index));
-    const std::string_view name(reinterpret_cast<const char*>(ASN1_STRING_get0_data(text)),
-                                static_cast<std::size_t>(ASN1_STRING_length(text)));
-    return std::string(is_peer_name(name) ? name : "");
+    if (index < 0) return alternative_name_of(certificate);
+    if (X509_NAME_get_index_by_NID(subject, NID_commonName, index) >= 0) return {};
+    return valid_peer_name(X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index)));
 }
 
 std::int64_t expiry_of(const X509& certificate) {

@@ -41,7 +41,8 @@ void reseed(OSSL_LIB_CTX* library);
                                                          OSSL_LIB_CTX* library);
 [[nodiscard]] Key read_key(std::string_view pem, std::string_view source, OSSL_LIB_CTX* library);
 
-/// The subject's common name, or "" unless there is exactly one and it is a valid peer name.
+/// The subject's only common name. Without any, it is the first URI among the alternative names, or
+/// else the first DNS name. Returns "" unless that is a valid peer name.
 [[nodiscard]] std::string name_of(const X509& certificate);
 /// In seconds since 1970.
 [[nodiscard]] std::int64_t expiry_of(const X509& certificate);

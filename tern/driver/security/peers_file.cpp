@@ -132,7 +132,9 @@ void PeersFile::read_peer(const Words& words) {
         peer.archive_rights = parse_client_rights(words[3]);
     }
     has_members_ = has_members_ || peer.role == PeerRole::member;
-    if (!peers_.emplace(words[1], std::move(peer)).second)
+    // A revocation wins, wherever it stands.
+    if (is_revocation) peers_.erase(peer.name);
+    if (!is_revoked(words[1]) && !peers_.emplace(words[1], std::move(peer)).second)
         throw ConfigurationError(fmt::format("{} is listed twice", words[1]));
 }
 
@@ -195,7 +197,7 @@ std::string with_peers_line(std::string_view text, std::string_view prefix, std:
         const auto old = take_peers_line(text);
         auto words = words_of_peers_line(old);
         words.resize(wanted.size());
-        is_replaced = is_replaced || words == wanted;
+        if (words == wanted && std::exchange(is_replaced, true)) continue;
         result.append(words == wanted ? line : old).push_back('\n');
     }
     if (!is_replaced) result.append(line).push_back('\n');

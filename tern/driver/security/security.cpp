@@ -92,12 +92,36 @@ CertificateFiles Security::reread_files() {
             .peers = read(kPeersFileName, files_.peers)};
 }
 
+/// A working certificate is never given up for one that peers would refuse. The authorities are
+/// always the new ones, because one may have been withdrawn.
+std::shared_ptr<const TlsContext> Security::choose_tls(const PeersFile& peers) {
+    const auto now_s = clock_.epoch_ms() / 1'000;
+    deferred_.reset();
+    auto renewed = std::make_shared<TlsContext>(files_, options_.directory, options_.library);
+    if (const auto problem = renewed->problem(peers, now_s); !problem.empty()) {
+        used_.authority = files_.authority;
+        auto previous = std::make_shared<TlsContext>(used_, options_.directory, options_.library);
+        if (previous->problem(peers, now_s).empty()) {
+            on_warning_(
+                "keeping the previous certificate, because other drivers would refuse the new "
+                "one: " +
+                problem);
+            deferred_ = std::move(renewed);
+            return previous;
+        }
+    }
+    used_ = files_;
+    return renewed;
+}
+
 /// The two parts are independent, so that a broken certificate cannot delay a revocation.
 void Security::reload(const CertificateFiles& files) {
     const auto tls_part = [](const CertificateFiles& of) {
         return std::tie(of.authority, of.certificate, of.key);
     };
-    const bool has_new_tls = tls_part(files) != tls_part(files_);
+    const bool has_new_tls =
+        tls_part(files) != tls_part(files_) ||
+        (deferred_ && deferred_->problem(policy()->peers, clock_.epoch_ms() / 1'000).empty());
     const bool has_new_peers = files.peers != files_.peers;
     if (!has_new_tls && !has_new_peers) return;
     files_ = files;
@@ -108,8 +132,7 @@ void Security::reload(const CertificateFiles& files) {
         on_warning_(fmt::format("keeping the previous peers file: {}", error.what()));
     }
     try {
-        if (has_new_tls)
-            next->tls = std::make_shared<TlsContext>(files, options_.directory, options_.library);
+        if (has_new_tls) next->tls = choose_tls(next->peers);
     } catch (const Error& error) {
         on_warning_(fmt::format("keeping the previous certificates: {}", error.what()));
     }

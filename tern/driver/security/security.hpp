@@ -71,6 +71,7 @@ class Security {
     [[nodiscard]] CertificateFiles read_files() const;
     [[nodiscard]] CertificateFiles reread_files();
     void reload(const CertificateFiles& files);
+    [[nodiscard]] std::shared_ptr<const TlsContext> choose_tls(const PeersFile& peers);
     void publish();
 
     const SecurityOptions options_;
@@ -79,6 +80,9 @@ class Security {
     std::function<void(std::string_view)> on_warning_;
     SecurityCounters counters_;
     CertificateFiles files_;
+    CertificateFiles used_ = files_;  // its certificate and key
+    /// A renewal that peers would refuse. Time or a new peers file can make it valid.
+    std::shared_ptr<const TlsContext> deferred_;
     std::int64_t next_read_ns_ = INT64_MIN;
 
     std::atomic<std::uint64_t> generation_{1};

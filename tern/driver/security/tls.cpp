@@ -66,7 +66,10 @@ TlsContext::TlsContext(const CertificateFiles& files, const std::string& directo
     : library_(library), context_(SSL_CTX_new_ex(library, nullptr, TLS_method())) {
     SSL_CTX* const context = context_.get();
     // Larger groups would make a handshake several times slower.
-    auto groups = std::to_array("X25519:P-256");
+    const openssl::Owned<EVP_KEYMGMT, EVP_KEYMGMT_free> x25519(
+        EVP_KEYMGMT_fetch(library, "X25519", nullptr));
+    ERR_clear_error();  // A FIPS provider may lack it.
+    std::string groups = x25519 ? "X25519:P-256" : "P-256";
     openssl::check(
         context != nullptr && SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION) == 1 &&
             SSL_CTX_set_ciphersuites(context, "TLS_AES_256_GCM_SHA384:TLS_AES_128_GCM_SHA256") ==
@@ -102,8 +105,9 @@ TlsContext::TlsContext(const CertificateFiles& files, const std::string& directo
     }
     name_ = openssl::name_of(*chain.front());
     if (name_.empty()) {
-        throw ConfigurationError(fmt::format("{} needs exactly one common name (CN); {}",
-                                             path(kCertificateFileName), kPeerNameRule));
+        throw ConfigurationError(fmt::format(
+            "{} needs exactly one common name (CN), or none and a URI or DNS alternative name; {}",
+            path(kCertificateFileName), kPeerNameRule));
     }
     expiry_s_ = verify_own(X509_PURPOSE_SSL_SERVER, std::nullopt).expiry_s;
 }

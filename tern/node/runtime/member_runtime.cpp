@@ -71,11 +71,17 @@ void log_start(const NodeContext& context, const std::string& service, std::int6
     }
 }
 
-/// Restarts a node that needs a snapshot from its peers, because services load one only when they
-/// start. Returns the reason if the node has failed.
+/// The parts of a node time out on each other only when their process has been paused.
+bool has_failed_from_pause(const std::string& failure) {
+    return failure.contains("unexpected Aeron close") ||
+           failure.contains("local archive is not connected");
+}
+
+/// Restarts a node whenever that cures its failure. Otherwise it returns the reason.
 template <typename Stop>
 std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
                       const platform::Platform& platform,
+                      const std::optional<MemberDirectory>& directory,
                       const std::function<void(const NodeContext&)>& on_start) {
     Stop& stop = process.stop();
     std::atomic<bool> is_restart_needed = false;
@@ -92,7 +98,9 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         on_start(node->context());
         process.ready({context.module.cluster_directory, context.archive.archive_directory});
         process.wait();
-        if (!node->ended() || !is_restart_needed.exchange(false) || ++restarts > kMaxRestarts) {
+        const bool is_curable =
+            is_restart_needed.exchange(false) || has_failed_from_pause(node->failure());
+        if (!node->ended() || !is_curable || ++restarts > kMaxRestarts) {
             process.closing();
             tools::say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
             node->close();
@@ -101,7 +109,8 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         stop.lower();  // From here on, only a signal raises it.
         tools::say("restarting the node");
         node->close();
-    } while (!stop.is_raised());
+        if (directory) directory->restore_files();
+    } while (!stop.is_raised() && !stop.is_requested());
     return {};
 }
 
@@ -179,7 +188,7 @@ void run_member_process(Properties properties, const MemberProgram& program,
     std::string failure =
         run_nodes(std::move(context), process,
                   {platform.clock, sockets, platform.storage, platform.random, platform.system},
-                  [&](const NodeContext& started) {
+                  directory, [&](const NodeContext& started) {
                       log_start(started, service, platform.system.process_id());
                       if (!plan.profile.empty()) tools::say("profile: {}", plan.profile);
                   });

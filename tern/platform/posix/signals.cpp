@@ -19,7 +19,7 @@ std::atomic<ShutdownSignal*> installed{nullptr};
 
 extern "C" void on_shutdown_signal(int /*number*/) {
     const int error = errno;
-    if (ShutdownSignal* signal = installed.load(std::memory_order_acquire)) signal->raise();
+    if (ShutdownSignal* signal = installed.load(std::memory_order_acquire)) signal->request_stop();
     errno = error;
 }
 

@@ -31,6 +31,12 @@ class ShutdownSignal {
     void raise() noexcept;
     /// Forgets what has come so far, so that a second signal can be told from the first.
     void lower() noexcept;
+    /// What a signal does. It raises this, and lower() does not reset is_requested().
+    void request_stop() noexcept {
+        is_requested_ = true;
+        raise();
+    }
+    [[nodiscard]] bool is_requested() const noexcept { return is_requested_; }
     /// Waits until raised; at most `timeout_ns`, negative meaning forever. Returns is_raised().
     bool wait(std::int64_t timeout_ns = -1) noexcept;
     /// Readable once raised, for who polls others as well.
@@ -38,6 +44,7 @@ class ShutdownSignal {
 
   private:
     std::atomic<bool> raised_{false};
+    std::atomic<bool> is_requested_{false};
     FileDescriptor event_;  // eventfd: readable once raised
     struct sigaction interrupt_before_ {};
     struct sigaction terminate_before_ {};

@@ -73,6 +73,24 @@ FileDescriptor create_new(const std::string& path, const CreateOptions& options)
     return fd;
 }
 
+/// Gives root's new file the owner of the one that it replaces. Without one, a file that is no
+/// secret gets the owner of its directory.
+void inherit_owner(const std::string& from, const std::string& to) {
+    struct stat model {};
+    const bool replaces = ::lstat(to.c_str(), &model) == 0;
+    if (!replaces && ::stat(fs::absolute(to).parent_path().c_str(), &model) != 0) return;
+    if (model.st_uid == 0 && model.st_gid == 0) return;
+    // The directory's owner must not gain another file by putting a link in this one's place.
+    const FileDescriptor fd(::open(from.c_str(), O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC));
+    struct stat file {};
+    if (!fd.valid() || ::fstat(fd.get(), &file) != 0 || !S_ISREG(file.st_mode) ||
+        file.st_nlink != 1 || file.st_uid != 0 || (!replaces && (file.st_mode & 077) == 0))
+        return;
+    // In a container, root may lack the capability or the id.
+    if (::fchown(fd.get(), model.st_uid, model.st_gid) != 0 && errno != EPERM && errno != EINVAL)
+        fail("set owner of", from, errno);
+}
+
 struct stat stat_of(int fd, const std::string& path) {
     struct stat info {};
     if (::fstat(fd, &info) != 0) fail("stat", path, errno);
@@ -297,7 +315,8 @@ class PosixFile final : public File {
         const struct stat info = stat_of(fd_.get(), path_);
         return {.is_regular = S_ISREG(info.st_mode),
                 .is_own = info.st_uid == ::geteuid(),
-                .mode = info.st_mode & 07777};
+                .mode = info.st_mode & 07777,
+                .is_owned_by_root = info.st_uid == 0};
     }
     const std::string& path() const noexcept override { return path_; }
 
@@ -432,6 +451,7 @@ void PosixStorage::remove_all(const std::string& path) {
 }
 
 void PosixStorage::rename(const std::string& from, const std::string& to) {
+    if (::geteuid() == 0) inherit_owner(from, to);
     if (::rename(from.c_str(), to.c_str()) != 0) {
         fail("rename", fmt::format("{} to {}", from, to), errno);
     }

@@ -18,6 +18,13 @@ constexpr std::int64_t kSecondsPerCertificateDay = 86'400;
 void require_peer_name(const std::string& name) {
     if (!is_peer_name(name))
         throw ConfigurationError(fmt::format("'{}' cannot be used: {}", name, kPeerNameRule));
+    constexpr std::size_t kMaxCommonNameLength = 64;
+    if (name.contains('/') || name.size() > kMaxCommonNameLength) {
+        throw ConfigurationError(
+            fmt::format("'{}' cannot be used: `tern certs` takes no URI, and at most {} "
+                        "characters. List such a name in the peers file by hand",
+                        name, kMaxCommonNameLength));
+    }
 }
 
 }  // namespace

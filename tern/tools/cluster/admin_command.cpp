@@ -76,7 +76,7 @@ int run_admin_command(const ClusterOperation& operation, const AdminOptions& opt
         const auto statuses = remote.ask_members(std::min(kStatusGraceS, timeout_s),
                                                  std::min(kStatusTimeoutS, timeout_s));
         if (requests.size() > 1)
-            check_replacement(requests.back().number, requests.front().number,
+            check_replacement(requests.back().number, requests[1].number,
                               cluster::best_informed(statuses).members);
         const auto text = describe_result(
             request, await_confirmation(remote, statuses, request, timeout_s), json);

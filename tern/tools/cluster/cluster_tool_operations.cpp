@@ -59,12 +59,16 @@ int ClusterTool::operate(const ClusterOperation& operation,
     }
     const auto requests = operation.requests(arguments);
     if (!await_mark_file()) return refuse_without_mark_file();
-    if (requests.size() > 1 && !can_replace(requests.back().number, requests.front().number)) {
-        return fail(
-            "Nothing was changed. Name a member of the cluster, and then its replacement with a "
-            "new id.");
-    }
+    const bool was_raised = stored_configuration(platform_.storage, directory_.path()).id.is_set();
     for (const auto& request : requests) {
+        // At level 0, the members are known only after the first step.
+        if (requests.size() > 1 && request.operation <= Operation::add &&
+            !can_replace(requests.back().number, requests[1].number)) {
+            return fail(
+                fmt::format("{} was changed. Name a member of the cluster, and then its "
+                            "replacement with a new id.",
+                            was_raised ? "Nothing" : "No member"));
+        }
         if (const int exit_code = ask_leader(request); exit_code != kExitSuccess) return exit_code;
     }
     return kExitSuccess;

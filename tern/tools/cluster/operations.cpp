@@ -76,10 +76,14 @@ std::span<const ClusterOperation> cluster_operations() {
          "Remove a voter or a learner, which then stops",
          {"ID"},
          {Operation::remove}},
+        {"move-member",
+         "Give a stopped member a new address, as ID=HOST:PORT",
+         {"MEMBER"},
+         {Operation::move}},
         {"replace-member",
-         "Add, promote, then remove",
+         "Raise the level if needed, add, promote, then remove",
          {"OLD-ID", "MEMBER"},
-         {Operation::add, Operation::promote, Operation::remove},
+         {Operation::raise_level, Operation::add, Operation::promote, Operation::remove},
          kLongS}};
     return kOperations;
 }
@@ -98,10 +102,11 @@ std::vector<cluster::ControlRequest> ClusterOperation::requests(
     std::vector<cluster::ControlRequest> result;
     for (const Operation step : steps) {
         cluster::ControlRequest request{step};
-        if (step == Operation::add) {
+        if (step == Operation::add || step == Operation::move) {
             request = parse_new_member(given.back());
+            request.operation = step;
         } else if (step == Operation::promote && !result.empty()) {
-            request.number = result.front().number;
+            request.number = result.back().number;
         } else if (!given.empty()) {
             request.number = step == Operation::raise_version
                                  ? parse_version_argument(given.front())
@@ -127,6 +132,12 @@ std::string describe_result(const cluster::ControlRequest& request, const std::s
         case Operation::add:
             return fmt::format(
                 "Member {} has been added. Start it with empty directories, its id and {}",
+                request.number, members_option(answer));
+        case Operation::move:
+            json["members"] = answer;
+            return fmt::format(
+                "Member {} has a new address. Put it into the clients' endpoints and that member's "
+                "member.conf, and start the member with {}",
                 request.number, members_option(answer));
         case Operation::promote:
             return fmt::format("Member {} is a voter.", request.number);

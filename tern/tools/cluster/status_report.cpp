@@ -46,6 +46,7 @@ ordered_json figures_json(const MemberStatus& status, const MemberFigures* leade
             {"slow_callback", status.slow_callback.empty()
                                   ? ordered_json()
                                   : ordered_json(printable(status.slow_callback))},
+            {"impairments", status.impairments},
             {"leadership_term_id", figures.leadership_term_id},
             {"commit_position", figures.commit_position},
             {"lag_bytes", unless_negative(lag)},
@@ -79,6 +80,7 @@ std::string status_headline(const ordered_json& report) {
     if (report["tolerated_failures"].is_null())
         return "The cluster has a leader, but too few voters have replied that they follow it. " +
                quorum;
+    if (report["impaired"]) return "The cluster has a leader, but is not serving new clients.";
     if (report["serving"] == false) return "The cluster is waiting for the leader's service.";
     const int failures = report["tolerated_failures"];
     if (failures == 0) return "The cluster is serving. One more failure could stop it. " + quorum;
@@ -122,6 +124,7 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
     const auto* leader = best.figures.leader_id == best.figures.member_id ? &best.figures : nullptr;
     auto members = ordered_json::array();
     int available = 0;
+    int full = 0;
     for (const auto& member : best.members) {
         const bool is_leader = leader != nullptr && leader->member_id == member.id;
         const auto* role = member.is_learner ? "learner" : "voter";
@@ -133,15 +136,21 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
             if (status.figures.member_id == member.id) entry.update(figures_json(status, leader));
         }
         if (!member.is_learner && entry["condition"] == "up") ++available;
+        if (!member.is_learner &&
+            (entry.value("impairments", 0) & cluster::impairment::kDiskFull) != 0)
+            ++full;
         members.push_back(std::move(entry));
     }
     const auto quorum = static_cast<int>(
         cluster::quorum_threshold(static_cast<std::size_t>(best.figures.voter_count)));
+    const bool is_impaired = (best.impairments & cluster::impairment::kOutages) != 0 ||
+                             best.figures.voter_count - full < quorum;
     const bool is_blocked = leader != nullptr && !best.slow_callback.empty();
     const bool is_suspended =
         best.figures.state == std::to_underlying(cluster::ModuleState::suspended);
     return {
-        {"serving", available >= quorum && !is_suspended && !is_blocked},
+        {"serving", available >= quorum && !is_suspended && !is_blocked && !is_impaired},
+        {"impaired", is_impaired},
         {"suspended", is_suspended},
         {"tolerated_failures",
          available >= quorum ? ordered_json(available - quorum) : ordered_json()},
@@ -167,6 +176,11 @@ std::string status_text(const ordered_json& report) {
         text += row.back() + "\n";
     }
     for (const auto& member : report["members"]) {
+        if (const auto impairments = member.value("impairments", cluster::Impairments{});
+            impairments != 0) {
+            text += fmt::format("\nMember {} is impaired: {}.\n", member["member_id"].dump(),
+                                cluster::describe_impairments(impairments));
+        }
         const auto slow = member.value("slow_callback", ordered_json());
         if (slow.is_string())
             text += fmt::format("\nOn member {}, {}.\n", member["member_id"].dump(),

@@ -9,6 +9,7 @@
 
 #include "tern/cluster/backup/cluster_backup.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/impairments.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
@@ -62,6 +63,10 @@ class MemberCounters {
         const CounterSample* const found = OwnCounters(counters_, cluster_id_).find(type_id);
         if (found == nullptr) return std::nullopt;
         return static_cast<State>(found->value);
+    }
+
+    [[nodiscard]] cluster::Impairments impairments() const {
+        return get<cluster::Impairments>(cluster::kImpairmentsTypeId).value_or(0);
     }
 
     [[nodiscard]] std::optional<LogPositions> positions() const {
@@ -123,7 +128,12 @@ std::string_view recovery_activity(cluster::RecoveryStage stage) {
     return "recovering";
 }
 
-/// The member goes on serving in both cases, and equal states can be written differently.
+std::string impairment_text(const MemberCounters& counters, std::int32_t member_id) {
+    return fmt::format("member {} is impaired: {}", member_id,
+                       cluster::describe_impairments(counters.impairments()));
+}
+
+/// The member goes on serving in these cases, and equal states can be written differently.
 std::string warning_of_module(const MemberCounters& counters, std::int32_t member_id) {
     if (counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId) ==
         cluster::RecoveryStage::damaged) {
@@ -134,7 +144,7 @@ std::string warning_of_module(const MemberCounters& counters, std::int32_t membe
     }
     if (counters.get<cluster::ComparisonResult>(cluster::kSnapshotComparisonTypeId) !=
         cluster::ComparisonResult::different) {
-        return {};
+        return counters.impairments() == 0 ? "" : impairment_text(counters, member_id);
     }
     return cluster::describe_difference(
         counters.get<std::int64_t>(cluster::kDifferingMemberTypeId).value_or(-1),
@@ -151,6 +161,8 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
     if (*state >= ModuleState::quitting) {
         return {false, fmt::format("shutting down ({})", cluster::to_string(*state))};
     }
+    if ((counters.impairments() & ~cluster::impairment::kWarnings) != 0)
+        return {false, impairment_text(counters, member_id)};
     const auto stage = counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId);
     const auto activity = recovery_activity(stage.value_or(cluster::RecoveryStage::voter));
     if (!activity.empty()) return {false, std::string(activity)};
@@ -196,13 +208,22 @@ std::string stall_text(const LogPositions& positions) {
         positions.commit, format_bytes(positions.backlog()));
 }
 
-Verdict verdict_of_backup(const MemberCounters& counters) {
+/// A backup that is copying renews its deadline with every reply from the cluster.
+Verdict verdict_of_backup(const MemberCounters& counters, std::int64_t now_ms) {
+    constexpr std::int64_t kLongestQueryMs = 10'000;
     const auto state = counters.get<BackupState>(type::kClusterBackupState);
     if (!state) return {false, "no counters yet: it is starting"};
     const std::string text(cluster::to_string(*state));
     if (*state == BackupState::closed) return {false, "shutting down"};
     if (*state == BackupState::reset_backup) {
         return {false, text + ": restarting after a failure; run `tern errors` for the cause"};
+    }
+    const auto deadline_ms =
+        counters.get<std::int64_t>(type::kClusterBackupQueryDeadline).value_or(now_ms);
+    if (*state == BackupState::backup_query && deadline_ms < now_ms - kLongestQueryMs) {
+        return {false, text +
+                           ": the backup is not advancing, because it has found no member to copy "
+                           "from; check that the cluster is serving, and run `tern errors`"};
     }
     return {true, text};
 }
@@ -266,7 +287,7 @@ class Examination {
                 return verdict_of_member(directory, fields);
             }
             if (component == ClusterComponent::backup) {
-                return verdict_of_backup({platform_.storage, fields});
+                return verdict_of_backup({platform_.storage, fields}, platform_.clock.epoch_ms());
             }
             auto slow = cluster::find_slow_callback(
                 DriverFiles(platform_.storage, fields.aeron_directory).cnc().counters(),

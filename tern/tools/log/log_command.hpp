@@ -6,5 +6,6 @@ namespace tern::tools {
 class Command;
 
 void add_log_command(Command& tern);
+void add_restore_command(Command& tern);
 
 }  // namespace tern::tools

@@ -74,6 +74,19 @@ groups:
         {{ if lt $value 0.0 }}the snapshots at position {{ $position }} differ, and no quorum agrees
         {{- else }}the snapshot of member {{ $value }} at position {{ $position }} differs{{ end }}
       description: "The services may have diverged, or may write equal states differently (docs/cluster.md)."
+  - alert: AeronMemberImpaired
+    expr: aeron_cluster_impairments % 64 > 0
+    for: 30s
+    labels: {severity: critical}
+    annotations:
+      summary: >-
+        {{ $labels.instance }}: {{ if ge $value 32.0 }}the disk is almost full
+        {{- else if ge $value 16.0 }}the certificate has expired
+        {{- else if ge $value 8.0 }}the ingress port cannot be reached
+        {{- else if ge $value 4.0 }}the shared memory is full
+        {{- else if ge $value 2.0 }}the disk has stalled
+        {{- else }}snapshots keep failing{{ end }}
+      description: "The member leads only if no other is fitter. `tern health` gives the remedy."
   - alert: AeronMemberRecovering
     expr: aeron_cluster_recovery_stage > 0
     for: 15m

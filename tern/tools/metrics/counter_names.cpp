@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/cluster/impairments.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/tools/stat/log_positions.hpp"
 
@@ -554,6 +555,11 @@ constexpr auto kRows = std::to_array<CounterMetric>({
     {cluster::kRetentionTypeId,
      {"aeron_cluster_retention_state", MetricType::gauge,
       "0 if the member keeps all its data, 1 if it deletes old data as configured, 2 if it cannot"},
+     LabelSource::cluster},
+    {cluster::kImpairmentsTypeId,
+     {"aeron_cluster_impairments", MetricType::gauge,
+      "0 for a fit member, or the sum of: 1 snapshots fail, 2 slow disk, 4 no shared memory, 8 "
+      "unreachable, 16 expired certificate, 32 full disk, 64 diverged"},
      LabelSource::cluster},
     {cluster::kSuccessorTypeId,
      {"aeron_cluster_leadership_transfer_target", MetricType::gauge,

@@ -571,6 +571,10 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.close.timeout",
      "Sets how long a consensus module or backup waits for its archive's acknowledgements while it "
      "closes."},
+    {"tern.cluster.suspicion.timeout",
+     "Replaces a leader that a quorum has not heard for this long, or whose disk alone has stalled "
+     "for this long. 0 turns that off. With --data, the default is a quarter of the heartbeat "
+     "timeout, and at least five heartbeat intervals."},
     {"tern.cluster.fast.failover",
      "If true, a follower starts an election as soon as the leader's host reports that its "
      "consensus port is closed (ICMP port unreachable). Otherwise it waits for the heartbeat "

@@ -112,6 +112,7 @@ def _set_options(table: CData, machine: StateMachine) -> None:
         raise ValueError(f"versions must be consecutive, from 0 to {_MAX_VERSION}, not {versions}")
     table.oldest_version, table.newest_version = versions[0], versions[-1]
     table.canonical_snapshots = bool(machine.canonical_snapshots)
+    table.continues_after_failure = not machine.stops_on_exception
 
     limits = machine.exactly_once
     table.exactly_once = bool(limits)

@@ -26,7 +26,7 @@ _collector = _Collector()
 
 def callback(function: _Function) -> _Function:
     """Defines a callback of generate_native.py. An exception makes it return a failure."""
-    ffi.def_extern(error=lib.TERN_ERROR_CALLBACK, onerror=_on_exception)(function)
+    ffi.def_extern(error=lib.TERN_ERROR_FAILED, onerror=_failure_status)(function)
     return function
 
 
@@ -44,6 +44,24 @@ def collecting() -> Iterator[list[BaseException]]:
         yield _collector.exceptions
     finally:
         _collector.exceptions = outer
+
+
+def _failure_status(kind: object, error: BaseException, frames: TracebackType | None) -> int:
+    _on_exception(kind, error, frames)
+    return int(lib.TERN_ERROR_FAILED if _is_local(error, set()) else lib.TERN_ERROR_CALLBACK)
+
+
+def _is_local(error: BaseException | None, seen: set[int]) -> bool:
+    """Whether the exception, or one that led to it, may happen on this member alone."""
+    if error is None or id(error) in seen:
+        return False
+    seen.add(id(error))
+    return (
+        isinstance(error, (MemoryError, OSError, RecursionError))
+        or not isinstance(error, Exception)
+        or _is_local(error.__cause__, seen)
+        or _is_local(error.__context__, seen)
+    )
 
 
 def _on_exception(_: object, error: BaseException, frames: TracebackType | None) -> None:

@@ -140,6 +140,13 @@ class StateMachine(abc.ABC):
     A member whose snapshot differs from a quorum's then restarts from theirs.
     """
 
+    stops_on_exception: ClassVar[bool] = True
+    """Whether an exception from the callback of a log entry stops the member.
+
+    Otherwise only that entry fails, and what it has changed stays changed. MemoryError, OSError and
+    RecursionError always stop the member, because other members may not get them.
+    """
+
     versions: ClassVar[range] = range(1)
     """The versions of its behaviour that the service implements, within 0 to 255."""
 

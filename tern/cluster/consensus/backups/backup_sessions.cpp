@@ -104,8 +104,9 @@ class BackupSessions::Proxy final : public archive::SessionProxy {
     std::int64_t now_ns_;
 };
 
-BackupSessions::BackupSessions(ModuleCore& core, std::optional<Leader>& leader)
-    : core_(core), leader_(leader), notices_(core) {}
+BackupSessions::BackupSessions(ModuleCore& core, std::optional<Leader>& leader,
+                               Retention& retention)
+    : core_(core), leader_(leader), retention_(retention), notices_(core) {}
 
 BackupSessions::~BackupSessions() = default;
 
@@ -362,7 +363,8 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
             *session.connected_response(),
             {session.correlation_id, figures_of(core_), label_commit(),
              encode_cluster_members(core_.members)},
-            find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id));
+            {core_.fitness.own(),
+             find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id)});
     }
     if (request.template_id == msg::BackupQuery::kId) return answer_query(request);
     return egress_.heartbeat_response(*session.connected_response(),
@@ -410,6 +412,7 @@ bool BackupSessions::answer_query(Request& request) {
                              .service_id = row.service_id});
     }
     if (core_.standing.state().is_diverged) snapshots.clear();
+    retention_.hold(snapshots.empty() ? 0 : snapshots.front().log_position);
     std::ranges::reverse(snapshots);  // upstream's order: the consensus module's is the last
     const auto members = encode_cluster_members(core_.members);
     const auto commit_position_id = core_.counters.at(ModuleCounter::commit_position).id();

@@ -27,6 +27,7 @@
 #include "tern/client/header.hpp"
 #include "tern/cluster/consensus/backups/standby_notices.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/retention/retention.hpp"
 #include "tern/cluster/consensus/roles/leader.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 
@@ -36,7 +37,7 @@ class BackupSessions {
   public:
     static constexpr std::size_t kMaxSessions = 32;
 
-    BackupSessions(ModuleCore& core, std::optional<Leader>& leader);
+    BackupSessions(ModuleCore& core, std::optional<Leader>& leader, Retention& retention);
     ~BackupSessions();
     BackupSessions(const BackupSessions&) = delete;
     BackupSessions& operator=(const BackupSessions&) = delete;
@@ -70,6 +71,7 @@ class BackupSessions {
 
     ModuleCore& core_;
     std::optional<Leader>& leader_;
+    Retention& retention_;
     EgressPublisher egress_;
     StandbyNotices notices_;
     std::vector<RequestPtr> requests_;

@@ -99,7 +99,8 @@ bool Election::defers_to_sound_member() const {
     });
 }
 
-/// No other member that was heard has a longer log, or the same and a lower id.
+/// No other member that was heard has a longer log, or the same log and fewer impairments or a
+/// lower id.
 bool Election::is_first_choice() const {
     const auto& own = core_.own_member();
     if (core_.elections.successor_id(core_.now_ns()) == own.id) return true;
@@ -108,8 +109,8 @@ bool Election::is_first_choice() const {
             return false;
         const int compared = compare_log(other.leadership_term_id, other.log_position,
                                          own.leadership_term_id, own.log_position);
-        return compared > 0 ||
-               (compared == 0 && other.id < own.id && !core_.standing.is_diverged(other.id));
+        return compared > 0 || (compared == 0 && std::pair(core_.fitness.of(other.id), other.id) <
+                                                     std::pair(core_.fitness.own(), own.id));
     });
 }
 

@@ -12,10 +12,12 @@
 
 namespace tern::cluster {
 
-MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber)
+MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber,
+                             Retention& retention)
     : core_(core),
       cleanup_(cleanup),
       scrubber_(scrubber),
+      retention_(retention),
       retry_delay_(
           core.ctx.election_status_interval_ns,
           std::max(core.ctx.election_status_interval_ns, core.ctx.leader_heartbeat_timeout_ns)),
@@ -34,7 +36,8 @@ bool MemberStartup::poll() {
         if (step_ == Step::plan) read_plan();
         if (step_ == Step::await_admission) await_admission();
         if (step_ == Step::install) install();
-        if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::load;
+        if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::make_room;
+        if (step_ == Step::make_room) make_room();
     } catch (const MissingRecording& missing) {
         const auto& state = core_.standing.state();
         if (!state.identity.is_set() || state.accepts_loss || planted(Fault::damage_not_repaired)) {
@@ -114,7 +117,22 @@ void MemberStartup::await_admission() {
     const bool needs_data =
         standing.state().pending != PendingInstall::none || !standing.has_data();
     step_ = needs_data ? Step::install : Step::verify;
-    if (core_.is_single_member()) step_ = Step::load;
+    if (core_.is_single_member())
+        step_ = core_.fitness.space().can_record() ? Step::load : Step::verify;
+}
+
+/// The archive would refuse to record the log, so the member deletes what it may, and then waits.
+void MemberStartup::make_room() {
+    if (core_.fitness.space().can_record() && !retention_.is_deleting()) {
+        step_ = Step::load;
+        return;
+    }
+    if (core_.standing.is_voter()) retention_.poll();
+    if (core_.now_ns() < next_explanation_ns_) return;
+    explain(
+        fmt::format("this member is waiting until {} has more than {} bytes of free space "
+                    "(aeron.archive.low.storage.space.threshold)",
+                    core_.ctx.archive_directory, core_.fitness.space().threshold));
 }
 
 void MemberStartup::install() {
@@ -154,7 +172,8 @@ void MemberStartup::choose_source() {
     const auto sources = snapshot_sources(standing.peers(), standing.state().identity,
                                           [&](const auto& source) { return is_useful(source); });
     if (!sources.empty()) {
-        if (cleanup_.poll()) installation_.emplace(core_, sources[failures_ % sources.size()]);
+        if (cleanup_.poll() && core_.fitness.space().can_record())
+            installation_.emplace(core_, sources[failures_ % sources.size()]);
     } else if (pending == PendingInstall::everything) {
         replace_data(core_, {});  // The whole log will come from the leader.
         plan_again();

@@ -19,13 +19,15 @@
 #include "tern/cluster/consensus/install/recording_cleanup.hpp"
 #include "tern/cluster/consensus/install/snapshot_installation.hpp"
 #include "tern/cluster/consensus/recovery.hpp"
+#include "tern/cluster/consensus/retention/retention.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
 
 namespace tern::cluster {
 
 class MemberStartup {
   public:
-    MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber);
+    MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber,
+                  Retention& retention);
 
     [[nodiscard]] bool poll();
     void on_signal(const archive::RecordingSignal& signal);
@@ -36,7 +38,15 @@ class MemberStartup {
     [[nodiscard]] const Recovery& recovery() const { return *recovery_; }
 
   private:
-    enum class Step : std::uint8_t { plan, await_admission, install, verify, load, await_copy };
+    enum class Step : std::uint8_t {
+        plan,
+        await_admission,
+        install,
+        verify,
+        make_room,
+        load,
+        await_copy
+    };
 
     void begin_plan();
     void read_plan();
@@ -44,6 +54,7 @@ class MemberStartup {
     void await_copy();
     void await_admission();
     void install();
+    void make_room();
     void choose_source();
     void plan_again();
     [[nodiscard]] bool is_useful(const PeerStatus& source) const;
@@ -53,6 +64,7 @@ class MemberStartup {
     ModuleCore& core_;
     RecordingCleanup& cleanup_;
     Scrubber& scrubber_;
+    Retention& retention_;
     Step step_ = Step::plan;
     std::optional<Recovery> recovery_;
     std::optional<rules::LogEnd> log_end_;

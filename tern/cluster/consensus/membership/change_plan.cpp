@@ -34,6 +34,7 @@ class ChangePlanner {
         if (change == Change::remove && target_ == nullptr && is_former) return finish();
         if (target_ == nullptr) return refuse(fmt::format("there is no member {}", id_));
         if (change == Change::promote) return promote();
+        if (change == Change::move) return move();
         return change == Change::remove ? remove()
                                         : refuse("the leader does not know this command");
     }
@@ -46,8 +47,11 @@ class ChangePlanner {
         return {{ChangeState::waiting, std::move(reason)}};
     }
 
+    /// A member that is down is passed over if it is known to run Tern.
     [[nodiscard]] const MemberCondition* first_without(bool MemberCondition::*property) const {
-        const auto found = std::ranges::find(view_.members, false, property);
+        const auto found = std::ranges::find_if(view_.members, [&](const MemberCondition& one) {
+            return !(one.*property) && (one.is_in_contact || !view_.is_sealed);
+        });
         return found == view_.members.end() ? nullptr : &*found;
     }
 
@@ -98,12 +102,27 @@ class ChangePlanner {
         return issue();
     }
 
-    ChangePlan add() {
-        ClusterMembers added;
+    [[nodiscard]] ClusterMembers requested_members() const {
         try {
-            added = parse_cluster_members(fmt::format("{},{}", id_, request_.endpoints));
-        } catch (const ConfigurationError&) {  // The next check reports it.
+            return parse_cluster_members(fmt::format("{},{}", id_, request_.endpoints));
+        } catch (const ConfigurationError&) {
+            return {};
         }
+    }
+
+    /// Two processes must never answer for one id.
+    ChangePlan move() {
+        const auto moved = requested_members();
+        if (moved.size() != 1) return refuse("the new endpoints are malformed");
+        if (lists_member(members_, moved.front())) return finish();
+        if (target_->is_in_contact)
+            return wait(fmt::format("member {} is still running at its old address; stop it", id_));
+        find_member(members_, id_)->endpoints = moved.front().endpoints;
+        return issue();
+    }
+
+    ChangePlan add() {
+        auto added = requested_members();
         if (added.size() != 1) return refuse("the new member's endpoints are malformed");
         if (lists_member(members_, added.front())) return finish();
         if (id_ < view_.configuration.next_member_id) {

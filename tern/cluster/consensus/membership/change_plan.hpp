@@ -24,6 +24,8 @@ struct LeaderView {
     std::int32_t leader_id = -1;
     Configuration configuration{};  ///< At level 0, it has the leader's term and version 0.
     std::vector<MemberCondition> members{};
+    /// Every member ran Tern, and knew the cluster's identity, when it was last heard.
+    bool is_sealed = false;
 };
 
 struct ChangePlan {

@@ -58,7 +58,8 @@ void ConfigurationExchange::on_configuration(const ConfigurationMessage& message
     if (offered.contains(core_.ctx.member_id) && !lists_member(members, core_.own_member())) {
         return core_.errors.event(
             fmt::format("the cluster knows member {} by the endpoints {}, but this process was "
-                        "started with {}. Correct its id or its member list",
+                        "started with {}. Correct its id or its member list, or run `tern "
+                        "cluster-tool DIR move-member` on another member",
                         core_.ctx.member_id,
                         find_member(members, core_.ctx.member_id)->endpoints.mandatory(),
                         core_.own_member().endpoints.mandatory()),

@@ -60,6 +60,7 @@ LeaderView MembershipChanges::view() const {
                     .configuration = core_.standing.configuration()};
     if (!view.configuration.id.is_set()) view.configuration.id.term = core_.term();
     for (const auto& member : core_.members) view.members.push_back(condition_of(member));
+    view.is_sealed = core_.standing.state().is_sealed && !core_.standing.is_cluster_mixed();
     return view;
 }
 

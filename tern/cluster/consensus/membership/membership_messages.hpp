@@ -28,7 +28,7 @@ struct ConfigurationMessage {
 };
 
 /// The values are sent.
-enum class Change : std::uint8_t { raise_level, add, promote, remove };
+enum class Change : std::uint8_t { raise_level, add, promote, remove, move = 11 };
 enum class ChangeState : std::uint8_t { waiting, done, refused };
 
 /// From a tool to its member, and from there to the leader. It names the desired result, so the

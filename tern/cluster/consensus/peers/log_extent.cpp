@@ -28,6 +28,7 @@ void LogExtent::poll() {
     next_request_ns_ = replica_.now_ns() + replica_.ctx.election_status_interval_ns;
     request_id_ = replica_.archive->list_recording(recording_id, [this](const auto& descriptor) {
         extent_ = extent_of(descriptor);
+        segment_length_ = descriptor.segment_file_length;
         start_time_ms_ = descriptor.start_timestamp_ms;
     });
 }

@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "tern/archive/segment_file.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 
 namespace tern::cluster {
@@ -34,6 +35,14 @@ class LogExtent {
         return is_final ? start_time_ms_ : std::nullopt;
     }
 
+    /// The name of the segment file that holds this position, or nothing if that is not known yet.
+    [[nodiscard]] std::string segment_name(rules::Position position) const {
+        if (!start_time_ms(position) || segment_length_ <= 0) return {};
+        const archive::SegmentGeometry geometry{extent_.start_position, extent_.term_buffer_length,
+                                                segment_length_};
+        return archive::segment_file_name(extent_.recording_id,
+                                          geometry.segment_base(position.value()));
+    }
     void on_log_joined() {
         start_time_ms_.reset();
         refresh();
@@ -47,6 +56,7 @@ class LogExtent {
     ReplicaState& replica_;
     LogRecordingExtent extent_;
     std::optional<std::int64_t> start_time_ms_;
+    std::int32_t segment_length_ = 0;
     std::int64_t request_id_ = -1;
     std::int64_t next_request_ns_ = INT64_MIN;
     bool is_wanted_ = false;

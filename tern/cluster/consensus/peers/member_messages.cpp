@@ -83,7 +83,7 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
     if (election_ != nullptr) return election_->on_canvass_position(*member, message);
     if (follower_) return join_search(*member);
     const rules::Term log_term(message.log_leadership_term_id);
-    if (log_term > core_.term()) return;
+    if (log_term > core_.term() || core_.is_resigning()) return;
     // A sign of life, and no more: its log may end in what is about to be cut (CON-4.3).
     member->update_position(message.log_leadership_term_id, message.log_position, core_.now_ns());
     if (planted(Fault::older_terms_counted)) {
@@ -103,6 +103,7 @@ void MemberMessages::join_search(const ClusterMember& searching) {
     const auto silence_ns = follower_->leader_silence_ns();
     const bool is_silent = silence_ns > kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns;
     const bool is_at_work = core_.may_apply() && !termination_.is_pending();
+    if (is_at_work) follower_->check_leader_gone();
     if (!is_at_work || !is_silent || searching.id == core_.leader_id() || searching.is_learner)
         return;
     core_.enter_election(fmt::format(

@@ -51,7 +51,10 @@ MemberStanding::MemberStanding(ReplicaState& replica)
         last != nullptr && is_voter()) {
         last_term_base_ = rules::Position(last->term_base_log_position);
     }
-    if (configuration().id.is_set()) use_configuration();
+    if (configuration().id.is_set()) {
+        apply_new_addresses();
+        use_configuration();
+    }
     file_->save(state_);
     // The state now reflects any terms that were lost, or that an operator has given up.
     if (terms_in(replica_.files.recording_log()).count < file_->terms().count) {
@@ -96,6 +99,25 @@ void MemberStanding::store(const Configuration& configuration, ClusterIdentity i
     }
 }
 
+/// A member that is started at a new address takes all addresses from its start command. Who is a
+/// member, and who votes, stays as agreed.
+void MemberStanding::apply_new_addresses() {
+    auto members = configuration().members();
+    if (!configuration().contains(replica_.ctx.member_id) ||
+        lists_member(members, replica_.own_member()))
+        return;
+    for (auto& member : members) {
+        if (const auto* given = find_member(replica_.members, member.id))
+            member.endpoints = given->endpoints;
+    }
+    state_.configuration.member_list = encode_cluster_members(members);
+    if (const auto problem = configuration().problem(); !problem.empty())
+        throw fatal_error("the new addresses cannot be used: " + problem);
+    replica_.notify(
+        "this member has a new address. Unless a majority has moved with it, run `tern "
+        "cluster-tool DIR move-member ID=HOST:PORT` on one of the other members");
+}
+
 void MemberStanding::use_configuration() {
     auto members = configuration().members();
     const auto& own = replica_.own_member();
@@ -105,12 +127,6 @@ void MemberStanding::use_configuration() {
             "member {} has been removed from the cluster whose data is in {}. To use this machine "
             "again, add it with a new id, and start it with empty directories",
             own.id, replica_.files.directory()));
-    }
-    if (listed->endpoints != own.endpoints) {
-        throw fatal_error(
-            fmt::format("the cluster knows member {} by the endpoints {}, but it was started with "
-                        "{}. To move a member, run `tern cluster-tool DIR replace-member`",
-                        own.id, listed->endpoints.mandatory(), own.endpoints.mandatory()));
     }
     peers_.set_members(members, own.id);
     replica_.set_members(std::move(members));

@@ -107,6 +107,7 @@ class MemberStanding {
 
   private:
     void open_file();
+    void apply_new_addresses();
     [[nodiscard]] OwnView view() const;
     void check_history() const;
     void check_identity();

@@ -87,7 +87,11 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
                 .term_buffer_length = reply.term_length,
                 .mtu_length = reply.mtu_length},
         .stores_term_first = (reply.traits & status_traits::kStoresTermFirst) != 0,
-        .is_diverged = (reply.traits & status_traits::kDiverged) != 0};
+        .is_diverged = (reply.traits & status_traits::kDiverged) != 0,
+        .has_callers = (reply.traits & status_traits::kHasCallers) != 0,
+        .is_short_of_space = (reply.traits & status_traits::kShortOfSpace) != 0,
+        .impairments = reply.impairments,
+        .probe_result = static_cast<ProbeResult>(reply.probe_result)};
     const ServiceVersions versions{reply.oldest_version, reply.newest_version};
     if (versions.is_valid()) status.versions = versions;
     for (const auto& entry : reply.snapshot) {

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "tern/cluster/consensus/rules/history.hpp"
+#include "tern/cluster/impairments.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/service_versions.hpp"
@@ -72,6 +73,9 @@ struct StatusQuery {
     std::uint8_t is_looking = 0;     ///< The sender has no leader, and may need a snapshot.
     std::int32_t successor_id = -1;  ///< The sender leads, and is handing over to this member.
     MarkFields latest{};
+    /// The sender suspects the leader of this term, or is that leader and resigns; otherwise -1.
+    std::int64_t abandoned_term_id = -1;
+    std::uint8_t wants_probe = 0;  ///< The receiver is to probe the sender's ingress port.
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("nonce", m.nonce);
@@ -83,6 +87,8 @@ struct StatusQuery {
         visit("isLooking", m.is_looking);
         visit("successorId", m.successor_id);
         MarkFields::fields(m.latest, visit);
+        visit("abandonedTermId", m.abandoned_term_id, kOptionalField);
+        visit("wantsProbe", m.wants_probe, kOptionalField);
     }
 };
 
@@ -102,8 +108,13 @@ inline constexpr std::uint8_t kDamaged = 128;  ///< It is waiting to replace its
 namespace status_traits {
 inline constexpr std::uint8_t kStoresTermFirst = 1;  ///< It follows CON-6.20.
 inline constexpr std::uint8_t kDiverged = 2;         ///< A quorum has outvoted its snapshot.
-inline constexpr std::uint8_t kForked = 4;  ///< Its history contradicts the mark in the query.
+inline constexpr std::uint8_t kForked = 4;      ///< Its history contradicts the mark in the query.
+inline constexpr std::uint8_t kHasCallers = 8;  ///< A client has recently asked it for a session.
+inline constexpr std::uint8_t kShortOfSpace = 16;  ///< It needs a snapshot so that it can purge.
 }  // namespace status_traits
+
+/// Whether a member has reached another's ingress port. The values are sent.
+enum class ProbeResult : std::uint8_t { unknown, reached, failed };
 
 struct StatusReply {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30001};
@@ -130,6 +141,8 @@ struct StatusReply {
     std::int32_t newest_version = kNoServiceVersion;
     std::uint8_t traits = 0;
     MarkFields latest{};
+    Impairments impairments = 0;
+    std::uint8_t probe_result = 0;
     wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -155,6 +168,8 @@ struct StatusReply {
         visit("newestVersion", m.newest_version);
         visit("traits", m.traits, kOptionalField);
         MarkFields::fields(m.latest, visit);
+        visit("impairments", m.impairments, kOptionalField);
+        visit("probeResult", m.probe_result, kOptionalField);
         visit.group("snapshot", m.snapshot);
     }
 };
@@ -182,6 +197,10 @@ struct PeerStatus {
     std::optional<ServiceVersions> versions{};  ///< Empty until its services have started.
     bool stores_term_first = false;
     bool is_diverged = false;
+    bool has_callers = false;
+    bool is_short_of_space = false;
+    Impairments impairments = 0;
+    ProbeResult probe_result = ProbeResult::unknown;
     std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived
 
     [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }

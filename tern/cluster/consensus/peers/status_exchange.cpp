@@ -84,6 +84,10 @@ void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
         query.is_looking == 0 && !planted(Fault::successor_ignored)) {
         core_.elections.on_successor(query.successor_id, core_.now_ns());
     }
+    if (stamp == core_.standing.state().identity && !member->is_learner) {
+        core_.suspicions.on_report(member->id, rules::Term(query.abandoned_term_id),
+                                   core_.now_ns());
+    }
     if (const auto own = own_log_()) answer(*member, query, *own);
     const std::pair version(query.nonce, query.revision);
     if (std::exchange(versions_[member->id], version) != version)
@@ -113,10 +117,7 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto digest = integrity_.own_digest();
     const auto flags = core_.standing.status_flags_for(query.nonce) |
                        (integrity_.has_damage() ? status_flags::kDamaged : 0);
-    const bool is_forked = rules::contradicts(core_.history.marks(), query.latest.mark());
-    const auto traits = status_traits::kStoresTermFirst |
-                        (is_diverged ? status_traits::kDiverged : 0) |
-                        (is_forked ? status_traits::kForked : 0);
+    const auto probe = query.wants_probe != 0 ? core_.fitness.probe(member) : ProbeResult::unknown;
     const auto versions =
         core_.versions.supported().value_or(ServiceVersions{kNoServiceVersion, kNoServiceVersion});
     core_.send(member,
@@ -141,9 +142,21 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .flags = static_cast<std::uint8_t>(flags),
                            .oldest_version = versions.oldest,
                            .newest_version = versions.newest,
-                           .traits = static_cast<std::uint8_t>(traits),
+                           .traits = traits_for(query),
                            .latest = MarkFields::of(core_.history.latest()),
+                           .impairments = core_.fitness.own(),
+                           .probe_result = std::to_underlying(probe),
                            .snapshot = snapshot});
+}
+
+std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
+    std::uint8_t traits = status_traits::kStoresTermFirst;
+    if (core_.standing.state().is_diverged) traits |= status_traits::kDiverged;
+    if (rules::contradicts(core_.history.marks(), query.latest.mark()))
+        traits |= status_traits::kForked;
+    if (core_.fitness.has_callers()) traits |= status_traits::kHasCallers;
+    if (core_.fitness.space().is_short()) traits |= status_traits::kShortOfSpace;
+    return traits;
 }
 
 void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
@@ -185,7 +198,9 @@ StatusQuery StatusExchange::query() const {
             .revision = core_.standing.revision(),
             .is_looking = static_cast<std::uint8_t>(is_looking() ? 1 : 0),
             .successor_id = successor_id_,
-            .latest = MarkFields::of(core_.history.latest())};
+            .latest = MarkFields::of(core_.history.latest()),
+            .abandoned_term_id = core_.suspicions.abandoned_term().value(),
+            .wants_probe = static_cast<std::uint8_t>(core_.fitness.wants_probe() ? 1 : 0)};
 }
 
 /// A member that has just started asks more often, because its streams are still connecting.
@@ -200,7 +215,9 @@ int StatusExchange::poll() {
         if (core_.ctx.retained_snapshots > 0) core_.log_extent.poll();
         return 0;
     }
-    const bool is_due = core_.now_ns() >= next_query_ns_;
+    const auto abandoned = core_.suspicions.abandoned_term();
+    const bool is_due = std::exchange(announced_abandonment_, abandoned) != abandoned ||
+                        core_.now_ns() >= next_query_ns_;
     if (is_due) next_query_ns_ = core_.now_ns() + query_interval_ns();
     if (std::exchange(has_news_, false) || is_due) {
         core_.log_extent.poll();

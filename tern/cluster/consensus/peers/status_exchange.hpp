@@ -43,6 +43,7 @@ class StatusExchange {
     void on_reply(const StatusReply& reply, ClusterIdentity stamp,
                   rules::ConfigurationId configuration);
     void answer(const ClusterMember& member, const StatusQuery& query, const OwnLog& own);
+    [[nodiscard]] std::uint8_t traits_for(const StatusQuery& query) const;
     [[nodiscard]] StatusQuery query() const;
     [[nodiscard]] bool is_looking() const;
     [[nodiscard]] std::int64_t query_interval_ns() const;
@@ -57,6 +58,7 @@ class StatusExchange {
     std::int64_t next_query_ns_ = INT64_MIN;
     std::int64_t failed_fetch_position_ = kNullPosition;
     std::int32_t announced_revision_ = 0;
+    rules::Term announced_abandonment_{-1};
     std::int32_t successor_id_ = -1;
     bool has_news_ = false;
     /// The nonce and the revision in the latest query of each member.

@@ -9,6 +9,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/peers/term_history.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -31,7 +32,8 @@ bool has_lost_terms(const RecordingLog& log, StoredTerms expected) {
     const bool has_log = std::ranges::any_of(log.entries(), [](const RecordingLogEntry& entry) {
         return entry.is_valid_term() || entry.log_position > 0;
     });
-    return has_log && (found.count < expected.count || found.last_id < expected.last_id) &&
+    return (has_log || log.entries().empty()) &&
+           (found.count < expected.count || found.last_id < expected.last_id) &&
            !planted(Fault::lost_terms_unnoticed);
 }
 
@@ -57,7 +59,10 @@ StartState assess_files(const MemberStateFile& file, ModuleFiles& files,
     const bool has_lost_power = !state.boot_id.empty() && state.boot_id != boot_id;
     state.boot_id = context.file_sync_level == 0 ? boot_id : "";
     // At level 1, the file is the only record of who the members are.
-    if (file.is_damaged() || (votes.is_raised() && !state.configuration.id.is_set())) {
+    const bool is_missing =
+        !file.state() && storage.exists(platform::join_path(files.directory(), kHistoryFileName));
+    if (file.is_damaged() || is_missing ||
+        (votes.is_raised() && !state.configuration.id.is_set())) {
         result.damage =
             file.path() + " is damaged or missing, so this member cannot tell whose data it holds";
     } else if (has_lost_terms(log, file.terms()) && !has_lost_power && !state.accepts_loss) {

@@ -65,6 +65,7 @@ int CatchupReplays::poll() {
         replay.request_id = -1;
         replay.replay_session_id = outcome->relevant_id;
         if (outcome->ok()) return false;
+        on_refused_(replay.position);
         core_.errors.event(fmt::format("catchup replay failed - member={}: {}", replay.follower_id,
                                        outcome->message));
         return true;

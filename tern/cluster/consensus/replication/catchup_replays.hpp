@@ -9,6 +9,7 @@
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
@@ -18,7 +19,9 @@ namespace tern::cluster {
 
 class CatchupReplays {
   public:
-    explicit CatchupReplays(ModuleCore& core) : core_(core) {}
+    /// `on_refused` gets the position of a replay that the archive has refused.
+    CatchupReplays(ModuleCore& core, std::function<void(std::int64_t)> on_refused)
+        : core_(core), on_refused_(std::move(on_refused)) {}
 
     void on_catchup_position(ClusterMember& follower,
                              const wire::cluster::CatchupPosition& request);
@@ -47,6 +50,7 @@ class CatchupReplays {
     [[nodiscard]] bool is_near(const ClusterMember& follower, std::int64_t position) const;
 
     ModuleCore& core_;
+    std::function<void(std::int64_t)> on_refused_;
     std::vector<Replay> replays_;
 };
 

@@ -36,14 +36,17 @@ void AutomaticSnapshots::poll(const ClusterNow& now) {
     if (core_.ctx.is_snapshot_on_follower && is_in_progress(now_ns)) return;
     if (delegation_) end_delegation(now_ns);
     const auto last = last_snapshot();
-    if (!schedule_.is_due(last, here, now_ns)) return due_since_ns_.reset();
+    const bool is_needed = would_free_space(last);
+    if ((!is_needed && !schedule_.is_due(last, here, now_ns)) ||
+        !core_.fitness.space().can_take_snapshot())
+        return due_since_ns_.reset();
     if (!due_since_ns_) due_since_ns_ = now_ns;
     auto& toggle = core_.counters.at(ModuleCounter::control_toggle);
     if (toggle.get() != std::to_underlying(ControlToggle::neutral)) return;
     if (may_delegate()) {
         if (const auto taker_id = choose_taker()) return delegate(*taker_id, now);
         if (now_ns < *due_since_ns_ + core_.ctx.leader_heartbeat_timeout_ns ||
-            !schedule_.is_due(last, here, now_ns, kWaitForTakerFactor)) {
+            (!is_needed && !schedule_.is_due(last, here, now_ns, kWaitForTakerFactor))) {
             return;
         }
         core_.notify("all members take this snapshot, because no follower can be spared for it");
@@ -59,6 +62,24 @@ SnapshotSchedule::Point AutomaticSnapshots::last_snapshot() const {
     const auto unit_ns = nanos_per(core_.ctx.time_unit);
     return {rules::Position(snapshots.empty() ? 0 : last.log_position),
             std::clamp<std::int64_t>(last.timestamp, 0, INT64_MAX / unit_ns) * unit_ns};
+}
+
+/// Whether a snapshot now would let a member that is short of space purge a worthwhile part of its
+/// log.
+bool AutomaticSnapshots::would_free_space(SnapshotSchedule::Point last) const {
+    const auto& space = core_.fitness.space();
+    const auto growth =
+        core_.commit_position().value() - std::max(last.position, seen_action_).value();
+    if (core_.ctx.retained_snapshots <= 0 || growth < space.margin() + space.snapshot_length ||
+        planted(Fault::nothing_deleted_early))
+        return false;
+    const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
+    const auto needs_it = [&](const PeerStatus& peer) {
+        return peer.is_short_of_space && peer.asked_ns >= fresh_ns &&
+               peer.testimony.office == rules::Office::follower;
+    };
+    return (space.is_short() || core_.standing.peers().count(needs_it) > 0) &&
+           !core_.standing.is_cluster_mixed();
 }
 
 /// A member that runs Aeron would not copy the snapshot. One whose state differs must not be

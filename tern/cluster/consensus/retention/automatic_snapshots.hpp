@@ -27,6 +27,7 @@ class AutomaticSnapshots {
     };
 
     [[nodiscard]] SnapshotSchedule::Point last_snapshot() const;
+    [[nodiscard]] bool would_free_space(SnapshotSchedule::Point last) const;
     [[nodiscard]] bool may_delegate() const;
     /// Whether a member is taking a snapshot, or has just done so, or this one is copying it.
     [[nodiscard]] bool is_in_progress(std::int64_t now_ns);

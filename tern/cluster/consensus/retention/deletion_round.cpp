@@ -1,5 +1,6 @@
 #include "tern/cluster/consensus/retention/deletion_round.hpp"
 
+#include <fmt/format.h>
 #include <algorithm>
 #include <utility>
 
@@ -31,6 +32,10 @@ int DeletionRound::poll() {
     const auto done = std::exchange(step_, Step::over);
     if (!outcome->ok() && !is_unknown_recording(*outcome)) {
         refusal_ = outcome->message;
+        if (spec_.stops_replays) {
+            archive_.abandon(archive_.stop_all_replays(obsolete_.empty() ? spec_.log_recording_id
+                                                                         : obsolete_.back()));
+        }
         return 1;
     }
     if (done == Step::list) plan();
@@ -44,11 +49,21 @@ int DeletionRound::poll() {
     return 1;
 }
 
+std::string DeletionRound::summary() const {
+    std::string text;
+    if (deleted_recordings_ > 0)
+        text = fmt::format("the snapshots before position {}", spec_.keep_from);
+    if (new_log_start_ == kNullPosition) return text;
+    return fmt::format("{}{}the log before position {}", text, text.empty() ? "" : " and ",
+                       new_log_start_);
+}
+
 void DeletionRound::plan() {
     const auto log = std::ranges::find(recordings_, spec_.log_recording_id,
                                        &archive::RecordingDescriptor::recording_id);
     if (log == recordings_.end()) return;
     obsolete_ = spec_.find_obsolete(log_.entries(), recordings_, *log, spec_.keep_from);
+    deleted_recordings_ = obsolete_.size();
     if (spec_.keep_log_from <= log->start_position) return;
     const archive::SegmentGeometry geometry{log->start_position, log->term_buffer_length,
                                             log->segment_file_length, log->initial_term_id};

@@ -23,6 +23,9 @@ class DeletionRound {
         std::int64_t keep_from;  ///< the position of the oldest snapshot to keep
         std::int64_t keep_log_from;
         decltype(&obsolete_recordings) find_obsolete;
+        /// After a refusal, the replays of that recording are stopped, so that the next round
+        /// succeeds.
+        bool stops_replays = false;
     };
     /// `archive` and `log` outlive this object.
     DeletionRound(archive::AsyncArchiveClient& archive, RecordingLog& log, Spec spec);
@@ -35,6 +38,8 @@ class DeletionRound {
     [[nodiscard]] bool is_over() const { return step_ == Step::over; }
     /// Why the archive has refused, perhaps because a replay reads the data. Empty if it has not.
     [[nodiscard]] const std::string& refusal() const { return refusal_; }
+    /// What a completed round has deleted, for the log. Empty if it found nothing.
+    [[nodiscard]] std::string summary() const;
     [[nodiscard]] std::int64_t keep_from() const { return spec_.keep_from; }
 
   private:
@@ -52,6 +57,7 @@ class DeletionRound {
     std::int64_t request_id_ = -1;
     std::vector<archive::RecordingDescriptor> recordings_;
     std::vector<std::int64_t> obsolete_;
+    std::size_t deleted_recordings_ = 0;
     std::int64_t new_log_start_ = kNullPosition;  // -1 if no segment of the log can go
     std::string refusal_;
 };

@@ -12,6 +12,9 @@ namespace {
 
 /// The log since the last snapshot may reach this multiple of the configured length.
 constexpr std::int64_t kOverdueSnapshotFactor = 4;
+/// Data is kept for this many heartbeat timeouts for a backup or a joining member, which may be
+/// between two steps of its copy.
+constexpr std::int64_t kHoldTimeouts = 5;
 
 }  // namespace
 
@@ -24,38 +27,58 @@ int Retention::poll() {
     const int work = round_->is_over() ? 0 : round_->poll();
     if (!round_->is_over()) return work;
     refusal_ = round_->refusal();
+    if (!refusal_.empty()) hold(deleted_up_to_);  // Whoever reads a snapshot needs its log next.
     if (work > 0 && refusal_.empty()) {
         deleted_up_to_ = round_->keep_from();
         core_.log_extent.refresh();
+        if (const auto deleted = round_->summary(); !deleted.empty()) {
+            core_.notify(fmt::format(
+                "deleted {}{}", deleted,
+                core_.fitness.space().is_short() ? " early, because disk space is short" : ""));
+        }
     }
     round_.reset();
     return work;
+}
+
+void Retention::hold(std::int64_t position) {
+    held_position_ = position;
+    held_until_ns_ = core_.now_ns() + kHoldTimeouts * core_.ctx.leader_heartbeat_timeout_ns;
 }
 
 void Retention::begin_round() {
     next_round_ns_ = core_.now_ns() + core_.ctx.leader_heartbeat_interval_ns;
     const auto positions = snapshot_positions(core_.files.recording_log(), core_.ctx.service_count);
     report_state(positions);
-    const auto keep_from = oldest_to_keep(
+    const auto& space = core_.fitness.space();
+    const bool is_short = space.is_short() && !planted(Fault::nothing_deleted_early);
+    const auto verified =
+        planted(Fault::unverified_snapshot_relied_on) ? INT64_MAX : scrubber_.digest().position;
+    auto keep_from = oldest_to_keep(
         positions, {.count = static_cast<std::size_t>(core_.ctx.retained_snapshots),
-                    .verified_position = planted(Fault::unverified_snapshot_relied_on)
-                                             ? INT64_MAX
-                                             : scrubber_.digest().position,
-                    .slowest_peer_position = slowest_peer_position()});
-    if (!keep_from || *keep_from <= deleted_up_to_ || !may_purge() || scrubber_.is_in_pass())
-        return;
+                    .verified_position = verified,
+                    .slowest_peer_position = slowest_peer_position(),
+                    .has_room = space.is_known() && !planted(Fault::joining_member_outrun)});
+    if (is_short)
+        keep_from = std::max(keep_from, next_to_keep(positions, deleted_up_to_, verified));
+    if (!keep_from || *keep_from <= deleted_up_to_ || !may_purge()) return;
+    if (!planted(Fault::scrub_blocks_deletion)) scrubber_.skip_before(*keep_from);
     const auto keep_log_from =
         planted(Fault::log_purged_beyond_snapshot) ? core_.commit_position().value() : *keep_from;
     round_.emplace(*core_.archive, core_.files.recording_log(),
                    DeletionRound::Spec{core_.log_recording_id(), *keep_from, keep_log_from,
-                                       obsolete_recordings});
+                                       obsolete_recordings, is_short});
 }
 
 std::int64_t Retention::slowest_peer_position() const {
-    const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
-    std::int64_t slowest = INT64_MAX;
+    const auto now_ns = core_.now_ns();
+    std::int64_t slowest = now_ns < held_until_ns_ ? held_position_ : INT64_MAX;
     for (const auto& peer : core_.standing.peers().all()) {
-        if (!peer.status || peer.status->asked_ns < fresh_ns) continue;
+        if (!peer.status || (peer.status->impairments & impairment::kDiskFull) != 0) continue;
+        const auto timeouts =
+            peer.status->testimony.office == rules::Office::none ? kHoldTimeouts : 1;
+        if (now_ns - peer.status->asked_ns > timeouts * core_.ctx.leader_heartbeat_timeout_ns)
+            continue;
         slowest = std::min(slowest, peer.status->testimony.log.position.value());
     }
     return slowest;
@@ -85,6 +108,10 @@ void Retention::report_state(const std::vector<std::int64_t>& positions) {
         reason = may_purge() ? "the new snapshots have not been verified. Look for damage in the "
                                "error log, or raise tern.cluster.scrub.rate"
                              : "a member may be running Aeron or an earlier release";
+        if (may_purge() && slowest_peer_position() < positions[positions.size() - 2]) {
+            reason =
+                "a member or a backup that is behind needs it. It is kept while the disk has room";
+        }
     }
     core_.notify("old data cannot be deleted yet, because " + reason);
 }

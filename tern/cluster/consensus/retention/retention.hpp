@@ -17,12 +17,15 @@ namespace tern::cluster {
 
 class Retention {
   public:
-    Retention(ModuleCore& core, const Scrubber& scrubber) : core_(core), scrubber_(scrubber) {}
+    Retention(ModuleCore& core, Scrubber& scrubber) : core_(core), scrubber_(scrubber) {}
     Retention(const Retention&) = delete;
     Retention& operator=(const Retention&) = delete;
 
     int poll();
     void cancel() { round_.reset(); }
+    [[nodiscard]] bool is_deleting() const { return round_.has_value(); }
+    /// Keeps the data from this position on for a while, because a backup is about to read it.
+    void hold(std::int64_t position);
 
   private:
     void begin_round();
@@ -31,7 +34,9 @@ class Retention {
     void report_state(const std::vector<std::int64_t>& positions);
 
     ModuleCore& core_;
-    const Scrubber& scrubber_;
+    Scrubber& scrubber_;
+    std::int64_t held_position_ = 0;
+    std::int64_t held_until_ns_ = INT64_MIN;
     std::optional<DeletionRound> round_;
     std::int64_t next_round_ns_ = INT64_MIN;
     std::int64_t deleted_up_to_ = kNullPosition;  // in the last round that was completed

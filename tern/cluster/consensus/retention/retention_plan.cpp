@@ -1,6 +1,7 @@
 #include "tern/cluster/consensus/retention/retention_plan.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 
 namespace tern::cluster {
@@ -18,8 +19,18 @@ std::optional<std::int64_t> oldest_to_keep(std::span<const std::int64_t> positio
                                            const RetentionNeeds& needs) {
     for (auto kept = needs.count; kept <= positions.size(); ++kept) {
         const auto position = positions[kept - 1];
-        const bool is_awaited = needs.slowest_peer_position < position && kept < 2 * needs.count;
+        const bool is_awaited =
+            needs.slowest_peer_position < position && (needs.has_room || kept < 2 * needs.count);
         if (position <= needs.verified_position && !is_awaited) return position;
+    }
+    return std::nullopt;
+}
+
+std::optional<std::int64_t> next_to_keep(std::span<const std::int64_t> positions,
+                                         std::int64_t deleted_up_to,
+                                         std::int64_t verified_position) {
+    for (const auto position : positions | std::views::reverse) {
+        if (position > deleted_up_to && position <= verified_position) return position;
     }
     return std::nullopt;
 }

@@ -19,12 +19,19 @@ struct RetentionNeeds {
     std::size_t count;               ///< the number of snapshots to keep; at least 1
     std::int64_t verified_position;  ///< of the newest snapshot that has been read back, or -1
     std::int64_t slowest_peer_position = INT64_MAX;
+    /// The disk is known to have room, so any number may be kept for a member that is behind.
+    bool has_room = false;
 };
 
 /// The position of the oldest snapshot to keep. Up to twice as many are kept for a member that is
 /// behind. Empty while nothing may be deleted.
 [[nodiscard]] std::optional<std::int64_t> oldest_to_keep(std::span<const std::int64_t> positions,
                                                          const RetentionNeeds& needs);
+
+/// The oldest snapshot after `deleted_up_to` that may replace the data before it.
+[[nodiscard]] std::optional<std::int64_t> next_to_keep(std::span<const std::int64_t> positions,
+                                                       std::int64_t deleted_up_to,
+                                                       std::int64_t verified_position);
 
 /// The recordings of the snapshots before `keep_from`. In an archive that this member has to
 /// itself, they include those that failed or were interrupted, which no entry lists.

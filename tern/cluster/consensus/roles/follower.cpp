@@ -96,21 +96,44 @@ void Follower::check_leader() {
     if (!planted(Fault::overrun_follower_waits)) check_live_log();
 }
 
-/// A closed port is only a hint, because a firewall can report one too. If the leader is alive, it
-/// answers the canvass, and this member follows it again.
-void Follower::check_leader_port() {
-    const auto leader_id = core_.leader_id();
-    if (core_.links->unreachable_count(leader_id) <= unreachable_count_ ||
-        planted(Fault::closed_leader_port_ignored)) {
-        return;
+/// Silence during a pause of this member's own says nothing about the leader.
+bool Follower::suspects_leader() {
+    const auto now_ns = core_.now_ns();
+    const auto timeout_ns = core_.ctx.suspicion_timeout_ns;
+    const bool has_paused = now_ns - std::exchange(checked_ns_, now_ns) > timeout_ns / 2;
+    if (has_paused || !core_.may_apply() || core_.is_in_snapshot_grace()) listening_ns_ = now_ns;
+    return timeout_ns > 0 && now_ns - std::max(leader_heard_ns_, listening_ns_) >= timeout_ns &&
+           !planted(Fault::silent_leader_unsuspected);
+}
+
+/// Returns a clause, or nothing.
+std::string Follower::evidence_against_leader() {
+    const auto id = core_.leader_id();
+    auto& suspicions = core_.suspicions;
+    if (suspicions.has_resigned(id, core_.term()))
+        return fmt::format("the leader, member {}, has resigned", id);
+    if (suspects_leader()) {
+        suspicions.abandon(core_.term());
+        if (suspicions.count(core_.term(), core_.now_ns()) + (core_.is_learner() ? 0 : 1) >=
+            core_.standing.peers().quorum()) {
+            return fmt::format("a quorum no longer hears the leader, member {}", id);
+        }
     }
     // If the leader has ended its log, the election starts when all of it is recorded.
-    const bool has_log_ended = core_.follower_log->image()->end_of_stream_position() != INT64_MAX;
-    if (has_log_ended || !core_.may_apply() || core_.is_election_due()) return;
-    const auto reason =
-        fmt::format("the consensus port of the leader, member {}, is closed", leader_id);
+    if (core_.links->unreachable_count(id) <= unreachable_count_ ||
+        core_.follower_log->image()->end_of_stream_position() != INT64_MAX ||
+        planted(Fault::closed_leader_port_ignored))
+        return {};
+    return fmt::format("the consensus port of the leader, member {}, is closed", id);
+}
+
+/// The evidence can mislead: a firewall reports closed ports too. A leader that is alive answers
+/// the canvass, and this member follows it again.
+void Follower::check_leader_gone() {
+    const auto reason = evidence_against_leader();
+    if (reason.empty() || !core_.may_apply() || core_.is_election_due()) return;
     core_.notify(reason + ", so this member starts an election");
-    core_.enter_election(reason, leader_id);
+    core_.enter_election(reason, core_.leader_id());
 }
 
 /// The leader sends at the pace of its fastest follower, and may leave this one further behind than

@@ -25,8 +25,8 @@ class Follower final : public CommitSource {
     int work();
     /// The leader has not been heard for too long, or its log does not arrive.
     void check_leader();
-    /// The leader's host has reported that the leader's port is closed.
-    void check_leader_port();
+    /// Starts an election before the timeout if there is evidence that the leader has gone.
+    void check_leader_gone();
     void on_leader_heard() { leader_heard_ns_ = core_.now_ns(); }
     [[nodiscard]] std::int64_t leader_silence_ns() const {
         return core_.now_ns() - leader_heard_ns_;
@@ -44,6 +44,8 @@ class Follower final : public CommitSource {
     [[nodiscard]] rules::Position reachable_position() const;
 
   private:
+    [[nodiscard]] bool suspects_leader();
+    [[nodiscard]] std::string evidence_against_leader();
     void look_for_end();
     void check_live_log();
 
@@ -51,6 +53,8 @@ class Follower final : public CommitSource {
     LogConsumer consumer_;
     rules::Position recorded_position_;  // It outlives the recording.
     std::int64_t leader_heard_ns_ = 0;
+    std::int64_t checked_ns_ = 0;
+    std::int64_t listening_ns_ = 0;  // since when this member has run without a pause
     /// How often the leader's port had been reported closed when this member joined the log.
     std::int64_t unreachable_count_;
     rules::Position reported_position_{kNullPosition};

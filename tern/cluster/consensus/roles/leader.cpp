@@ -33,6 +33,10 @@ int Leader::work() {
 }
 
 int Leader::append() {
+    if (full_since_ns_) {
+        ingress_.poll_connect();
+        return ingress_.is_refusing() ? ingress_.poll() : 0;
+    }
     int work = 0;
     const auto timestamp = core_.cluster_time();
     work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
@@ -86,6 +90,8 @@ int Leader::on_log_lost() {
 }
 
 int Leader::slow_tick(const ClusterNow& now) {
+    check_disk(now.monotonic_ns);
+    if (core_.is_resigning()) return 0;
     transfer_.poll();
     if (!transfer_.is_handing_over()) raise_.poll();
     if (transfer_.is_handing_over()) return 0;
@@ -93,7 +99,7 @@ int Leader::slow_tick(const ClusterNow& now) {
     int work = check_control_toggle();
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
-    check_ingress(now.monotonic_ns);
+    check_space(now.monotonic_ns);
     if (core_.state() == ModuleState::active && core_.has_quorum()) {
         work += core_.sessions.process_pending(now);
         // All of them: not in each tick while many are being opened.
@@ -131,19 +137,47 @@ void Leader::check_quorum(std::int64_t now_ns) {
     }
 }
 
-/// Who cannot be reached by clients lets somebody else lead.
-void Leader::check_ingress(std::int64_t now_ns) {
-    const auto patience_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    if (core_.voters().size() == 1 || ingress_.is_connected() ||
-        core_.state() != ModuleState::active) {
-        deaf_since_ns_.reset();
-    } else if (!deaf_since_ns_) {
-        deaf_since_ns_ = now_ns;
-    } else if (now_ns - *deaf_since_ns_ >= patience_ns) {
-        deaf_since_ns_.reset();
+/// A transfer would have to commit the log, which needs this disk. So the leader announces its
+/// resignation, and leaves one tick later, when its driver has sent that.
+void Leader::check_disk(std::int64_t now_ns) {
+    if (core_.is_resigning()) {
         core_.stand_aside();
-        core_.enter_election("no client can reach this leader");
+        return core_.enter_election("the leader's disk has stalled", -1, true);
     }
+    const auto recorded = core_.append_position().value_or(recorded_);
+    const auto ahead = std::ranges::count_if(core_.voters(), [&](const ClusterMember& member) {
+        return member.progress.match() > recorded &&
+               member.is_active(now_ns, core_.ctx.suspicion_timeout_ns) &&
+               core_.fitness.of(member.id) < (core_.fitness.own() | impairment::kSlowDisk);
+    });
+    if (std::exchange(recorded_, recorded) != recorded ||
+        std::cmp_less(ahead, core_.standing.peers().quorum()) || !core_.may_apply() ||
+        core_.is_in_snapshot_grace())
+        disk_kept_up_ns_ = now_ns;
+    if (core_.ctx.suspicion_timeout_ns == 0 ||
+        now_ns - disk_kept_up_ns_ < core_.ctx.suspicion_timeout_ns ||
+        core_.ctx.appointed_leader_id != -1 || planted(Fault::slow_disk_keeps_leading))
+        return;
+    core_.suspicions.abandon(core_.term());
+    core_.fitness.on_disk_stall();
+}
+
+/// Commands first wait, because a deletion or a fitter leader may soon make room for them.
+void Leader::check_space(std::int64_t now_ns) {
+    const auto has_room = [&](const ClusterMember& member) {
+        return (core_.fitness.of(member.id) & impairment::kDiskFull) == 0;
+    };
+    if ((has_room(core_.own_member()) &&
+         std::cmp_greater_equal(std::ranges::count_if(core_.voters(), has_room),
+                                core_.standing.peers().quorum())) ||
+        planted(Fault::full_disk_takes_commands)) {
+        full_since_ns_.reset();
+    } else if (!full_since_ns_) {
+        full_since_ns_ = now_ns;
+    }
+    const auto wait_ns =
+        std::min(2 * core_.ctx.leader_heartbeat_timeout_ns, core_.ctx.session_timeout_ns / 2);
+    ingress_.set_refusing(full_since_ns_ && now_ns - *full_since_ns_ >= wait_ns);
 }
 
 bool Leader::append_action(msg::ClusterAction action, std::int32_t flags) {

@@ -55,7 +55,8 @@ class Leader final : private LeaderControls {
     std::optional<std::int64_t> append_service_message(std::int64_t message_id, ConstBytes payload,
                                                        std::int64_t timestamp);
     void check_quorum(std::int64_t now_ns);
-    void check_ingress(std::int64_t now_ns);
+    void check_disk(std::int64_t now_ns);
+    void check_space(std::int64_t now_ns);
     int check_control_toggle();
     bool append_action(wire::cluster::ClusterAction action, std::int32_t flags);
 
@@ -70,7 +71,9 @@ class Leader final : private LeaderControls {
     ControlDispatcher dispatcher_{*this};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
-    std::optional<std::int64_t> deaf_since_ns_;  // without an ingress subscription
+    rules::Position recorded_;
+    std::int64_t disk_kept_up_ns_ = core_.now_ns();
+    std::optional<std::int64_t> full_since_ns_;  // while the cluster lacks the space for commands
 };
 
 }  // namespace tern::cluster

@@ -1,4 +1,5 @@
 #include "tern/cluster/consensus/roles/leadership_transfer.hpp"
+#include "tern/base/planted_fault.hpp"
 
 #include <fmt/format.h>
 
@@ -10,7 +11,7 @@ void LeadershipTransfer::poll() {
     if (step_ == Step::idle) {
         const auto id = core_.counters.at(ModuleCounter::successor).get();
         if (id != -1) begin(id);
-        if (step_ == Step::idle) yield_if_diverged();
+        if (step_ == Step::idle) yield_if_impaired();
         if (step_ == Step::idle) return;
     }
     const auto* target = find_member(core_.members, target_id_);
@@ -67,26 +68,49 @@ void LeadershipTransfer::begin(std::int64_t id) {
     enter(Step::await_target);
 }
 
-bool LeadershipTransfer::must_yield() const {
-    return core_.standing.state().is_diverged && core_.ctx.appointed_leader_id == -1;
+/// A slow disk has its own rule, which applies only while the disk stalls.
+Impairments LeadershipTransfer::reasons_to_yield() const {
+    if (core_.ctx.appointed_leader_id != -1 || planted(Fault::impaired_leader_stays)) return 0;
+    return static_cast<Impairments>(core_.fitness.own() & ~impairment::kSlowDisk);
 }
 
 bool LeadershipTransfer::holds_commands() const {
-    return must_yield() &&
-           (!diverged_ns_ || core_.now_ns() - *diverged_ns_ < 2 * core_.ctx.election_timeout_ns);
+    return core_.standing.state().is_diverged && reasons_to_yield() != 0 &&
+           (impairments_ < impairment::kDiverged ||
+            core_.now_ns() - impaired_ns_ < 2 * core_.ctx.election_timeout_ns);
 }
 
-void LeadershipTransfer::yield_if_diverged() {
-    if (!must_yield()) return diverged_ns_.reset();
+/// Each transfer leads to a strictly fitter member, so transfers cannot go round in a circle.
+void LeadershipTransfer::yield_if_impaired() {
     const auto now_ns = core_.now_ns();
-    if (!diverged_ns_) diverged_ns_ = now_ns;
-    if (now_ns < next_yield_ns_ || core_.state() != ModuleState::active) return;
+    const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
+    if (const auto reasons = reasons_to_yield(); std::exchange(impairments_, reasons) != reasons)
+        impaired_ns_ = now_ns;
+    // The other members get time to find that they share the fault.
+    const bool is_early =
+        impairments_ < impairment::kDiverged && now_ns - impaired_ns_ < timeout_ns;
+    if (impairments_ == 0 || is_early || now_ns < next_yield_ns_ ||
+        core_.state() != ModuleState::active)
+        return;
+
+    std::pair<Impairments, std::int32_t> fittest(
+        planted(Fault::shared_fault_causes_elections)
+            ? UINT8_MAX
+            : std::min(impairments_, impairment::kDiverged),
+        -1);
     for (const auto& member : core_.voters()) {
-        if (core_.standing.is_diverged(member.id) || !core_.keeps_up(member) ||
+        if (member.id == core_.ctx.member_id || !core_.keeps_up(member) ||
             !member.is_active(now_ns, 2 * core_.ctx.leader_heartbeat_interval_ns))
             continue;
-        next_yield_ns_ = now_ns + 2 * core_.ctx.leader_heartbeat_timeout_ns;
-        return begin(member.id);
+        fittest = std::min(fittest, {core_.fitness.of(member.id), member.id});
+    }
+    if (fittest.second != -1) {
+        next_yield_ns_ = now_ns + 2 * timeout_ns;
+        begin(fittest.second);
+    } else if ((impairments_ & impairment::kUnreachable) != 0 &&
+               core_.standing.is_cluster_mixed()) {
+        core_.stand_aside();  // A member that runs Aeron cannot be named as the successor.
+        core_.enter_election("no client can reach this leader");
     }
 }
 

@@ -1,8 +1,8 @@
 #pragma once
-// A leader's part in handing over to the member that an operator has named (CON-23). It waits until
-// that member is nearly up to date, stops appending, names it to the others, and closes its log
-// when the successor has all of it. The name only decides who becomes a candidate first, so the
-// election is as safe as any other.
+// A leader's part in handing over to the member that an operator has named (CON-23), or to one that
+// is fitter (CON-27.1). It waits until that member is nearly up to date, stops appending, names it
+// to the others, and closes its log when the successor has all of it. The name only decides who
+// becomes a candidate first, so the election is as safe as any other.
 //
 // The request is the value of a counter, which is reset when the request is refused or done.
 // Thread safety: the module's thread.
@@ -40,8 +40,8 @@ class LeadershipTransfer {
     enum class Step : std::uint8_t { idle, await_target, hand_over };
 
     void begin(std::int64_t id);
-    [[nodiscard]] bool must_yield() const;
-    void yield_if_diverged();
+    [[nodiscard]] Impairments reasons_to_yield() const;
+    void yield_if_impaired();
     [[nodiscard]] bool is_ready(const ClusterMember& target) const;
     [[nodiscard]] bool can_close_log(const ClusterMember& target) const;
     void enter(Step step);
@@ -52,7 +52,8 @@ class LeadershipTransfer {
     Step step_ = Step::idle;
     std::int32_t target_id_ = -1;
     std::int64_t step_begin_ns_ = 0;
-    std::optional<std::int64_t> diverged_ns_;  // when this leader first had to yield
+    Impairments impairments_ = 0;
+    std::int64_t impaired_ns_ = 0;  // when they last changed
     std::int64_t next_yield_ns_ = INT64_MIN;
 };
 

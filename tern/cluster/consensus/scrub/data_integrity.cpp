@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/archive/catalog.hpp"
 #include "tern/archive/damage_report.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -13,6 +14,7 @@ namespace {
 
 /// Two members that find damage at the same time hear of each other within this many heartbeats.
 constexpr std::int64_t kHeartbeatsBeforeRepair = 3;
+constexpr std::int64_t kFileCheckIntervalNs = kNanosPerSecond;
 
 }  // namespace
 
@@ -38,8 +40,33 @@ void DataIntegrity::slow_tick() {
         error && !damage_ && archive::proves_damage(error->message)) {
         on_damage(error->message);
     }
+    if (!damage_ && core_.now_ns() >= next_file_check_ns_) check_files();
     if (damage_) repair();
     compare();
+}
+
+/// Writes to a deleted file succeed, so the files that are kept open are looked up by name.
+std::string DataIntegrity::find_missing_file() const {
+    std::vector<std::string> paths;
+    for (const auto name : {kRecordingLogFileName, kNodeStateFileName, kMemberStateFileName})
+        paths.push_back(platform::join_path(core_.files.directory(), name));
+    if (const auto& archive = core_.ctx.archive_directory; !archive.empty()) {
+        paths.push_back(platform::join_path(archive, archive::kCatalogFileName));
+        const auto segment = core_.log_extent.segment_name(core_.commit_position());
+        if (!segment.empty() && !core_.is_electing())
+            paths.push_back(platform::join_path(archive, segment));
+    }
+    const auto missing = std::ranges::find_if(
+        paths, [&](const auto& path) { return !core_.platform.storage.exists(path); });
+    return missing == paths.end() ? "" : *missing;
+}
+
+/// A file must be missing twice, because the archive may be about to create it.
+void DataIntegrity::check_files() {
+    next_file_check_ns_ = core_.now_ns() + kFileCheckIntervalNs;
+    const auto before = std::exchange(missing_file_, find_missing_file());
+    if (!before.empty() && before == missing_file_ && !planted(Fault::missing_data_not_repaired))
+        on_damage(missing_file_ + " is missing");
 }
 
 void DataIntegrity::on_damage(const std::string& description) {

@@ -41,6 +41,8 @@ class DataIntegrity {
         bool has_stepped_down = false;
     };
     void on_damage(const std::string& description);
+    [[nodiscard]] std::string find_missing_file() const;
+    void check_files();
     void repair();
     void compare();
     void judge(bool is_outvoted);
@@ -49,6 +51,8 @@ class DataIntegrity {
     const TerminationDuty& termination_;
     Scrubber scrubber_;
     std::optional<Damage> damage_;
+    std::int64_t next_file_check_ns_ = INT64_MIN;
+    std::string missing_file_;
     SnapshotDigest own_digest_;
     SnapshotComparison comparison_;
 };

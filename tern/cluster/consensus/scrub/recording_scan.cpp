@@ -77,6 +77,7 @@ std::int64_t RecordingScan::poll() {
             },
             before + kScanBytesPerPoll, kScanFragmentLimit);
         bytes = image.position() - before;
+        spec_.from = image.position();
         is_done_ = image.position() >= spec_.to;
     }
     if (bytes > 0) progress_ns_ = replica_.now_ns();

@@ -30,6 +30,8 @@ class RecordingScan {
 
     /// Returns the number of bytes read, which is at most about 64 KiB.
     std::int64_t poll();
+    /// Everything before this position has been read.
+    [[nodiscard]] std::int64_t position() const { return spec_.from; }
     [[nodiscard]] bool is_done() const { return is_done_; }
     [[nodiscard]] std::uint64_t digest() const { return digest_; }
 

@@ -25,12 +25,16 @@ class Scrubber {
     int poll();
     /// Another member could not fetch the log from this position on.
     void check_log_from(std::int64_t position);
-    /// Stops the replay that is under way. The next poll() begins that recording again.
-    void pause() { scan_.reset(); }
+    /// Stops the replay in progress. A pass resumes where it was, and a new snapshot begins again.
+    void pause();
+    /// The snapshots and the log before this position are about to be deleted.
+    void skip_before(std::int64_t position);
+    /// While it is urgent, a new snapshot is read at full speed, because deletions wait for it.
+    void set_urgent(bool is_urgent) { is_urgent_ = is_urgent; }
 
     [[nodiscard]] bool has_just_read() const { return scan_ && last_bytes_ > 0; }
-    /// Whether it is reading, or is about to read, more than the newest snapshots.
-    [[nodiscard]] bool is_in_pass() const { return !pass_.empty(); }
+    /// The length of the newest snapshot that has been read back.
+    [[nodiscard]] std::int64_t snapshot_length() const { return snapshot_length_; }
     /// The digest of the newest snapshot that has been read back.
     [[nodiscard]] SnapshotDigest digest() const { return digest_; }
     /// The number of times that everything has been read.
@@ -40,6 +44,7 @@ class Scrubber {
     void plan_snapshot();
     void plan_pass();
     std::int64_t scan(bool is_needed);
+    void end_scan();
 
     ReplicaState& replica_;
     std::optional<RecordingScan> scan_;  // of the first in `snapshot_`, or else in `pass_`
@@ -54,6 +59,11 @@ class Scrubber {
     std::int64_t next_check_ns_ = INT64_MIN;
     std::int64_t last_bytes_ = 0;
     std::int64_t passes_ = 0;
+    std::int64_t log_start_ = 0;
+    std::int64_t snapshot_length_ = 0;
+    std::int64_t next_snapshot_length_ = 0;
+    bool is_urgent_ = false;
+    bool is_checking_log_ = false;   // The first of `pass_` comes from check_log_from().
     bool is_pass_complete_ = false;  // `pass_` covers everything, and nothing has been skipped
 };
 

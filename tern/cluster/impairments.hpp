@@ -1,0 +1,55 @@
+#pragma once
+// What keeps a member from doing a leader's job (CON-27). The leader, `tern health`, `tern status`,
+// the metrics and the console all go by this one set.
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <string_view>
+
+namespace tern::cluster {
+
+/// A set of the bits below. A worse impairment has a higher bit, so the lower set is the fitter.
+using Impairments = std::uint8_t;
+
+namespace impairment {
+inline constexpr Impairments kSnapshotsFail = 1;
+inline constexpr Impairments kSlowDisk = 2;
+inline constexpr Impairments kNoSharedMemory = 4;
+inline constexpr Impairments kUnreachable = 8;
+inline constexpr Impairments kCertificateExpired = 16;
+inline constexpr Impairments kDiskFull = 32;
+inline constexpr Impairments kDiverged = 64;
+
+/// These describe the past, or may be harmless, so they do not fail a health check.
+inline constexpr Impairments kWarnings = kSlowDisk | kDiverged;
+/// A leader with one of these cannot serve a new client.
+inline constexpr Impairments kOutages = kUnreachable | kCertificateExpired | kDiskFull;
+}  // namespace impairment
+
+inline constexpr std::int32_t kImpairmentsTypeId = 286;
+
+/// Each cause with its remedy, the worst first.
+[[nodiscard]] inline std::string describe_impairments(Impairments impairments) {
+    constexpr auto kTexts = std::to_array<std::string_view>(
+        {"its snapshots keep failing, so its log cannot be purged (`tern errors` gives the cause)",
+         "its disk has recently stalled (check the disk and what else writes to it)",
+         "other programs have filled its shared memory (free space in the file system of "
+         "aeron.dir)",
+         "its ingress port cannot be reached (check the firewall, and whether the port is in use)",
+         "its certificate has expired (install a new one; no restart is needed)",
+         "its disk is almost full (add space or delete other files; no restart is needed)",
+         "a quorum has outvoted its snapshot (its log says how to repair it)"});
+    std::string text;
+    for (std::size_t bit = kTexts.size(); bit-- > 0;) {
+        if ((impairments >> bit & 1) != 0)
+            text.append(text.empty() ? "" : ", and ").append(kTexts[bit]);
+    }
+    return text;
+}
+
+/// The detail of the ERROR event with which a leader refuses a command or a session.
+inline constexpr std::string_view kNoSpaceText =
+    "the cluster refuses commands until its disks have more free space";
+
+}  // namespace tern::cluster

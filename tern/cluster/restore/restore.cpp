@@ -1,0 +1,134 @@
+#include "tern/cluster/restore/restore.hpp"
+
+#include <fmt/format.h>
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/restore/recording_copy.hpp"
+#include "tern/cluster/service/data_directory.hpp"
+#include "tern/cluster/tool/member_state_edits.hpp"
+#include "tern/wire/cluster_log_messages.hpp"
+
+namespace tern::cluster {
+namespace {
+
+constexpr std::int32_t kRestoreSyncLevel = 2;
+
+/// A client that kept its session would not notice that the cluster has forgotten its commands.
+void close_restored_sessions(RecordingCopy& log, const RestorePlan& plan) {
+    if (planted(Fault::restored_sessions_stay_open)) return;
+    for (const auto id : plan.open_sessions) {
+        const wire::cluster::SessionCloseEvent event{
+            .leadership_term_id = plan.terms.back().leadership_term_id,
+            .cluster_session_id = id,
+            .timestamp = plan.timestamp,
+            .close_reason = wire::cluster::CloseReason::timeout};
+        std::vector<std::byte> bytes(wire::encoded_length(event));
+        (void)wire::encode(bytes, event);
+        log.append(bytes);
+    }
+}
+
+/// Returns the id of each part's copy.
+std::vector<std::int64_t> copy_restored_parts(platform::Platform platform, const RestorePlan& plan,
+                                              const std::string& directory,
+                                              const RestoreProgress& progress) {
+    archive::Catalog catalog({.archive_directory = directory,
+                              .file_sync_level = kRestoreSyncLevel,
+                              .frame_checksums = true,
+                              .are_segments_synced = true},
+                             platform);
+    std::vector<std::int64_t> ids;
+    for (const auto& part : plan.parts) {
+        RecordingCopy copy(platform, catalog, directory, part.recording, part.from);
+        std::int64_t done = 0;
+        copy.copy_up_to(part.to, [&](std::int64_t bytes) {
+            progress("copying", done += bytes, part.to - part.from);
+        });
+        if (ids.empty()) close_restored_sessions(copy, plan);
+        ids.push_back(copy.finish());
+    }
+    catalog.close();
+    return ids;
+}
+
+void verify_restored_part(platform::Storage& storage, const RestorePlan::Part& original,
+                          const StoredRecording& recording, const RestoreProgress& progress) {
+    RestorePlan::Part copy{recording, recording.start(), recording.start()};
+    StoredMessageReader reader(storage, recording, 0);
+    while (const auto message = reader.next()) {
+        if (message->end <= original.to) copy.add(*message);
+        progress("verifying", copy.to - copy.from, original.to - original.from);
+    }
+    if (copy.to == original.to && copy.digest == original.digest) return;
+    throw Error(
+        fmt::format("the copy in {} differs from the source. Stop whatever writes to the source, "
+                    "delete the copy, and restore again",
+                    recording.archive_directory));
+}
+
+void list_restored_parts(RecordingLog log, const RestorePlan& plan,
+                         const std::vector<std::int64_t>& ids) {
+    log.add_checksums();
+    const auto first = plan.snapshots.empty() ? RecordingLogEntry{} : plan.snapshots.front();
+    for (const auto& term : plan.terms) {
+        log.ensure_coherent(ids.front(), first.leadership_term_id, first.term_base_log_position,
+                            term.leadership_term_id, term.term_base_log_position, kNullPosition,
+                            term.timestamp);
+    }
+    for (auto index = plan.snapshots.size(); index > 0; --index) {
+        const auto& entry = plan.snapshots[index - 1];
+        log.append_snapshot(ids[index], entry.leadership_term_id, entry.term_base_log_position,
+                            entry.log_position, entry.timestamp, entry.service_id);
+    }
+    log.force();
+}
+
+}  // namespace
+
+void check_restore_target(const StoredLog& source, const std::string& directory) {
+    auto& storage = source.storage();
+    for (const auto& part : {source.directories().cluster, source.directories().archive}) {
+        if ((storage.absolute(directory) + "/").starts_with(storage.absolute(part) + "/")) {
+            throw ConfigurationError(
+                fmt::format("{} lies inside the source; name another directory", directory));
+        }
+    }
+    if (!storage.exists(directory)) return;
+    if (!storage.is_directory(directory) ||
+        std::ranges::any_of(storage.list(directory),
+                            [](const auto& name) { return name != "lost+found"; })) {
+        throw ConfigurationError(fmt::format(
+            "{} is not an empty directory, and a restore overwrites nothing; name a new one",
+            directory));
+    }
+}
+
+ClusterIdentity restore(platform::Platform platform, const RestorePlan& plan,
+                        const std::string& directory, const RestoreProgress& progress,
+                        const std::function<void()>& complete) {
+    auto& storage = platform.storage;
+    const auto cluster = platform::join_path(directory, kClusterSubdirectory);
+    const auto archive = platform::join_path(directory, kArchiveSubdirectory);
+    const auto marker = platform::join_path(cluster, kRestoreMarkerFileName);
+    storage.create_directories(cluster, platform::Visibility::shared);
+    (void)storage.create(marker, {});
+    storage.sync_directory(cluster);
+    storage.create_directories(archive, platform::Visibility::shared);
+
+    const auto ids = copy_restored_parts(platform, plan, archive, progress);
+    for (std::size_t i = 0; i < ids.size(); ++i)
+        verify_restored_part(storage, plan.parts[i], find_recording(storage, archive, ids[i]),
+                             progress);
+    list_restored_parts(
+        {storage, cluster, RecordingLog::Open::create_or_read_write, kRestoreSyncLevel}, plan, ids);
+    const auto identity = accept_loss(platform, cluster);
+    if (complete) complete();
+
+    for (const auto& path : {archive, cluster, directory, platform::join_path(directory, "..")})
+        storage.sync_directory(path);
+    storage.remove(marker);
+    storage.sync_directory(cluster);
+    return identity;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,45 @@
+#pragma once
+// Chooses and verifies the snapshot and the part of a stored log that a restore keeps (CON-28). It
+// never writes. Errors: tern::Error. Thread safety: none.
+
+#include <functional>
+#include <set>
+
+#include "tern/cluster/log/stored_log.hpp"
+
+namespace tern::cluster {
+
+/// A restore omits the first entry that reaches either limit, and all that follow it.
+struct RestorePoint {
+    std::int64_t before_position = INT64_MAX;
+    std::int64_t before_epoch_ms = INT64_MAX;
+};
+
+/// Called often, with what is being done and how many of its bytes are done.
+using RestoreProgress =
+    std::function<void(std::string_view step, std::int64_t done, std::int64_t total)>;
+
+struct RestorePlan {
+    /// A range of a recording, and the digest of its messages.
+    struct Part {
+        StoredRecording recording;
+        std::int64_t from = 0;
+        std::int64_t to = 0;
+        std::uint64_t digest = 0;
+
+        void add(const StoredMessage& message);
+    };
+
+    std::vector<Part> parts;  ///< the log, and then one for each of `snapshots`
+    std::vector<RecordingLogEntry> snapshots;
+    std::vector<RecordingLogEntry> terms;
+    std::set<std::int64_t> open_sessions;
+    std::int64_t timestamp = 0;  ///< of the last entry that is kept
+    std::vector<std::string> warnings;
+};
+
+/// A damaged snapshot is passed over for an older one, or for the start of the log.
+[[nodiscard]] RestorePlan plan_restore(const StoredLog& source, RestorePoint point,
+                                       const RestoreProgress& progress);
+
+}  // namespace tern::cluster
