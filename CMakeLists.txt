@@ -219,6 +219,7 @@ tern_fuzz_target(recording_log    USES tern_cluster)
 tern_fuzz_target(stored_log       USES tern_cluster)
 tern_fuzz_target(member_status    USES tern_cluster)
 tern_fuzz_target(member_file      USES tern_node)
+tern_fuzz_target(restore_point    USES tern_tools)
 tern_fuzz_target(peers_file       USES tern_driver)
 tern_fuzz_target(sealed_socket    USES tern_driver)
 

@@ -127,6 +127,13 @@ def scripts(tier: Tier) -> None:
     )
 
 
+def files(tier: Tier) -> None:
+    """Every kind of damage to every kind of file, with real processes."""
+    every = java() | {"GTEST_FILTER": "*/EveryFile.*", "TERN_SOAK_STRIDE": "1"}
+    tier.build("debug", "fault_tests")
+    tier.run(program("debug", "fault_tests", 4 * JOBS, **every), jobs=4 * JOBS)
+
+
 def rollback(tier: Tier) -> None:
     for release in ["e7b4c9e", "18747f8"]:
         tier.step(release, "./dev", "rollback", release)
@@ -138,7 +145,7 @@ def soaks(tier: Tier) -> None:
     tier.step("calls", "./dev", "soak", "calls")
 
 
-PARTS = [scaling, prove, scripts, sanitizers, same, packages, rollback, git, seeds, soaks]
+PARTS = [scaling, prove, scripts, files, sanitizers, same, packages, rollback, git, seeds, soaks]
 
 if __name__ == "__main__":
     print(f"To repeat this run, set TERN_FIRST_SEED={FIRST_SEED}", flush=True)

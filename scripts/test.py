@@ -140,7 +140,8 @@ def sim(tier: Tier) -> None:
         tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
         tier.step_beside("membership model", "build/debug/bin/membership_model"),
     ):
-        tier.run(program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER=f"-{FAULT_SEARCHES}"))
+        selection = {"GTEST_FILTER": f"-{FAULT_SEARCHES}", "TERN_USUAL_SEEDS": "1"}
+        tier.run(program("debug", "sim_tests", 4 * JOBS, **selection))
 
 
 def release(tier: Tier) -> None:

@@ -34,6 +34,7 @@ cluster::MemberState state_of(StagedMember& member) {
 void remove_state(StagedMember& member) {
     on_host(member, [](platform::Platform platform, const std::string& directory) {
         platform.storage.remove(platform::join_path(directory, cluster::kMemberStateFileName));
+        platform.storage.remove(platform::join_path(directory, "tern-history.dat"));
     });
 }
 

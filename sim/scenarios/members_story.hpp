@@ -16,8 +16,8 @@ namespace tern::sim {
 inline constexpr std::int64_t kStoryPatienceNs = 60 * kNanosPerSecond;
 
 /// Expects a run without violations for seeds 1 to `seeds`, or those that the environment names
-/// (docs/simulator.md).
-void expect_to_work(void (*story)(Run& run), std::uint64_t seeds = 3);
+/// (docs/simulator.md). 0 stands for the usual three, of which `./dev test` runs the first.
+void expect_to_work(void (*story)(Run& run), std::uint64_t seeds = 0);
 
 inline Run& in_fair_weather(Run& run) {
     run.make_world({FaultKind::delay, FaultKind::preemption, FaultKind::disk_latency});

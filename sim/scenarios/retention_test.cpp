@@ -189,6 +189,7 @@ TEST(Retention, WaitsAndReportsWhileAMemberMayRunAeron) {
         trio.end_all(run);
         for (auto& member : trio.members()) {  // They are as before an upgrade.
             with_storage(member, [](auto& storage) {
+                storage.remove("/tern/cluster/tern-history.dat");
                 return storage.remove("/tern/cluster/tern-state.dat");
             });
         }

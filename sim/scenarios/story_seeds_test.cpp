@@ -21,7 +21,9 @@ std::uint64_t story_setting(const char* name, std::uint64_t fallback) {
 void expect_to_work(void (*story)(Run& run), std::uint64_t seeds) {
     const auto& test = *testing::UnitTest::GetInstance()->current_test_info();
     const auto first = story_setting("TERN_FIRST_SEED", 1);
-    const auto end = first + story_setting("TERN_SEEDS", seeds);
+    const auto end =
+        first +
+        story_setting("TERN_SEEDS", seeds > 0 ? seeds : story_setting("TERN_USUAL_SEEDS", 3));
     RunOptions options;
     if (story_setting("TERN_TRACE", 0) != 0) {
         options.trace = [](std::string_view line) { fmt::print("{}\n", line); };

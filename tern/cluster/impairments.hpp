@@ -1,5 +1,5 @@
 #pragma once
-// What keeps a member from doing a leader's job (CON-27). The leader, `tern health`, `tern status`,
+// What keeps a member from doing a leader's job (CON-28). The leader, `tern health`, `tern status`,
 // the metrics and the console all go by this one set.
 
 #include <array>

@@ -128,6 +128,8 @@ void NodeStateFile::locate_candidate_term() {
             load<std::uint64_t>(bytes.data() + kTermCopyOffset) == kTermCopyMagic) {
             refuse(mapping_->path(), "a bit of its major version has flipped");
         }
+        if (load<std::uint16_t>(bytes.data() + kFirstEntryOffset + 4) != kSchemaId)
+            refuse(mapping_->path(), "it has neither a known version nor a known first entry");
         throw Error(fmt::format("{}: mark file major version {} does not match software: {}; {}",
                                 mapping_->path(), version_major(version),
                                 version_major(kFileVersion), kNodeStateRemedy));

@@ -57,6 +57,17 @@ bool is_raised(const std::string& cluster_directory, platform::Storage& storage)
     }
 }
 
+/// A file that has lost its last line counts as missing if the start command can replace it. A
+/// mistake in an edited file is still reported.
+std::optional<MemberRecord> read_member_record(const std::string& path,
+                                               const MemberRequest& request,
+                                               platform::Storage& storage) {
+    if (request.members && request.service &&
+        !as_text(cluster::read_whole_file(storage, path)).contains("service"))
+        return std::nullopt;
+    return parse_member_file(platform::read_property_text(path, storage), path);
+}
+
 void refuse_other_directory(const std::string& path, platform::Storage& storage) {
     if (storage.exists(path) && !storage.is_directory(path)) {
         throw ConfigurationError(fmt::format("the data directory {} is not a directory", path));
@@ -131,9 +142,8 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
     DataDirectoryState found{.path = *path,
                              .is_in_use = is_member_in_use(cluster_directory, platform)};
     if (is_data_directory(*path, platform.storage)) {
-        const std::string file = join_path(*path, kMemberFileName);
         found.record =
-            parse_member_file(platform::read_property_text(file, platform.storage), file);
+            read_member_record(join_path(*path, kMemberFileName), request, platform.storage);
     }
     if (found.is_in_use) {
         const auto state = cluster::MemberStateFile(platform.storage, cluster_directory).state();

@@ -122,6 +122,12 @@ TEST(SocketsBenchmark, WaitsForAnEchoThatStartsLater) {
     expect_exit(*echo, 0);
 }
 
+TEST_F(ClusterBenchmarks, FailoverOutlastsAFrozenLeader) {
+    const auto result = run({"bench", "failover", "--rounds", "1", "--overload", "1"});
+    EXPECT_EQ(result["frozen_host_ms"].size(), 1U);
+    EXPECT_GT(result["overload_commands_per_second"], 0);
+}
+
 TEST(LatencyChart, PlacesPointsOnLogarithmicAxesAndNamesOnlyMeasuredSystems) {
     const std::string svg = tools::bench::draw_latency_chart(
         {{.name = "Absent", .points = {}},

@@ -41,6 +41,7 @@ class Witness final : public cluster::StateMachine {
         if (command == "timer") cluster().schedule_timer(7, cluster().time());
         answer(sender, fmt::format("{} {} {}", cluster().log_position(), rounds_, digest_));
         if (sender == nullptr) ++rounds_;
+        if (command == "be strict") is_strict_ = true;
         if (command == "throw") throw std::out_of_range("no such order");
     }
     void on_timer_event(std::int64_t id, std::int64_t /*timestamp*/) override {
@@ -60,6 +61,10 @@ class Witness final : public cluster::StateMachine {
     void load(ConstBytes record) override {
         std::istringstream(std::string(as_text(record))) >> rounds_ >> digest_;
     }
+    [[nodiscard]] bool stops_on_exception() const override { return is_strict_; }
+
+    bool is_strict_ = false;
+
     void see(std::string event) {
         event += fmt::format(" {} {}", cluster().log_position(), cluster().time());
         cluster().for_each_session([&](auto& open) { event += fmt::format(" {}", open.id()); });
@@ -105,6 +110,8 @@ class WitnessClient {
         client_->poll_until([&] { return !reply_.empty(); }, "a reply");
         return reply_;
     }
+    void send(std::string_view command) { client_->send(command); }
+
     void run_timer(int round) {
         ask("timer");
         const std::string done = fmt::format(" {} ", round);
@@ -185,6 +192,58 @@ class LogAndReplay : public ::testing::Test {
     support::MemberFiles files_{platform_, data_};
     std::unique_ptr<Process> member_;
 };
+
+TEST_F(LogAndReplay, ARestoreBeforeEachEntryReplaysLikeItsSource) {
+    std::map<std::string, std::string> replies;
+    for (const bool has_snapshot : {false, true}) {
+        start_member();
+        WitnessClient client(files_.ingress_endpoint());
+        for (const auto& command :
+             {std::string(5000, 'x'), std::string("timer"), std::string("last")}) {
+            const auto reply = client.ask(command);
+            replies[position_of(reply)] = reply;
+            if (has_snapshot && command == "timer")
+                tern({"cluster-tool", files_.cluster_directory(), "snapshot"});
+        }
+        client.ask("omitted");
+        kill_member();
+    }
+    const auto before = fingerprints();
+    const auto all = entries({});
+    const auto restored = scratch_.path() + "/restored";
+    for (std::size_t i = 1; i < all.size(); ++i) {
+        const auto last = all[i - 1]["position"].dump();
+        EXPECT_THAT(tern({"restore", data_, restored, "--before", all[i]["position"].dump()}),
+                    HasSubstr("up to position " + last + "."));
+        // A snapshot takes the place of its own entry, and the next restore shows its state.
+        if (all[i - 1]["type"] != "action") {
+            const auto output =
+                expect_exit(*witness({"member", "--replay", restored, "--until", last}), 0);
+            EXPECT_THAT(output, HasSubstr(replies[last]));
+        }
+        platform_.storage.remove_all(restored);
+    }
+    EXPECT_EQ(fingerprints(), before);
+}
+
+TEST_F(LogAndReplay, ARestoreRemovesACommandThatStopsTheService) {
+    start_member();
+    {
+        WitnessClient client(files_.ingress_endpoint());
+        client.ask("be strict");
+        client.send("throw");
+        EXPECT_THAT(expect_exit(*member_, 1), HasSubstr("`tern restore DIR NEW --before "));
+    }
+    const auto all = entries({});
+    const auto poison =
+        std::ranges::find_if(all, [](const json& entry) { return entry.dump().contains("throw"); });
+    platform_.storage.rename(data_, data_ + ".old");
+    EXPECT_THAT(tern({"restore", data_ + ".old", data_, "--before", poison->at("position").dump()}),
+                HasSubstr("\"throw\""));
+    start_member();
+    EXPECT_NE(WitnessClient(files_.ingress_endpoint()).ask("again"), "");
+    kill_member();
+}
 
 TEST_F(LogAndReplay, AReplayReachesTheStateOfTheLiveServiceAndChangesNoFile) {
     start_member();

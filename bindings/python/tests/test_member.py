@@ -50,6 +50,42 @@ def test_an_exception_ends_the_member_and_its_message_is_not_skipped():
         assert "raise LookupError(text.decode())" in replay.stderr
 
 
+TOLERANT = """
+import tern_cluster as tern
+
+class Tolerant(tern.StateMachine):
+    exactly_once = True
+    stops_on_exception = False
+
+    def on_message(self, sender, message):
+        if message == b"huge":
+            try:
+                raise MemoryError
+            except MemoryError as error:
+                raise ValueError("cannot build the reply") from error
+        self.answer(sender, str(int(message)))
+
+    def save(self):
+        return []
+
+    def load(self, record):
+        pass
+
+tern.run_service(Tolerant)
+"""
+
+
+def test_a_service_can_declare_that_an_exception_fails_only_its_call():
+    with running_cluster([sys.executable, "-c", TOLERANT]) as cluster:
+        with tern.Client(cluster.endpoints) as client:
+            with pytest.raises(tern.CallFailedError):
+                client.call("seven")
+            assert client.call("7") == b"7"
+        with tern.PlainClient(cluster.endpoints) as plain:
+            plain.send("huge")
+            assert cluster.members[0].await_exit() == 1
+
+
 def test_help_and_usage_errors():
     assert "--members" in subprocess.check_output([*SWITCHBOARD, "--help"], text=True)
     result = run(*SWITCHBOARD, "--bogus")

@@ -21,7 +21,7 @@ pub enum ErrorKind {
     OutcomeUnknown,
     /// The command was applied once, but its reply is not available.
     ReplyLost,
-    /// The command was applied once, and a C++ service threw an exception.
+    /// The command was applied once, and the service threw an exception or panicked.
     CommandFailed,
     /// A callback panicked or failed, or a simulation found a fault in the service.
     Service,

@@ -1,5 +1,5 @@
 #pragma once
-// Writes the data directory of a new cluster that continues from a stored log (CON-28).
+// Writes the data directory of a new cluster that continues from a stored log (CON-29).
 // Errors: tern::Error. Thread safety: none.
 
 #include "tern/cluster/member_state_file.hpp"

@@ -1,5 +1,5 @@
 #pragma once
-// Chooses and verifies the snapshot and the part of a stored log that a restore keeps (CON-28). It
+// Chooses and verifies the snapshot and the part of a stored log that a restore keeps (CON-29). It
 // never writes. Errors: tern::Error. Thread safety: none.
 
 #include <functional>

@@ -22,6 +22,7 @@ void add_node_bench(Command& bench);
 void add_snapshot_bench(Command& bench);
 void add_sockets_bench(Command& bench);
 void add_transfer_bench(Command& bench);
+void add_failover_bench(Command& bench);
 void add_transport_bench(Command& bench);
 
 /// Of at least one value; the upper one of two in the middle.

@@ -53,6 +53,7 @@ class ScratchProcess {
     void await(const std::function<bool()>& is_so, const char* what, std::int64_t timeout_s = 60);
     /// Waits for the end that the process comes to by itself, and for a good exit code.
     void await_end();
+    void signal(int number) { process_->signal(number); }
     void terminate() { process_->terminate(); }  ///< SIGTERM; nobody waits
     /// SIGTERM, and waits for the end. `beside` is called meanwhile; may be empty.
     void stop(const std::function<void()>& beside = {});

@@ -518,6 +518,11 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_backup_snapshots", MetricType::counter,
       "Snapshots that the backup has fetched"},
      LabelSource::cluster},
+    {cluster::kImpairmentsTypeId,
+     {"aeron_cluster_impairments", MetricType::gauge,
+      "0 for a fit member, or the sum of: 1 snapshots fail, 2 slow disk, 4 no shared memory, 8 "
+      "unreachable, 16 expired certificate, 32 full disk, 64 diverged"},
+     LabelSource::cluster},
     {cluster::kServiceVersionTypeId,
      {"aeron_cluster_service_version", MetricType::gauge,
       "Version of the services' behaviour that is in force, or -1 if it is not known yet"},
@@ -555,11 +560,6 @@ constexpr auto kRows = std::to_array<CounterMetric>({
     {cluster::kRetentionTypeId,
      {"aeron_cluster_retention_state", MetricType::gauge,
       "0 if the member keeps all its data, 1 if it deletes old data as configured, 2 if it cannot"},
-     LabelSource::cluster},
-    {cluster::kImpairmentsTypeId,
-     {"aeron_cluster_impairments", MetricType::gauge,
-      "0 for a fit member, or the sum of: 1 snapshots fail, 2 slow disk, 4 no shared memory, 8 "
-      "unreachable, 16 expired certificate, 32 full disk, 64 diverged"},
      LabelSource::cluster},
     {cluster::kSuccessorTypeId,
      {"aeron_cluster_leadership_transfer_target", MetricType::gauge,

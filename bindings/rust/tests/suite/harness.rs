@@ -179,3 +179,30 @@ fn a_refused_snapshot_leaves_a_harness_that_is_safe_to_use() -> Result<()> {
     assert_eq!(harness.send(client, "go")?, [b"1"]);
     Ok(())
 }
+
+#[derive(Default)]
+struct Tolerant;
+
+impl StateMachine for Tolerant {
+    const STOPS_ON_PANIC: bool = false;
+
+    fn on_message(&mut self, _cx: &mut Context, message: &[u8]) {
+        assert!(!message.is_empty(), "an empty command");
+    }
+
+    fn save(&self, _version: u8) -> impl IntoIterator<Item = Vec<u8>> {
+        []
+    }
+
+    fn load(&mut self, _record: &[u8], _version: u8) -> LoadResult {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_service_can_declare_that_a_panic_fails_only_its_entry() -> Result<()> {
+    let mut harness = Harness::new(Tolerant::default)?;
+    let session = harness.connect()?;
+    assert!(harness.send(session, "").unwrap_err().to_string().contains("an empty command"));
+    harness.send(session, "next")
+}

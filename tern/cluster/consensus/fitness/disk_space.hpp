@@ -1,5 +1,5 @@
 #pragma once
-// What a member may do with the free space of its archive's disk (CON-27.2). Pure.
+// What a member may do with the free space of its archive's disk (CON-28.2). Pure.
 
 #include <algorithm>
 #include <cstdint>

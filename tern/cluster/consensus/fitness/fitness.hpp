@@ -1,5 +1,5 @@
 #pragma once
-// A member's check that it can store, open streams, authenticate and be reached (CON-27). Nothing
+// A member's check that it can store, open streams, authenticate and be reached (CON-28). Nothing
 // here is durable, and safety depends on none of it.
 //
 // Thread safety: the module's thread.

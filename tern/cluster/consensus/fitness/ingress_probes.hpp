@@ -1,6 +1,6 @@
 #pragma once
 // Tests whether another member's ingress port answers, by connecting a publication that sends no
-// message (CON-27.3). Thread safety: the module's thread.
+// message (CON-28.3). Thread safety: the module's thread.
 
 #include <map>
 

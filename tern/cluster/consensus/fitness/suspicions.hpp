@@ -1,5 +1,5 @@
 #pragma once
-// Which voters have given up on a leader before the heartbeat timeout (CON-27.4). Pure.
+// Which voters have given up on a leader before the heartbeat timeout (CON-28.4). Pure.
 
 #include <algorithm>
 #include <map>

@@ -38,7 +38,8 @@ void ConfigurationExchange::on_configuration(const ConfigurationMessage& message
                                              rules::ConfigurationId id, ClusterIdentity identity) {
     const auto own_id = core_.standing.configuration().id;
     if (id == own_id) return;
-    if (!identity.is_set()) return on_introduction(message);
+    if (!identity.is_set() || (!id.is_set() && identity == core_.standing.state().identity))
+        return on_introduction(message);
     const Configuration offered{id, message.next_member_id, message.voter_count,
                                 std::string(message.member_list)};
     if (!offered.problem().empty())
@@ -84,12 +85,14 @@ void ConfigurationExchange::leave_single_cluster(const Configuration& offered,
     throw RestartNeeded("a running cluster lists it as a member, so it will join that cluster");
 }
 
-/// The cluster no longer knows the address of a member that it has removed. An empty member
-/// therefore sends its own list to the members that do not reply.
+/// The cluster no longer knows the address of a member that it has removed. A member that is empty,
+/// or was down when the level was raised, therefore sends its own list to the members that do not
+/// reply.
 int ConfigurationExchange::introduce() {
-    if (core_.standing.is_admitted() || core_.standing.state().identity.is_set() ||
-        core_.now_ns() < next_send_ns_)
-        return 0;
+    const auto& state = core_.standing.state();
+    const bool is_looking =
+        !core_.standing.is_admitted() || (state.is_sealed && core_.is_electing());
+    if (!is_looking || core_.now_ns() < next_send_ns_) return 0;
     next_send_ns_ = core_.now_ns() + core_.ctx.election_status_interval_ns;
     const auto list = encode_cluster_members(core_.members);
     if (list.size() > kMaxMemberListLength) return 0;

@@ -1,6 +1,6 @@
 #pragma once
 // A leader's part in handing over to the member that an operator has named (CON-23), or to one that
-// is fitter (CON-27.1). It waits until that member is nearly up to date, stops appending, names it
+// is fitter (CON-28.1). It waits until that member is nearly up to date, stops appending, names it
 // to the others, and closes its log when the successor has all of it. The name only decides who
 // becomes a candidate first, so the election is as safe as any other.
 //
