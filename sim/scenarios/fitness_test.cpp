@@ -115,6 +115,17 @@ TEST(ASilentFailure, OfTheLeadersDiskMakesItResign) {
                         fail_over_silently<LastingFault::slow_disk>);
 }
 
+TEST(ASilentFailure, OfTheLeadersDiskDuringASnapshotMakesItResign) {
+    expect_to_depend_on(Fault::slow_disk_keeps_leading, [](sim::Run& run) {
+        Trio trio(run, with_default_timeouts());
+        trio.request(*trio.leader, cluster::ControlToggle::snapshot);
+        while (!has_segments(*trio.leader, 1)) trio.pass(20'000);
+        trio.leader->node->stall_archive(5 * kNanosPerSecond);
+        await_successor(trio, 4 * kNanosPerSecond);
+        trio.end();
+    });
+}
+
 TEST(ASilentFailure, OfOneLinkOrOfAllDisksCausesNoElection) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run, with_default_timeouts());

@@ -59,6 +59,7 @@ constexpr Regression kRegressions[] = {
     {"persistent", 1120000087},
     {"persistent", 1120000332},
     {"persistent", 1120000693},
+    {"minority", 5391},
     {"persistent", 1180000182},
     {"persistent", 1190000213},
     {"persistent", 2210000474},

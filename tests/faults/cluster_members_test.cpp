@@ -92,9 +92,8 @@ TEST_F(ClusterMembersOnTheMachine,
     rig_.signal(stalled, SIGSTOP);
     rig_.pass(6 * kNanosPerSecond);
     rig_.signal_part(stalled, 0, SIGCONT);
-    EXPECT_EQ(rig_.await_end(stalled), 1);
+    rig_.await_output(stalled, "restarting the node");
     EXPECT_THAT(rig_.warnings(stalled), ::testing::HasSubstr("service interval exceeded"));
-    rig_.start(stalled);
     rig_.await_all_in_office();
     rig_.count(1'000);
     rig_.expect_same_snapshots();

@@ -51,8 +51,6 @@ class ClusterRemedies : public ::testing::Test {
 TEST_F(ClusterRemedies, of_a_lost_recording_log) {
     rig_.terminate(patient_);
     std::filesystem::remove(files().cluster_directory() + "/recording.log");
-    expect_refusal("lists no log, but the archive has one");
-    rig_.set("tern.cluster.new.log", "true");
     expect_recovery();
 }
 

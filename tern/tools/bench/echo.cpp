@@ -59,6 +59,8 @@ void EchoClient::on_answer(const cluster::EgressMessage& answer) {
         ++answered_;
         return;
     }
+    // A deposed leader can still reply to a command that it had committed.
+    if (answer.leadership_term_id < answering_term_id_) return;
     if (payload.size() < sizeof answered_) throw Error("the echo is shorter than what was sent");
     const auto number = load<std::int64_t>(payload.data());
     const bool is_next = is_loss_fine_ ? number > answered_ : number == answered_ + 1;

@@ -102,7 +102,15 @@ bool Follower::suspects_leader() {
     const auto timeout_ns = core_.ctx.suspicion_timeout_ns;
     const bool has_paused = now_ns - std::exchange(checked_ns_, now_ns) > timeout_ns / 2;
     if (has_paused || !core_.may_apply() || core_.is_in_snapshot_grace()) listening_ns_ = now_ns;
-    return timeout_ns > 0 && now_ns - std::max(leader_heard_ns_, listening_ns_) >= timeout_ns &&
+    const auto committed = core_.terms.notified_commit_position();
+    if (std::exchange(checked_commit_, committed) != committed || recorded_position_ <= committed)
+        committing_ns_ = now_ns;
+    // A dying disk first stops the leader's commits, and then its thread. Both periods count.
+    const bool has_missed_heartbeat =
+        leader_silence_ns() >= 2 * core_.ctx.leader_heartbeat_interval_ns;
+    const auto working_ns = std::min(leader_heard_ns_, committing_ns_);
+    return timeout_ns > 0 && has_missed_heartbeat &&
+           now_ns - std::max(working_ns, listening_ns_) >= timeout_ns &&
            !planted(Fault::silent_leader_unsuspected);
 }
 

@@ -53,6 +53,8 @@ class Follower final : public CommitSource {
     LogConsumer consumer_;
     rules::Position recorded_position_;  // It outlives the recording.
     std::int64_t leader_heard_ns_ = 0;
+    rules::Position checked_commit_;
+    std::int64_t committing_ns_ = 0;  // when the leader last committed, or had nothing to commit
     std::int64_t checked_ns_ = 0;
     std::int64_t listening_ns_ = 0;  // since when this member has run without a pause
     /// How often the leader's port had been reported closed when this member joined the log.

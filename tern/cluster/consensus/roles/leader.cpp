@@ -137,6 +137,40 @@ void Leader::check_quorum(std::int64_t now_ns) {
     }
 }
 
+bool Leader::has_fitter_quorum(std::int64_t now_ns, const auto& is_ahead) const {
+    const auto count = std::ranges::count_if(core_.voters(), [&](const ClusterMember& member) {
+        return member.id != core_.ctx.member_id && is_ahead(member) &&
+               member.is_active(now_ns, core_.ctx.suspicion_timeout_ns) &&
+               core_.fitness.of(member.id) < (core_.fitness.own() | impairment::kSlowDisk);
+    });
+    return std::cmp_greater_equal(count, core_.standing.peers().quorum());
+}
+
+bool Leader::is_recording_stalled(std::int64_t now_ns) {
+    const auto recorded = core_.append_position().value_or(recorded_);
+    const auto has_more = [&](const ClusterMember& member) {
+        return member.progress.match() > recorded;
+    };
+    if (std::exchange(recorded_, recorded) != recorded || core_.is_in_snapshot_grace() ||
+        !has_fitter_quorum(now_ns, has_more))
+        disk_kept_up_ns_ = now_ns;
+    return now_ns - disk_kept_up_ns_ >= core_.ctx.suspicion_timeout_ns;
+}
+
+/// The leader gets three times as long as a quorum needed to store and verify the same snapshot,
+/// and at least a heartbeat timeout more.
+bool Leader::is_snapshot_stalled(std::int64_t now_ns) {
+    const auto& action = core_.snapshot_action();
+    const auto has_finished = [&](const ClusterMember& member) {
+        const auto& status = core_.standing.peers().find(member.id)->status;
+        return status && status->digest.position >= action.position.value();
+    };
+    if (core_.state() != ModuleState::snapshot || !has_fitter_quorum(now_ns, has_finished))
+        snapshot_kept_up_ns_ = now_ns;
+    return now_ns - snapshot_kept_up_ns_ >= std::max(core_.ctx.leader_heartbeat_timeout_ns,
+                                                     2 * (snapshot_kept_up_ns_ - action.begin_ns));
+}
+
 /// A transfer would have to commit the log, which needs this disk. So the leader announces its
 /// resignation, and leaves one tick later, when its driver has sent that.
 void Leader::check_disk(std::int64_t now_ns) {
@@ -144,20 +178,10 @@ void Leader::check_disk(std::int64_t now_ns) {
         core_.stand_aside();
         return core_.enter_election("the leader's disk has stalled", -1, true);
     }
-    const auto recorded = core_.append_position().value_or(recorded_);
-    const auto ahead = std::ranges::count_if(core_.voters(), [&](const ClusterMember& member) {
-        return member.progress.match() > recorded &&
-               member.is_active(now_ns, core_.ctx.suspicion_timeout_ns) &&
-               core_.fitness.of(member.id) < (core_.fitness.own() | impairment::kSlowDisk);
-    });
-    if (std::exchange(recorded_, recorded) != recorded ||
-        std::cmp_less(ahead, core_.standing.peers().quorum()) || !core_.may_apply() ||
-        core_.is_in_snapshot_grace())
-        disk_kept_up_ns_ = now_ns;
-    if (core_.ctx.suspicion_timeout_ns == 0 ||
-        now_ns - disk_kept_up_ns_ < core_.ctx.suspicion_timeout_ns ||
-        core_.ctx.appointed_leader_id != -1 || planted(Fault::slow_disk_keeps_leading))
+    if (core_.ctx.suspicion_timeout_ns == 0 || core_.ctx.appointed_leader_id != -1 ||
+        termination_.is_pending() || planted(Fault::slow_disk_keeps_leading))
         return;
+    if (!is_recording_stalled(now_ns) && !is_snapshot_stalled(now_ns)) return;
     core_.suspicions.abandon(core_.term());
     core_.fitness.on_disk_stall();
 }

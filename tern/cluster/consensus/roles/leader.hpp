@@ -55,6 +55,9 @@ class Leader final : private LeaderControls {
     std::optional<std::int64_t> append_service_message(std::int64_t message_id, ConstBytes payload,
                                                        std::int64_t timestamp);
     void check_quorum(std::int64_t now_ns);
+    [[nodiscard]] bool has_fitter_quorum(std::int64_t now_ns, const auto& is_ahead) const;
+    [[nodiscard]] bool is_recording_stalled(std::int64_t now_ns);
+    [[nodiscard]] bool is_snapshot_stalled(std::int64_t now_ns);
     void check_disk(std::int64_t now_ns);
     void check_space(std::int64_t now_ns);
     int check_control_toggle();
@@ -72,6 +75,7 @@ class Leader final : private LeaderControls {
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     std::int64_t session_check_deadline_ns_ = 0;
     rules::Position recorded_;
+    std::int64_t snapshot_kept_up_ns_ = 0;
     std::int64_t disk_kept_up_ns_ = core_.now_ns();
     std::optional<std::int64_t> full_since_ns_;  // while the cluster lacks the space for commands
 };
