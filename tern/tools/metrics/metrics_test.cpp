@@ -328,5 +328,12 @@ TEST(Metrics, AlertsAndDashboardAskForMetricsThatThereAre) {
     EXPECT_THAT(unknown, IsEmpty());
 }
 
+TEST(Alerts, AreAllExplainedInTheManual) {
+    const auto alerts = found_in(std::string(alert_rules()), R"(alert: (\w+))");
+    ASSERT_FALSE(alerts.empty());
+    EXPECT_THAT(found_in(file_text("docs/troubleshooting.md"), R"(`(Aeron\w+)`)"),
+                ::testing::UnorderedElementsAreArray(alerts));
+}
+
 }  // namespace
 }  // namespace tern::tools::metrics
