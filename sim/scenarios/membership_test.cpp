@@ -149,6 +149,56 @@ TEST(Membership, ReplacesADeadMemberButRefusesWhatWouldStopTheCluster) {
     });
 }
 
+TEST(Membership, ReplacesAMemberThatDiedAtLevel0) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.members = 3, .spares = 1});
+        MembershipOperator admin(run, cluster);
+        cluster.await_all_active();
+        auto& dead = cluster.await_leader();
+        cluster.lose(dead, true);
+        cluster.serve_again("by the other two");
+        cluster.pass(3 * kNanosPerSecond);
+        make(run, admin, Change::raise_level);
+        make(run, admin, Change::add, 3);
+        make(run, admin, Change::promote, 3);
+        make(run, admin, Change::remove, dead.id);
+        cluster.bring_back();
+        await_error(run, dead, "has been removed from the cluster");
+        cluster.dismiss_outsiders();
+        cluster.finish();
+    });
+}
+
+TEST(AMovedMember, CountsTowardsAQuorumAtItsNewAddress) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        MembershipOperator admin(run, trio);
+        make(run, admin, Change::raise_level);
+        trio.lose(*trio.first, true);
+        trio.pass(3 * kNanosPerSecond);
+
+        std::vector<std::string> ips;
+        for (const auto& member : trio.members()) ips.push_back(ip_of(*member.host));
+        auto list = cluster::parse_cluster_members(member_options(ips, 0).settings.front().second);
+        auto& moved = list.at(static_cast<std::size_t>(trio.first->id));
+        moved.endpoints.consensus = ip_of(*trio.first->host) + ":9103";
+        moved.endpoints.log = ip_of(*trio.first->host) + ":9104";
+        ChangeActor tool(run, *trio.second->host, trio.second->node->layout(),
+                         {Change::move, moved.id, moved.endpoints.mandatory()});
+        tool.start();
+        run.await("the move", kStoryPatienceNs, [&] { return !tool.is_running(); });
+        EXPECT_EQ(tool.answer().state, ChangeState::done) << tool.answer().text;
+
+        trio.first->node->set("aeron.cluster.members", cluster::encode_cluster_members(list));
+        trio.bring_back();
+        trio.await_all_active();
+        trio.lose(*trio.leader, true);
+        trio.serve_again("with the moved member in the quorum");
+        trio.bring_back();
+        trio.end();
+    });
+}
+
 TEST(Membership, IsRecoveredByAMemberWhoseStateFileIsDamaged) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run);

@@ -55,7 +55,8 @@ cluster::BackupListener say_progress() {
                 [](std::span<const cluster::RecordingLogEntry> rows) {
                     say("recording.log is updated: {}", newest_snapshot(rows));
                 },
-            .on_up_to_date = [](std::int64_t position) { say("up to date at {}", position); }};
+            .on_up_to_date = [](std::int64_t position) { say("up to date at {}", position); },
+            .on_deleted = [](std::string_view what) { say("deleted {}", what); }};
 }
 
 void run_backup(const ConfigurationArguments& configuration) {

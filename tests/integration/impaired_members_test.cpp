@@ -5,6 +5,7 @@
 
 #include <csignal>
 
+#include "tern/node/embedded_client.hpp"
 #include "tests/support/counter_hosts.hpp"
 #include "tests/support/small_disk.hpp"
 
@@ -56,6 +57,48 @@ TEST_F(ImpairedMembers, AFullDiskRefusesCommandsWithTheReasonUntilThereIsRoom) {
     shell("rm 0/filler");
     EXPECT_EQ(add(1), "2\n");
     stop(0);
+}
+
+TEST_F(ImpairedMembers, AConnectedClientLearnsOfAFullDiskAndCarriesOnAfterwards) {
+    const support::SmallDisk disk(platform_, path("0"), 400);
+    if (!disk.is_there()) GTEST_SKIP() << disk.why_not();
+    start(0, {"--members", "10.77.0.1:9000", "-Daeron.cluster.leader.heartbeat.timeout=500ms"},
+          {"example_visitors_member"});
+    await_log(0, ": ready");
+    cluster::ClusterClientContext context;
+    context.ingress_endpoints = "10.77.0.1:9000";
+    const auto client = node::exactly_once_client(context, {.timeout_ns = 6 * kNanosPerSecond});
+    EXPECT_THAT(client->call("Ada"), HasSubstr("visitor 1"));
+    shell("fallocate -l 300M 0/filler");
+    await_log(0, "refuses commands");
+    EXPECT_THAT([&] { client->call("Bob"); },
+                ::testing::ThrowsMessage<Error>(HasSubstr("more free space")));
+    shell("rm 0/filler");
+    await_log(0, "accepts commands again");
+    EXPECT_THAT(client->call("Eve"), HasSubstr("visitor 2"));
+    client->close();
+    stop(0);
+}
+
+TEST_F(ImpairedMembers, ABackupIsUnhealthyUntilItCanCopy) {
+    const auto backup =
+        spawn_on(3, {"tern", "backup", "-Daeron.cluster.consensus.endpoints=10.77.0.1:9001",
+                     "-Daeron.cluster.consensus.channel=aeron:udp?endpoint=10.77.0.4:9001",
+                     "-Daeron.cluster.backup.catchup.endpoint=10.77.0.4:0",
+                     "-Daeron.archive.control.channel=aeron:udp?endpoint=10.77.0.4:8010",
+                     "-Daeron.archive.replication.channel=aeron:udp?endpoint=10.77.0.4:0",
+                     "-Daeron.dir=" + path("driver"), "-Daeron.archive.dir=" + path("archive"),
+                     "-Daeron.cluster.dir=" + path("cluster")});
+    const Words health{"tern", "health", path("cluster")};
+    const auto deadline_ns = platform_.clock.nano_time() + support::kPatienceNs;
+    while (!spawn(health)->read_all(support::kPatienceNs).contains("is not advancing")) {
+        ASSERT_LT(platform_.clock.nano_time(), deadline_ns);
+        ASSERT_FALSE(backup->wait(kNanosPerSecond / 2));
+    }
+    run_on(3, health, 1);
+    start_counter(0, "10.77.0.1:9000");
+    support::await_line(*backup, "up to date");
+    run_on(3, health, 0);
 }
 
 TEST_F(ImpairedMembers, AMemberRestartsItselfAfterALongPauseUnlessItIsToldToStop) {

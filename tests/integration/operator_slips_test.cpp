@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "tests/support/member_hosts.hpp"
+#include "tests/support/counter_hosts.hpp"
 
 namespace tern::operator_slips {
 namespace {
@@ -15,26 +15,9 @@ using support::expect_exit;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
-class OperatorSlips : public support::MemberHosts {
+class OperatorSlips : public support::CounterHosts {
   protected:
     static constexpr const char* kAlone = "10.77.0.1:9000";
-    static constexpr const char* kThree = "10.77.0.1:9000,10.77.0.2:9000,10.77.0.3:9000";
-
-    OperatorSlips() : MemberHosts(3) {}
-
-    static std::string add(int number, const char* list = kThree) {
-        return run({"tern", "counter", "add", std::to_string(number), "--endpoints", list});
-    }
-    void start_three() {
-        for (const int host : {0, 1, 2}) start(host, {"--members", kThree, "--service", "counter"});
-        for (const int host : {0, 1, 2}) await_health(host);
-    }
-    void shell(const std::string& command) const {
-        network_->run_on_host(0, fmt::format("cd '{}' && {}", scratch_.path(), command));
-    }
-    std::string tool(int host, const std::string& command, int exit_code = 0) const {
-        return run_on(host, {"tern", "cluster-tool", data(host), command}, exit_code);
-    }
 };
 
 TEST_F(OperatorSlips, AMemberRestoredFromACopyWaitsForTheOthers) {
@@ -74,7 +57,7 @@ TEST_F(OperatorSlips, AVolumeFromAStagingCopyIsRefused) {
 TEST_F(OperatorSlips, AnEmptyMemberThatListsOnlyItselfRejoinsItsCluster) {
     start_three();
     EXPECT_EQ(add(5), "5\n");
-    tool(0, "raise-level");
+    tool(0, {"raise-level"});
     stop(0);
     shell("rm -r 0");
     start(0, {"--members", kAlone, "--service", "counter", "--join"});
@@ -87,7 +70,7 @@ TEST_F(OperatorSlips, WithJoinOnlyBootstrapFoundsACluster) {
          {Words{"tern", "node", "--service", "counter"}, Words{"example_visitors_member"}}) {
         start(0, {"--join", "--members", kAlone}, program);
         await_log(0, "check that its volume is mounted");
-        tool(0, "bootstrap");
+        tool(0, {"bootstrap"});
         await_health(0);
         stop(0);
         start(0, {"--join"}, program);
@@ -119,20 +102,18 @@ TEST_F(OperatorSlips, TheLastUsableSnapshotCannotBeInvalidated) {
     start(0, flags);
     for (int i = 0; i < 10; ++i)
         run({"tern", "kv", "put", std::to_string(i), value, "--endpoints", kAlone});
-    for (int i = 0; i < 2; ++i) tool(0, "snapshot");
+    for (int i = 0; i < 2; ++i) tool(0, {"snapshot"});
     shell("timeout 60 sh -c 'while [ -e 0/data/archive/0-0.rec ]; do sleep 0.05; done'");
     stop(0);
-    tool(0, "invalidate-latest-snapshot");
-    EXPECT_THAT(tool(0, "invalidate-latest-snapshot", 255), HasSubstr("has been deleted up to"));
+    tool(0, {"invalidate-latest-snapshot"});
+    EXPECT_THAT(tool(0, {"invalidate-latest-snapshot"}, 255), HasSubstr("has been deleted up to"));
     start(0, flags);
     EXPECT_EQ(run({"tern", "kv", "get", "0", "--endpoints", kAlone}), value + "\n");
 }
 
 TEST_F(OperatorSlips, AnUnreadableKeyDoesNotDelayARevocation) {
-    const std::string certs = scratch_.path() + "/certs";
-    run({"tern", "certs", "init", certs});
-    run({"tern", "certs", "issue", certs, "alpha", "member:0"});
-    run({"tern", "certs", "issue", certs, "web", "client"});
+    issue("alpha", "member:0");
+    issue("web", "client");
     shell("cp -a certs/alpha certs/web .");
     start(0, {"--members", kAlone, "--service", "counter", "--certs", scratch_.path() + "/alpha"});
     Words call{"tern",        "counter", "add",     "1",
@@ -140,7 +121,7 @@ TEST_F(OperatorSlips, AnUnreadableKeyDoesNotDelayARevocation) {
     EXPECT_EQ(run(call), "1\n");
     shell("chmod 640 alpha/key.pem");
     await_log(0, "chmod 600");
-    run({"tern", "certs", "revoke", certs, "web"});
+    certs({"revoke", "web"});
     shell("cp certs/peers alpha/peers && rm alpha/ca.pem");
     await_log(0, "ca.pem is missing");  // The peers file is read in the same pass.
     call.insert(call.end(), {"--timeout", "2"});

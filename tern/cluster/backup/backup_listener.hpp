@@ -7,6 +7,7 @@
 #include <functional>
 #include <span>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "tern/cluster/recording_log.hpp"
@@ -35,6 +36,8 @@ struct BackupListener {
     std::function<void(std::int64_t position)> on_up_to_date{};
     /// Something went wrong; the backup tries again by itself.
     std::function<void(const std::exception&)> on_possible_failure{};
+    /// Retention has deleted what the text names.
+    std::function<void(std::string_view)> on_deleted{};
 };
 
 }  // namespace tern::cluster

@@ -50,13 +50,16 @@ void BackupRetention::begin(archive::AsyncArchiveClient& archive, RecordingLog& 
                    DeletionRound::Spec{log_recording_id, *keep_from, *keep_from, obsolete_copies});
 }
 
-bool BackupRetention::poll(std::string& refusal) {
+bool BackupRetention::poll(std::string& refusal, std::string& deleted) {
     if (!round_) return true;
     round_->poll();
     if (!round_->is_over()) return false;
     refusal = round_->refusal();
     is_refused_ = !refusal.empty();
-    if (!is_refused_) deleted_up_to_ = round_->keep_from();
+    if (!is_refused_) {
+        deleted_up_to_ = round_->keep_from();
+        deleted = round_->summary();
+    }
     round_.reset();
     return true;
 }

@@ -20,8 +20,9 @@ class BackupRetention {
     /// Starts a round, if there is something to delete. The arguments must stay until cancel().
     void begin(archive::AsyncArchiveClient& archive, RecordingLog& log,
                std::int64_t log_recording_id);
-    /// Returns true when no round is in progress. Sets `refusal` if the archive has refused one.
-    [[nodiscard]] bool poll(std::string& refusal);
+    /// Returns true when no round is in progress. Sets `refusal` if the archive has refused one,
+    /// and otherwise names in `deleted` what it has deleted.
+    [[nodiscard]] bool poll(std::string& refusal, std::string& deleted);
     void cancel() { round_.reset(); }
     [[nodiscard]] RetentionState state() const;
 

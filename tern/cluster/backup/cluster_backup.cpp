@@ -632,7 +632,9 @@ int ClusterBackup::Impl::back_up() {
         if (ctx_.listener.on_up_to_date) ctx_.listener.on_up_to_date(live_position_);
     }
     std::string refusal;
-    if (!retention_.poll(refusal)) return 0;
+    std::string deleted;
+    if (!retention_.poll(refusal, deleted)) return 0;
+    if (!deleted.empty() && ctx_.listener.on_deleted) ctx_.listener.on_deleted(deleted);
     if (!refusal.empty())
         errors_.event("old data cannot be deleted yet, because the archive has refused: " +
                       refusal);

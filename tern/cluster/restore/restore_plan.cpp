@@ -133,6 +133,8 @@ class RestorePlanner {
             }
         }
         if (point_.before_epoch_ms != INT64_MAX) refuse_late_point();
+        if (limit == source_.end() && log.recording.has_partial_frame)
+            warnings_.push_back(log.recording.describe_partial_frame());
     }
 
     const StoredLog& source_;

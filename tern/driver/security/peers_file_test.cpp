@@ -46,7 +46,7 @@ TEST(PeersFile, RefusesMistakesWithTheirLine) {
             << line;
     }
     for (const char* text : {"", "version 1", "version 2\nmode seal",
-                             "version 1\nmode seal\npeer a client\npeer a revoked"}) {
+                             "version 1\nmode seal\npeer a client\npeer a operator"}) {
         EXPECT_THROW((void)PeersFile::parse(text, "peers"), ConfigurationError) << text;
     }
 }

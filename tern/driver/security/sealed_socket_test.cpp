@@ -21,10 +21,11 @@ using testing::SentDatagram;
 
 class SealedSockets : public ::testing::Test {
   protected:
-    void pass(int steps, std::int64_t step_ns = kNanosPerMilli) {
+    void pass(int steps, std::int64_t step_ns = kNanosPerMilli) { pass(steps, step_ns, alpha_); }
+    void pass(int steps, std::int64_t step_ns, SealedHost& peer) {
         for (int i = 0; i < steps; ++i) {
             world_.now_ns += step_ns;
-            alpha_.poll();
+            peer.poll();
             beta_.poll();
         }
     }
@@ -45,18 +46,27 @@ class SealedSockets : public ::testing::Test {
         pass(10, 60 * kNanosPerMilli);
     }
     /// Both sides must name the cause, whichever of them starts.
-    void expect_refusal(const std::string& cause) {
-        for (const bool alpha_starts : {true, false}) {
-            pass(11, kNanosPerSecond);
-            alpha_.warnings = beta_.warnings = "";
-            (alpha_starts ? alpha_ : beta_).send(alpha_starts ? beta_ : alpha_, "refused");
-            pass(20);
-            EXPECT_THAT(alpha_.warnings,
+    void expect_refusal(SealedHost& refused, const std::string& cause) {
+        for (const bool refused_starts : {true, false}) {
+            pass(11, kNanosPerSecond, refused);
+            refused.warnings = beta_.warnings = "";
+            (refused_starts ? refused : beta_).send(refused_starts ? beta_ : refused, "refused");
+            pass(20, kNanosPerMilli, refused);
+            EXPECT_THAT(refused.warnings,
                         AllOf(HasSubstr("this driver's certificate"), HasSubstr(cause)));
             EXPECT_THAT(beta_.warnings, AllOf(HasSubstr("its certificate ("), HasSubstr(cause)));
-            EXPECT_THAT(alpha_.take(), IsEmpty());
+            EXPECT_THAT(refused.take(), IsEmpty());
             EXPECT_THAT(beta_.take(), IsEmpty());
         }
+    }
+    /// A driver that starts with `files` is refused, and a running one keeps its certificate.
+    void expect_unusable(const CertificateFiles& files, const std::string& cause) {
+        alpha_.files = files;
+        pass(10, 60 * kNanosPerMilli);
+        EXPECT_THAT(alpha_.warnings, HasSubstr("keeping the previous certificate"));
+        connect();
+        SealedHost started(world_, files, 3);
+        expect_refusal(started, cause);
     }
 
     SealedWorld world_;
@@ -195,19 +205,17 @@ TEST_F(SealedSockets, EndALinkThatCannotBeRenewed) {
 }
 
 TEST_F(SealedSockets, NameAnExpiredCertificate) {
-    alpha_.files = world_.files_for("alpha", {0, SealedWorld::kTodayS - 1});
-    expect_refusal("has expired");
+    expect_unusable(world_.files_for("alpha", {0, SealedWorld::kTodayS - 1}), "has expired");
 }
 
 TEST_F(SealedSockets, NameAForeignCertificate) {
-    alpha_.files = SealedWorld().files_for("alpha");
-    alpha_.files.authority = world_.authority.certificate;
-    expect_refusal("unknown authority");
+    auto files = SealedWorld().files_for("alpha");
+    files.authority = world_.authority.certificate;
+    expect_unusable(files, "unknown authority");
 }
 
 TEST_F(SealedSockets, NameAnUnlistedCertificate) {
-    alpha_.files = world_.files_for("stranger");
-    expect_refusal("not listed");
+    expect_unusable(world_.files_for("stranger"), "not listed");
 }
 
 TEST_F(SealedSockets, EndARevokedLinkWithinASecondEvenIfTheCertificateFileIsBroken) {
@@ -218,7 +226,7 @@ TEST_F(SealedSockets, EndARevokedLinkWithinASecondEvenIfTheCertificateFileIsBrok
     alpha_.send(beta_, "too late");
     pass(20);
     EXPECT_THAT(beta_.take(), IsEmpty());
-    expect_refusal("is revoked");
+    expect_refusal(alpha_, "is revoked");
 }
 
 TEST_F(SealedSockets, IgnoreABrokenPeersFile) {

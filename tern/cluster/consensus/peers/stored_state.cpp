@@ -27,12 +27,12 @@ std::string read_boot_id(platform::Storage& storage) {
 }
 
 /// An operator who seeds a cluster from a snapshot leaves only entries at position 0.
-bool has_lost_terms(const RecordingLog& log, StoredTerms expected) {
+bool has_lost_terms(const RecordingLog& log, StoredTerms expected, bool is_new_log_allowed) {
     const auto found = terms_in(log);
     const bool has_log = std::ranges::any_of(log.entries(), [](const RecordingLogEntry& entry) {
         return entry.is_valid_term() || entry.log_position > 0;
     });
-    return (has_log || log.entries().empty()) &&
+    return (has_log || (log.entries().empty() && !is_new_log_allowed)) &&
            (found.count < expected.count || found.last_id < expected.last_id) &&
            !planted(Fault::lost_terms_unnoticed);
 }
@@ -65,7 +65,8 @@ StartState assess_files(const MemberStateFile& file, ModuleFiles& files,
         (votes.is_raised() && !state.configuration.id.is_set())) {
         result.damage =
             file.path() + " is damaged or missing, so this member cannot tell whose data it holds";
-    } else if (has_lost_terms(log, file.terms()) && !has_lost_power && !state.accepts_loss) {
+    } else if (has_lost_terms(log, file.terms(), context.is_new_log_allowed) && !has_lost_power &&
+               !state.accepts_loss) {
         result.damage = fmt::format(
             "recording.log in {} lists only {} of the {} terms that this member has stored",
             files.directory(), terms_in(log).count, file.terms().count);

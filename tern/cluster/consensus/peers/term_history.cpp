@@ -28,7 +28,7 @@ TermHistory::TermHistory(platform::Storage& storage, std::string directory)
 void TermHistory::load(const RecordingLog& terms, rules::Position log_end) {
     marks_.clear();
     // Even an empty file shows that the directory has had a tern-state.dat.
-if (!storage_.exists(path_)) (void)storage_.create(path_, {});
+    if (!storage_.exists(path_)) (void)storage_.create(path_, {});
     const auto bytes = read_whole_file(storage_, path_);
     std::vector<HistoryRecord> kept;
     for (std::size_t at = 0; at + sizeof(HistoryRecord) <= bytes.size();
