@@ -103,6 +103,30 @@ TEST(OldData, IsDeletedDuringASlowScrub) {
     });
 }
 
+/// Under steady load, a member with a slow disk never finishes its catch-up.
+void delete_during_catchup(sim::Run& run, const std::string& on_follower) {
+    BusyTrio trio(run, {{"tern.cluster.retention.snapshots", "1"},
+                        {"tern.cluster.snapshot.log.length", "512k"},
+                        {"tern.cluster.snapshot.on.follower", on_follower}});
+    auto& late = *trio.second;
+    trio.stop(late);
+    trio.write(kMebibyte / 8);
+    auto& latency = late.host->disk().options().sync_latency_ns;
+    const auto usual = std::exchange(latency, {30 * kNanosPerMilli, 30 * kNanosPerMilli});
+    late.node->notices.clear();
+    trio.start_all();
+    trio.await_notice(late, "deleted the snapshots");
+    EXPECT_EQ(late.node->node()->module()->status().election_state,
+              cluster::ElectionState::follower_catchup);
+    latency = usual;
+    trio.end();
+}
+
+TEST(OldData, IsDeletedByAMemberThatIsCatchingUp) {
+    expect_to_work([](sim::Run& run) { delete_during_catchup(run, "false"); });
+    expect_to_work([](sim::Run& run) { delete_during_catchup(run, "true"); });
+}
+
 TEST(OldData, IsKeptForAMemberThatIsCopyingASnapshot) {
     expect_to_depend_on(Fault::joining_member_outrun, [](sim::Run& run) {
         BusyTrio trio(run, {{"tern.cluster.retention.snapshots", "1"}});

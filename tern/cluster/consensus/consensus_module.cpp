@@ -76,6 +76,20 @@ class ConsensusModule::Impl {
     [[nodiscard]] bool has_run_out_of_space() {
         return phase_ == Phase::running && !core_.fitness.measure_space().can_record();
     }
+    /// Housekeeping would get in the way of an election's truncations and replays. It goes on
+    /// during
+    /// a catch-up, which comes after those, and can last indefinitely under load.
+    [[nodiscard]] bool may_do_housekeeping() const {
+        return election_ == nullptr || is_catching_up();
+    }
+    [[nodiscard]] bool is_catching_up() const {
+        return election_ != nullptr && election_->state() == ElectionState::follower_catchup;
+    }
+    void pause_housekeeping() {
+        integrity_.scrubber().pause();
+        retention_.cancel();
+        fetch_.cancel();
+    }
     void leave_log();
 
     ModuleCore core_;
@@ -260,10 +274,12 @@ int ConsensusModule::Impl::run() {
     }
     if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
     exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
-    work += configurations_.poll() + exchange_.poll() + integrity_.poll();
+    work += configurations_.poll() + exchange_.poll();
+    if (may_do_housekeeping()) work += integrity_.poll();
     work += begin_election();
+    if (!may_do_housekeeping()) pause_housekeeping();
     work += service_messages_.poll(connection_.control());
-    work += snapshotting_.poll();
+    work += snapshotting_.poll(is_catching_up() && core_.committed_log().has_value());
     if (election_ != nullptr) {
         termination_.leave_if_stranded();
         work += election_->do_work();
@@ -301,10 +317,10 @@ int ConsensusModule::Impl::slow_tick() {
     integrity_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
-    } else if (election_ == nullptr && !snapshotting_.has_unlisted_recordings()) {
+    } else if (may_do_housekeeping() && !snapshotting_.has_unlisted_recordings()) {
         fetch_.poll();
         // An archive that was lost or rolled back gives a disposable id to a new recording.
-        if (!fetch_.is_copying()) cleanup_.poll();
+        if (election_ == nullptr && !fetch_.is_copying()) cleanup_.poll();
     }
     publish_standing();
     int work = core_.sessions.process_turned_away(now);
@@ -313,7 +329,7 @@ int ConsensusModule::Impl::slow_tick() {
     work += backups_.process(now, is_serving);
     if (is_serving) work += requests_.poll();
     // A member that lags may need old data to reach the final position of a shutdown.
-    if (election_ == nullptr && core_.standing.is_voter() && !integrity_.has_damage() &&
+    if (may_do_housekeeping() && core_.standing.is_voter() && !integrity_.has_damage() &&
         !termination_.is_pending() && !fetch_.is_repairing()) {
         work += retention_.poll();
     }
@@ -399,8 +415,6 @@ int ConsensusModule::Impl::begin_election() {
     core_.tell_of_election(cause->reason);
     save_committed_position();
     termination_.cancel();
-    retention_.cancel();
-    fetch_.cancel();
     start_election(std::nullopt, cause->closed_leader_id);
     leader_.reset();  // Only now, so that a tool that awaits a transfer sees the election.
     return 1;
@@ -456,10 +470,8 @@ void ConsensusModule::Impl::leave_log() {
     });
     closing_.attempt("recovery and snapshot", [&] {
         startup_.reset();
-        integrity_.scrubber().pause();
+        pause_housekeeping();
         cleanup_.cancel();
-        fetch_.cancel();
-        retention_.cancel();
         core_.log_extent.cancel();
         requests_.cancel();
         snapshotting_.cancel();

@@ -15,13 +15,13 @@ namespace {
 constexpr std::int64_t kSnapshotGraceFactor = 2;
 }  // namespace
 
-int Snapshotting::poll() {
+int Snapshotting::poll(bool is_log_committed) {
     const int work = core_.state() == ModuleState::snapshot ? take() : 0;
-    return work + append_taken();
+    return work + append_taken(is_log_committed);
 }
 
-int Snapshotting::append_taken() {
-    if (taken_.empty() || !is_log_final()) return 0;
+int Snapshotting::append_taken(bool is_log_committed) {
+    if (taken_.empty() || !(is_log_committed || is_log_final())) return 0;
     for (const auto& snapshot : std::exchange(taken_, {})) {
         attempt([&] { append_rows(snapshot); });
     }

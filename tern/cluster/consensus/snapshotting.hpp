@@ -28,7 +28,8 @@ class Snapshotting {
     Snapshotting(const Snapshotting&) = delete;
     Snapshotting& operator=(const Snapshotting&) = delete;
 
-    int poll();  ///< returns work done
+    /// With `is_log_committed`, snapshots are listed even during an election.
+    int poll(bool is_log_committed);  ///< returns work done
     /// Whether recordings may exist that recording.log is yet to list.
     [[nodiscard]] bool has_unlisted_recordings() const {
         return core_.state() == ModuleState::snapshot || !taken_.empty();
@@ -56,7 +57,7 @@ class Snapshotting {
     bool poll_taker();
     void keep();
     [[nodiscard]] bool is_log_final() const;
-    int append_taken();  ///< as far as they can be; returns work done
+    int append_taken(bool is_log_committed = false);  ///< as far as they can be; returns work done
     void append_rows(const Taken& snapshot);
     void finish();
 

@@ -17,7 +17,7 @@ void SnapshotFetch::poll() {
     if (copy_ && !is_repair_ && copy_->log_position() <= own_position) copy_.reset();
     try {
         if (!copy_) choose_source(own_position);
-        if (!copy_ || !copy_->poll()) return;
+        if (!copy_ || !copy_->poll() || !is_committed(copy_->log_position())) return;
         if (is_repair_) restart_from_copy();
         list_copy();
     } catch (const Error& failure) {
@@ -31,17 +31,24 @@ void SnapshotFetch::poll() {
 }
 
 /// A listed snapshot must lie in a part of this member's log that no leader can truncate.
-void SnapshotFetch::choose_source(std::int64_t own_position) {
+bool SnapshotFetch::is_committed(std::int64_t position) const {
     const auto committed = core_.committed_log();
-    if ((core_.delegated_position() <= own_position && !is_repair_) || !committed ||
-        core_.now_ns() < retry_ns_ || planted(Fault::delegated_snapshot_not_copied)) {
+    return committed && position <= committed->position.value();
+}
+
+/// A member that is catching up may never reach a peer's newest snapshot before the next one
+/// replaces it, so it copies one in advance.
+void SnapshotFetch::choose_source(std::int64_t own_position) {
+    if ((core_.delegated_position() <= own_position && !is_repair_) || core_.now_ns() < retry_ns_ ||
+        planted(Fault::delegated_snapshot_not_copied)) {
         return;
     }
     const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
     const auto is_useful = [&](const PeerStatus& source) {
         const auto position = snapshot_end(source).position;
         return source.asked_ns >= fresh_ns && !source.has(status_flags::kDamaged) &&
-               position.value() > own_position && position <= committed->position &&
+               position.value() > own_position &&
+               (is_committed(position.value()) || core_.is_electing()) &&
                (!is_repair_ || is_agreed(source));
     };
     const auto sources =

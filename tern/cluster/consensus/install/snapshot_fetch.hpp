@@ -27,6 +27,7 @@ class SnapshotFetch {
     void cancel() { copy_.reset(); }
 
   private:
+    [[nodiscard]] bool is_committed(std::int64_t position) const;
     void choose_source(std::int64_t own_position);
     void list_copy();
     [[nodiscard]] bool needs_repair() const;

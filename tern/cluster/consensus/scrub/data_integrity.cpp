@@ -21,7 +21,7 @@ constexpr std::int64_t kFileCheckIntervalNs = kNanosPerSecond;
 int DataIntegrity::poll() {
     // Alone, a member can repair nothing. It reads data back only before it deletes older data.
     if (damage_ || (core_.is_single_member() && core_.ctx.retained_snapshots <= 0)) return 0;
-    if (core_.is_electing() || termination_.is_pending()) {  // A replay would prevent a truncation.
+    if (termination_.is_pending()) {
         scrubber_.pause();
         return 0;
     }
