@@ -52,17 +52,32 @@ class ClusterRetention : public ::testing::Test {
         });
     }
 
+    cluster::RecordingLog recording_log_of(std::int32_t id) {
+        return {rig_.platform().storage, rig_.member(id).files.cluster_directory(),
+                cluster::RecordingLog::Open::read_only, 0};
+    }
+
     void await_snapshot() {
         const std::int64_t before = snapshot_position_;
         rig_.await("an automatic snapshot", [&] {
             const std::int32_t leader = rig_.leader();
             if (leader == -1) return false;
-            const auto latest = cluster::RecordingLog(rig_.platform().storage,
-                                                      rig_.member(leader).files.cluster_directory(),
-                                                      cluster::RecordingLog::Open::read_only, 0)
-                                    .latest_snapshots(1);
+            const auto latest = recording_log_of(leader).latest_snapshots(1);
             if (!latest.empty()) snapshot_position_ = latest.front().log_position;
             return snapshot_position_ > before;
+        });
+    }
+
+    /// The others keep their log for a while after they last heard from a member.
+    void await_deletion_of_latest_snapshot() {
+        const auto is_old = [&](const cluster::RecordingLogEntry& entry) {
+            return entry.is_valid_snapshot() && entry.log_position <= snapshot_position_;
+        };
+        rig_.await("the leader to delete its old snapshots", [&] {
+            const std::int32_t leader = rig_.leader();
+            if (leader == -1) return false;
+            const auto log = recording_log_of(leader);
+            return std::ranges::none_of(log.entries(), is_old);
         });
     }
 
@@ -157,6 +172,7 @@ TEST_F(ClusterRetention, UsesNoMoreResourcesAtTheEndAndTakesBackAnAbsentMember) 
                 restart((rig_.await_all_in_office() + 1) % ClusterRig::kMembers, false);
         }
         if (absent != -1) {
+            await_deletion_of_latest_snapshot();
             rig_.start(absent);
             rig_.await_output(absent, "copying the snapshot");
             await_voters();

@@ -204,5 +204,6 @@ fn a_service_can_declare_that_a_panic_fails_only_its_entry() -> Result<()> {
     let mut harness = Harness::new(Tolerant::default)?;
     let session = harness.connect()?;
     assert!(harness.send(session, "").unwrap_err().to_string().contains("an empty command"));
-    harness.send(session, "next")
+    assert!(harness.send(session, "next")?.is_empty());
+    Ok(())
 }
