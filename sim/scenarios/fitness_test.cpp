@@ -62,7 +62,7 @@ TEST(AnImpairedLeader, YieldsIfItsSharedMemoryIsFull) {
 TEST(AnImpairedLeader, StaysIfAllShareItsFault) {
     expect_to_depend_on(Fault::shared_fault_causes_elections, [](sim::Run& run) {
         bool is_failing = true;
-        Trio trio(run, {.wrap_service = [&](std::int32_t, auto kv) {
+        Trio trio(run, {.wrap_service = [&](std::int32_t, const auto& kv) {
                       return std::make_shared<HookedService>(
                           kv, HookedService::Hooks{.before_snapshot = [&](cluster::Cluster&) {
                               if (is_failing) throw Error("cannot save");

@@ -100,7 +100,7 @@ void Fitness::check_reachability() {
     };
     const auto* redirecting = find_peer(&PeerStatus::has_callers, true);
     if (!replica_.may_append() || has_callers() || redirecting == nullptr) undoubted_ns_ = now_ns;
-    const bool is_doubted = now_ns - undoubted_ns_ > timeout_ns / 2;
+    const bool is_doubted = redirecting != nullptr && now_ns - undoubted_ns_ > timeout_ns / 2;
     if (has_callers() || find_peer(&PeerStatus::probe_result, ProbeResult::reached) != nullptr) {
         is_unreachable_ = false;
     } else if (is_doubted &&
