@@ -1,0 +1,252 @@
+package ternhttp
+
+// This file batches requests and retries them across members. ../README.md states the rules.
+
+import (
+	"container/list"
+	"context"
+	crand "crypto/rand"
+	"encoding/hex"
+	"errors"
+	"math/rand"
+	"time"
+)
+
+const (
+	batchLanes   = 4
+	singleLanes  = 256
+	firstPause   = 20 * time.Millisecond
+	longestPause = 500 * time.Millisecond
+)
+
+type route struct {
+	method, path string
+	headers      map[string]string
+	maxBody      int
+	writes       bool
+	longPoll     time.Duration
+	decode       func(result) (any, error)
+}
+
+type request struct {
+	*route
+	body []byte
+	done chan struct{}
+
+	// The client's mutex guards these.
+	inDoubt bool // An attempt may have applied it, or may yet do so.
+	isDone  bool
+	result  result
+}
+
+// finish keeps only the first result.
+func (r *request) finish(with result) {
+	if r.isDone {
+		return
+	}
+	if with.err != nil {
+		own := *with.err
+		if own.isRefusal() && r.writes && r.inDoubt {
+			own.Status = OutcomeUnknown
+		}
+		with.err = &own
+	}
+	r.result, r.isDone = with, true
+	close(r.done)
+}
+
+type lane struct {
+	key      string
+	sequence uint64
+}
+
+// A queue holds only requests whose callers are waiting, which bounds its length.
+type queue struct {
+	maxLanes, maxItems int
+	isKeyed            bool
+	waiting            list.List
+	idleLanes          []*lane
+	busyLanes          int
+}
+
+func (q *queue) takeLane() (*lane, error) {
+	taken := &lane{}
+	if last := len(q.idleLanes) - 1; last >= 0 {
+		taken, q.idleLanes = q.idleLanes[last], q.idleLanes[:last]
+	} else if q.isKeyed {
+		var key [16]byte
+		if _, err := crand.Read(key[:]); err != nil {
+			return nil, unavailable(NotApplied, "cannot choose a random key: %v", err)
+		}
+		taken.key = hex.EncodeToString(key[:])
+	}
+	q.busyLanes++
+	return taken, nil
+}
+
+func (q *queue) takeBatch() (batch []*request) {
+	for size := 0; q.waiting.Len() > 0 && len(batch) < q.maxItems; {
+		next := q.waiting.Front().Value.(*request)
+		if size += itemHeader + len(next.body); size > maxBody && batch != nil {
+			break
+		}
+		q.waiting.Remove(q.waiting.Front())
+		batch = append(batch, next)
+	}
+	return batch
+}
+
+func (c *Client) run(ctx context.Context, q *queue, to *route, body []byte) (result, error) {
+	if len(body) > to.maxBody {
+		return result{}, invalid("the request has %d bytes, and the limit is %d", len(body), to.maxBody)
+	}
+	// A batch may be repeated after this caller has left and has reused its buffer.
+	r := &request{route: to, body: append([]byte(nil), body...), done: make(chan struct{})}
+	place, err := c.submit(ctx, q, r)
+	if err != nil {
+		return result{}, err
+	}
+	var timeout <-chan time.Time
+	if _, ok := ctx.Deadline(); !ok {
+		timer := time.NewTimer(c.config.Timeout + to.longPoll)
+		defer timer.Stop()
+		timeout = timer.C
+	}
+	abandon := func() {
+		c.mutex.Lock()
+		defer c.mutex.Unlock()
+		q.waiting.Remove(place)
+		r.finish(result{err: c.interruption(ctx.Err())})
+	}
+	select {
+	case <-r.done:
+	case <-ctx.Done():
+		abandon()
+	case <-timeout:
+		abandon()
+	}
+	if r.result.err != nil {
+		return result{}, r.result.err
+	}
+	return r.result, nil
+}
+
+func (c *Client) submit(ctx context.Context, q *queue, r *request) (*list.Element, error) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if err := ctx.Err(); err != nil {
+		return nil, c.interruption(err)
+	}
+	if q.busyLanes < q.maxLanes {
+		l, err := q.takeLane()
+		if err != nil {
+			return nil, err
+		}
+		go c.drain(q, l)
+	}
+	return q.waiting.PushBack(r), nil
+}
+
+// interruption says why a request ends without a result. The mutex must be held.
+func (c *Client) interruption(cause error) *Error {
+	switch {
+	case errors.Is(cause, context.Canceled):
+		return &Error{Code: "cancelled", Status: NotApplied, Message: "the request was cancelled", cause: cause}
+	case c.lifetime.Err() != nil:
+		return &Error{Code: "closed", Status: NotApplied, Message: "the client is closed"}
+	}
+	err := unavailable(NotApplied, "no member replied in time%s", c.lastFailure)
+	err.cause = context.DeadlineExceeded
+	return err
+}
+
+func (c *Client) drain(q *queue, l *lane) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	for q.waiting.Len() > 0 {
+		c.deliver(q.takeBatch(), l)
+	}
+	q.busyLanes--
+	q.idleLanes = append(q.idleLanes, l)
+}
+
+func (c *Client) unlocked(wait func()) {
+	c.mutex.Unlock()
+	defer c.mutex.Lock()
+	wait()
+}
+
+// deliver finishes every request of a batch. It holds the mutex except while it waits.
+func (c *Client) deliver(batch []*request, l *lane) {
+	begin, pause, isPinned := time.Now(), firstPause, false
+	for attempts := 1; c.mayAttempt(begin); attempts++ {
+		wanted := unfinished(batch)
+		if len(wanted) == 0 {
+			return
+		}
+		if !isPinned {
+			batch = wanted
+			l.sequence++
+		}
+		for _, r := range batch {
+			r.inDoubt = true
+		}
+		member := c.preferred
+		var results []result
+		var wasResent bool
+		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], batch, l) })
+		var failure *Error
+		if failure, isPinned = settle(batch, results, isPinned || wasResent); failure == nil {
+			c.lastFailure = ""
+			return
+		}
+		c.lastFailure = "; " + c.members[member] + ": " + failure.Message
+		if c.preferred == member {
+			c.preferred = (member + 1) % len(c.members)
+		}
+		if attempts%len(c.members) == 0 {
+			c.unlocked(func() { time.Sleep(pause - time.Duration(rand.Int63n(int64(pause/2)))) })
+			if pause *= 2; pause > longestPause {
+				pause = longestPause
+			}
+		}
+	}
+	for _, r := range batch {
+		r.finish(result{err: c.interruption(nil)})
+	}
+}
+
+// mayAttempt also reads the wall clock, because keys expire while this machine is suspended.
+func (c *Client) mayAttempt(begin time.Time) bool {
+	limit := c.config.KeyLifetime / 2
+	return c.lifetime.Err() == nil && time.Since(begin) <= limit && time.Since(begin.Round(0)) <= limit
+}
+
+func unfinished(batch []*request) []*request {
+	wanted := make([]*request, 0, len(batch))
+	for _, r := range batch {
+		if !r.isDone {
+			wanted = append(wanted, r)
+		}
+	}
+	return wanted
+}
+
+// settle hands out the results that are final, and returns the reason for a retry if there is one.
+func settle(batch []*request, results []result, wasPinned bool) (failure *Error, isPinned bool) {
+	allRefused := true
+	for _, each := range results {
+		allRefused = allRefused && each.err.isRefusal()
+		if each.err.needsRetry() {
+			failure = each.err
+		}
+	}
+	isPinned = wasPinned || failure != nil && !allRefused
+	for i, each := range results {
+		batch[i].inDoubt = isPinned
+		if failure == nil || !each.err.needsRetry() && !each.err.isRefusal() {
+			batch[i].finish(each)
+		}
+	}
+	return failure, isPinned
+}

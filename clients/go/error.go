@@ -1,0 +1,47 @@
+package ternhttp
+
+import "fmt"
+
+// Status says what became of a request that has no reply.
+type Status string
+
+const (
+	// NotApplied means that the request was not applied and never will be. It is safe to repeat.
+	NotApplied Status = "not_applied"
+	// OutcomeUnknown means that the request is applied once or not at all.
+	OutcomeUnknown Status = "outcome_unknown"
+	// Failed means that the service received the request and threw an exception.
+	Failed Status = "failed"
+	// ReplyLost means that the request was applied, but its reply is not available.
+	ReplyLost Status = "reply_lost"
+)
+
+// Error is the type of every error that a request returns.
+type Error struct {
+	// Code is a code of the HTTP API, "cancelled" or "closed". A timeout has "unavailable".
+	Code    string `json:"error"`
+	Status  Status `json:"status"`
+	Message string `json:"message"`
+	// Oldest is the oldest cursor that works, if the code is "trimmed".
+	Oldest Cursor `json:"oldest"`
+
+	cause error
+}
+
+func (e *Error) Error() string {
+	return fmt.Sprintf("tern: %s (%s, %s)", e.Message, e.Code, e.Status)
+}
+
+// Unwrap returns context.Canceled or context.DeadlineExceeded if that ended the request.
+func (e *Error) Unwrap() error { return e.cause }
+
+func (e *Error) isRefusal() bool  { return e != nil && e.Status == NotApplied }
+func (e *Error) needsRetry() bool { return e != nil && e.Code == "unavailable" }
+
+func unavailable(status Status, format string, args ...any) *Error {
+	return &Error{Code: "unavailable", Status: status, Message: fmt.Sprintf(format, args...)}
+}
+
+func invalid(format string, args ...any) *Error {
+	return &Error{Code: "invalid", Status: NotApplied, Message: fmt.Sprintf(format, args...)}
+}

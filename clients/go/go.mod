@@ -1,0 +1,3 @@
+module ternhttp
+
+go 1.19

@@ -1,0 +1,136 @@
+"""The formats of docs/protocol/56-http.md. Decoders raise one of MALFORMED."""
+
+import enum
+import json
+import re
+import struct
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import NamedTuple
+
+BATCH_TYPE = "application/vnd.tern.batch"
+EVENTS_TYPE = "application/vnd.tern.events"
+MAX_BODY = 1 << 20
+MAX_QUERY = 64 << 10
+MAX_BATCH_ITEMS = 1024
+MALFORMED = (ValueError, KeyError, TypeError, OverflowError, RecursionError, struct.error)
+
+CURSOR = re.compile(r"0|[0-9]{1,20}-[0-9a-f]{16}")
+KEY = re.compile(r"[!-~]([ -~]{0,253}[!-~])?")
+CONSUMER = re.compile(r"[\w-][\w.-]{0,63}", re.ASCII)
+
+ITEM_HEADER = struct.Struct("<I")
+_RESULT_HEADER = struct.Struct("<IH")
+_EVENT_HEADER = struct.Struct("<QQqqII")
+
+
+class Status(enum.StrEnum):
+    """What became of a request that has no reply."""
+
+    NOT_APPLIED = "not_applied"
+    """It was not applied and never will be, so it is safe to repeat."""
+    OUTCOME_UNKNOWN = "outcome_unknown"
+    """It is applied once or not at all."""
+    FAILED = "failed"
+    """The service received it and threw an exception."""
+    REPLY_LOST = "reply_lost"
+    """It was applied, but its reply is not available."""
+
+
+class Error(Exception):
+    """A request has no reply. `code` says why, and `status` says whether it was applied.
+
+    With the code "trimmed", `oldest` is the oldest cursor that works.
+    """
+
+    def __init__(self, code: str, status: Status, message: str, oldest: str | None = None) -> None:
+        super().__init__(code, status, message, oldest)
+        self.code = code
+        self.status = status
+        self.message = message
+        self.oldest = oldest
+
+    def __str__(self) -> str:
+        return f"{self.message} ({self.code}, {self.status})"
+
+
+class Reading(NamedTuple):
+    """A query's reply, and the last event that it reflects if the service has events."""
+
+    reply: bytes
+    cursor: str | None
+
+
+@dataclass(frozen=True, slots=True)
+class Event:
+    """An event. `position` and `time_ns` belong to its log entry, whose last event `ends_entry`."""
+
+    cursor: str
+    sequence: int
+    position: int
+    time_ns: int
+    ends_entry: bool
+    data: bytes
+
+
+@dataclass(frozen=True)
+class Consumer:
+    """A named consumer, which has acknowledged the events up to `cursor` and has `lag` to go."""
+
+    name: str
+    cursor: str
+    lag: int
+
+
+@dataclass(frozen=True)
+class EventStatus:
+    """The service retains the events after `oldest`. `bytes` counts the unacknowledged ones."""
+
+    oldest: str
+    newest: str
+    bytes: int
+    max_bytes: int
+    consumers: list[Consumer]
+
+
+def encode_batch(items: Iterable[bytes]) -> bytes:
+    return b"".join(ITEM_HEADER.pack(len(item)) + item for item in items)
+
+
+def decode_error(body: bytes) -> Error:
+    it = json.loads(body)
+    return Error(str(it["error"]), Status(it["status"]), str(it["message"]), it.get("oldest"))
+
+
+def decode_results(body: bytes, count: int) -> list[bytes | Error]:
+    results: list[bytes | Error] = []
+    end = 0
+    for _ in range(count):
+        length, status = _RESULT_HEADER.unpack_from(body, end)
+        end += _RESULT_HEADER.size + length
+        item = body[end - length : end]
+        results.append(item if status == 200 else decode_error(item))
+    if end != len(body):
+        raise ValueError("the batch of results has the wrong length")
+    return results
+
+
+def decode_events(body: bytes, after: str | None) -> list[Event]:
+    events = []
+    previous = None if after is None else int(after.partition("-")[0])
+    end = 0
+    while end < len(body):
+        sequence, checksum, position, time_ns, length, flags = _EVENT_HEADER.unpack_from(body, end)
+        end += _EVENT_HEADER.size + length
+        if end > len(body) or previous not in (None, sequence - 1):
+            raise ValueError("the events are truncated or out of sequence")
+        previous = sequence
+        cursor, data = f"{sequence}-{checksum:016x}", body[end - length : end]
+        events.append(Event(cursor, sequence, position, time_ns, bool(flags & 1), data))
+    return events
+
+
+def decode_event_status(body: bytes) -> EventStatus:
+    it = json.loads(body)
+    consumers = [Consumer(each["name"], each["cursor"], each["lag"]) for each in it["consumers"]]
+    return EventStatus(it["oldest"], it["newest"], it["bytes"], it["max_bytes"], consumers)

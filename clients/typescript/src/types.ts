@@ -1,0 +1,73 @@
+/**
+ * What became of a request that has no reply.
+ * - `not_applied`: It was not applied and never will be, so it is safe to repeat.
+ * - `outcome_unknown`: It is applied once or not at all.
+ * - `failed`: The service received it and threw an exception.
+ * - `reply_lost`: It was applied, but its reply is not available.
+ */
+export type Status = "not_applied" | "outcome_unknown" | "failed" | "reply_lost";
+
+/** A request has no reply. */
+export class TernError extends Error {
+  override readonly name = "TernError";
+
+  constructor(
+    /** A code of the HTTP API, "cancelled" or "closed". A timeout has "unavailable". */
+    readonly code: string,
+    readonly status: Status,
+    message: string,
+    /** The oldest cursor that works, if the code is "trimmed". */
+    readonly oldest?: string,
+  ) {
+    super(message);
+  }
+}
+
+export interface ClientOptions {
+  /** For Basic authentication. */
+  auth?: { user: string; secret: string };
+  /** Limits a request with all its retries. The default is 30 seconds. */
+  timeoutMs?: number;
+  /** Limits the wait for one member. The default is 5 seconds. */
+  attemptTimeoutMs?: number;
+  /** How long the service keeps a key, by default 10 minutes. Retries stop after half of it. */
+  keyLifetimeMs?: number;
+}
+
+export interface RequestOptions {
+  signal?: AbortSignal;
+  timeoutMs?: number;
+}
+
+export interface CallOptions extends RequestOptions {
+  /**
+   * An idempotency key. Of all calls with this key, from any process, only one is applied, and the
+   * others get its result. Such calls are not batched.
+   */
+  key?: string;
+}
+
+/** A query's reply, and the last event that it reflects if the service has events. */
+export interface Reading {
+  reply: Uint8Array;
+  cursor?: string;
+}
+
+/** An event. `position` and `timeMs` belong to its log entry, whose last event `endsEntry`. */
+export interface ServiceEvent {
+  cursor: string;
+  sequence: number;
+  position: number;
+  timeMs: number;
+  endsEntry: boolean;
+  data: Uint8Array;
+}
+
+/** The service retains the events after `oldest`. `bytes` counts the unacknowledged ones. */
+export interface EventStatus {
+  oldest: string;
+  newest: string;
+  bytes: number;
+  maxBytes: number;
+  consumers: { name: string; cursor: string; lag: number }[];
+}

@@ -1,0 +1,88 @@
+// The formats of docs/protocol/56-http.md. Decoders throw if their input is malformed.
+
+import { type EventStatus, type ServiceEvent, type Status, TernError } from "./types.js";
+
+export const BATCH_TYPE = "application/vnd.tern.batch";
+export const EVENTS_TYPE = "application/vnd.tern.events";
+export const MAX_BODY = 1 << 20;
+export const MAX_QUERY = 64 << 10;
+export const MAX_BATCH_ITEMS = 1024;
+export const ITEM_HEADER = 4;
+const RESULT_HEADER = 6;
+const EVENT_HEADER = 40;
+
+export const CURSOR = /^(0|[0-9]{1,20}-[0-9a-f]{16})$/;
+export const KEY = /^[!-~]([ -~]{0,253}[!-~])?$/;
+export const CONSUMER = /^[\w-][\w.-]{0,63}$/;
+const STATUSES: Status[] = ["not_applied", "outcome_unknown", "failed", "reply_lost"];
+
+const decoder = new TextDecoder();
+
+/** Decodes a reply or an event's data as UTF-8. */
+export function text(bytes: Uint8Array): string {
+  return decoder.decode(bytes);
+}
+
+export function expect(condition: boolean): asserts condition {
+  if (!condition) throw new RangeError("the response is malformed");
+}
+
+export function encodeBatch(items: Uint8Array[]): Uint8Array {
+  const batch = new Uint8Array(items.reduce((size, item) => size + ITEM_HEADER + item.length, 0));
+  const view = new DataView(batch.buffer);
+  let offset = 0;
+  for (const item of items) {
+    view.setUint32(offset, item.length, true);
+    batch.set(item, offset + ITEM_HEADER);
+    offset += ITEM_HEADER + item.length;
+  }
+  return batch;
+}
+
+function* records(body: Uint8Array, headerSize: number, lengthOffset: number) {
+  for (let end = 0; end < body.length;) {
+    const header = new DataView(body.buffer, body.byteOffset + end, headerSize);
+    const begin = end + headerSize;
+    end = begin + header.getUint32(lengthOffset, true);
+    expect(end <= body.length);
+    yield { header, data: body.slice(begin, end) };
+  }
+}
+
+export function decodeError(body: Uint8Array): TernError {
+  const it = JSON.parse(text(body)) as Record<string, string | undefined>;
+  const status = STATUSES.find((each) => each === it.status);
+  expect(typeof it.error === "string" && status !== undefined);
+  return new TernError(it.error, status, String(it.message), it.oldest);
+}
+
+export function decodeResults(body: Uint8Array, count: number): (Uint8Array | TernError)[] {
+  const results = Array.from(records(body, RESULT_HEADER, 0), ({ header, data }) =>
+    header.getUint16(4, true) === 200 ? data : decodeError(data),
+  );
+  expect(results.length === count);
+  return results;
+}
+
+export function decodeEvents(body: Uint8Array, after?: string): ServiceEvent[] {
+  let previous = after === undefined ? undefined : parseInt(after, 10);
+  return Array.from(records(body, EVENT_HEADER, 32), ({ header, data }) => {
+    const sequence = Number(header.getBigUint64(0, true));
+    expect(previous === undefined || sequence === previous + 1);
+    previous = sequence;
+    return {
+      cursor: `${sequence}-${header.getBigUint64(8, true).toString(16).padStart(16, "0")}`,
+      sequence,
+      position: Number(header.getBigInt64(16, true)),
+      timeMs: Number(header.getBigInt64(24, true) / 1_000_000n),
+      endsEntry: (header.getUint32(36, true) & 1) !== 0,
+      data,
+    };
+  });
+}
+
+export function decodeEventStatus(body: Uint8Array): EventStatus {
+  const { max_bytes, ...rest } = JSON.parse(text(body)) as EventStatus & { max_bytes: number };
+  expect(Array.isArray(rest.consumers));
+  return { ...rest, maxBytes: max_bytes };
+}
