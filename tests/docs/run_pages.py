@@ -180,6 +180,7 @@ def run_page(page: pathlib.Path, programs: pathlib.Path) -> str:
         directory = pathlib.Path(name)
         environment = {k: v for k, v in os.environ.items() if not k.startswith(("AERON_", "TERN_"))}
         environment["PATH"] = f"{programs}:{environment['PATH']}"
+        environment["CHECKOUT"] = str(ROOT)
         command = [*ON_OWN_MACHINE, "bash", "-c", script(blocks, directory)]
         try:
             result = subprocess.run(
