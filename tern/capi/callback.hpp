@@ -20,14 +20,14 @@ class ForeignService;
 
 struct Callback {
     /// What the context allows, besides reading the cluster's state.
-    enum class Kind : std::uint8_t { log_entry, save, read_only, command };
+    enum class Kind : std::uint8_t { log_entry, save, read_only, query, command };
 
     std::string_view name;
     Kind kind = Kind::read_only;
     const void* owner = nullptr;        ///< for is_inside_callback_of()
     ForeignService* service = nullptr;  ///< null for a callback that is not a service's
     testkit::CommandRequest* request = nullptr;
-    std::string* command = nullptr;
+    std::string* output = nullptr;  ///< a generated command, or the reply to a query
 
     /// Runs `call` on the thread's own stack, and returns its status. An exception is a failure.
     std::int32_t run(FunctionRef<std::int32_t(tern_context)> call) const noexcept;

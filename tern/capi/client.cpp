@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <deque>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -11,6 +12,7 @@
 
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/handles.hpp"
+#include "tern/capi/request.hpp"
 #include "tern/capi/thread_buffers.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
@@ -24,6 +26,8 @@ namespace tern::capi {
 namespace {
 
 constexpr std::size_t kMaxUnreadEventBytes = std::size_t{64} << 20;
+/// Queries are numbered apart from calls, so the ABI adds this to their ids.
+constexpr std::uint64_t kQueryIdBase = std::uint64_t{1} << 62;
 
 static_assert(static_cast<int>(cluster::CallStatus::outcome_unknown) == TERN_CALL_OUTCOME_UNKNOWN);
 
@@ -63,7 +67,7 @@ class Client final : public HandleObject {
         if (options.exactly_once == 0) {
             context.listener.on_new_leader = [this](const auto& event) {
                 ++reconnects_;
-                add({TERN_EVENT_NEW_LEADER, 0, static_cast<std::uint64_t>(event.leader_member_id)});
+                add({TERN_EVENT_NEW_LEADER, static_cast<std::uint64_t>(event.leader_member_id)});
             };
             session_.emplace(std::move(context), aeron, platform_);
         } else {
@@ -96,7 +100,7 @@ class Client final : public HandleObject {
         auto lock = turns_.lock();
         return until(lock, timeout_ns, [&] {
             return take(event, [&](const Event& each) {
-                return each.kind != TERN_EVENT_RESULT || !awaited_.contains(each.id);
+                return !each.is_result() || !awaited_.contains(each.id);
             });
         });
     }
@@ -110,9 +114,10 @@ class Client final : public HandleObject {
         return until(lock, timeout_ns, [&] { return session_->offer(message) > 0; });
     }
 
-    std::int32_t begin_call(ConstBytes command, std::int64_t timeout_ns, std::uint64_t& call) {
+    std::int32_t begin_call(const ClientRequest& request, std::int64_t timeout_ns,
+                            std::uint64_t& call) {
         auto lock = turns_.lock();
-        return begin_call(lock, command, timeout_ns, call);
+        return begin_call(lock, request, timeout_ns, call);
     }
 
     std::int32_t wait_call(std::uint64_t call, std::int64_t timeout_ns, tern_event& result) {
@@ -120,23 +125,43 @@ class Client final : public HandleObject {
         return wait_call(lock, call, timeout_ns, result);
     }
 
-    void call(ConstBytes command, tern_event& result) {
+    const KeptResponse& call(const ClientRequest& request, tern_event& result) {
         auto lock = turns_.lock();
         std::uint64_t id = 0;
-        begin_call(lock, command, -1, id);
+        begin_call(lock, request, -1, id);
         wait_call(lock, id, -1, result);
-        if (result.status != TERN_CALL_OK) throw Error(taken_.of_this_thread());
+        return taken_.of_this_thread();
+    }
+
+    [[nodiscard]] tern_response last_response() {
+        const auto lock = turns_.lock();
+        return taken_.of_this_thread().view();
     }
 
   private:
     using Lock = cluster::PollingTurns::Lock;
 
-    std::int32_t begin_call(Lock& lock, ConstBytes command, std::int64_t timeout_ns,
+    std::optional<std::uint64_t> try_begin(const ClientRequest& request) {
+        if (!request.query) {
+            const auto id = request.attributes
+                                ? calls_->call_async(request.command, *request.attributes)
+                                : calls_->call_async(request.command);
+            if (id) last_begun_ = *id;
+            return id;
+        }
+        const auto id = calls_->query_async(*request.query);
+        if (!id) return std::nullopt;
+        last_query_ = kQueryIdBase + *id;
+        unfinished_queries_.emplace(last_query_, request.query->kind);
+        return last_query_;
+    }
+
+    std::int32_t begin_call(Lock& lock, const ClientRequest& request, std::int64_t timeout_ns,
                             std::uint64_t& call) {
         check_makes_calls();
         const std::int32_t status = until(lock, timeout_ns, [&] {
-            const auto id = calls_->call_async(command);
-            if (id) call = last_begun_ = *id;
+            const auto id = try_begin(request);
+            if (id) call = *id;
             return id.has_value();
         });
         if (turns_.has_waiters()) calls_->poll();  // The thread that would send it may be asleep.
@@ -146,23 +171,28 @@ class Client final : public HandleObject {
     std::int32_t wait_call(Lock& lock, std::uint64_t call, std::int64_t timeout_ns,
                            tern_event& result) {
         check_makes_calls();
-        if (call == 0 || call > last_begun_) refuse_argument("call", "has not been begun");
+        const bool is_query = call > kQueryIdBase;
+        const auto has_finished = [&] {
+            return is_query ? !unfinished_queries_.contains(call) : last_finished_ >= call;
+        };
+        if (call == 0 || call > (is_query ? last_query_ : last_begun_))
+            refuse_argument("call", "has not been begun");
         const auto forget = [entry = awaited_.insert(call)](auto* calls) { calls->erase(entry); };
         const std::unique_ptr<decltype(awaited_), decltype(forget)> awaiting(&awaited_, forget);
-        if (until(lock, timeout_ns, [&] { return last_finished_ >= call; }) != TERN_OK)
-            return TERN_AGAIN;
-        if (take(result, [&](const Event& each) {
-                return each.kind == TERN_EVENT_RESULT && each.id == call;
-            }))
+        if (until(lock, timeout_ns, has_finished) != TERN_OK) return TERN_AGAIN;
+        if (take(result, [&](const Event& each) { return each.is_result() && each.id == call; }))
             return TERN_OK;
         refuse_argument("call", "has finished, and its result has already been taken");
     }
 
     struct Event {
         tern_event_kind kind;
-        std::int32_t status = 0;
         std::uint64_t id = 0;
-        std::string bytes{};
+        Response response{};
+
+        [[nodiscard]] bool is_result() const {
+            return kind == TERN_EVENT_RESULT || kind == TERN_EVENT_QUERY_RESULT;
+        }
     };
 
     cluster::ClusterClientContext make_context(const tern_client_options& options,
@@ -177,7 +207,7 @@ class Client final : public HandleObject {
         }
         node::read_credentials(context.credentials, properties, platform_.storage);
         context.listener.on_message = [this](const cluster::EgressMessage& message) {
-            add({.kind = TERN_EVENT_MESSAGE, .bytes = std::string(as_text(message.payload))});
+            add({.kind = TERN_EVENT_MESSAGE, .response = {std::string(as_text(message.payload))}});
         };
         node::choose_default_channels(context, platform_.network);
         context.validate();
@@ -188,9 +218,15 @@ class Client final : public HandleObject {
         cluster::CallOptions calls;
         calls.on_result = [this](const cluster::CallResult& result) {
             const bool is_ok = result.status == cluster::CallStatus::ok;
-            add({TERN_EVENT_RESULT, static_cast<std::int32_t>(result.status), result.id,
-                 std::string(is_ok ? as_text(result.reply) : result.error)});
+            add({TERN_EVENT_RESULT,
+                 result.id,
+                 {std::string(is_ok ? as_text(result.reply) : result.error), result.status,
+                  result.refusal}});
             last_finished_ = result.id;
+        };
+        calls.on_query_result = [this](const cluster::QueryResult& result) {
+            if (const auto query = unfinished_queries_.extract(kQueryIdBase + result.id))
+                add({TERN_EVENT_QUERY_RESULT, query.key(), Response::of(result, query.mapped())});
         };
         calls.on_reconnect = [this] { ++reconnects_; };
         set_unless_zero(calls.timeout_ns, options.call_timeout_ns);
@@ -205,7 +241,7 @@ class Client final : public HandleObject {
     }
 
     void add(Event event) {
-        unread_bytes_ += sizeof(Event) + event.bytes.size();
+        unread_bytes_ += sizeof(Event) + event.response.bytes.size();
         events_.push_back(std::move(event));
         turns_.wake_others();
     }
@@ -214,11 +250,11 @@ class Client final : public HandleObject {
     bool take(tern_event& result, const auto& is_wanted) {
         const auto event = std::ranges::find_if(events_, is_wanted);
         if (event == events_.end()) return false;
-        std::string& bytes = taken_.of_this_thread();
-        unread_bytes_ -= sizeof(Event) + event->bytes.size();
-        bytes = std::move(event->bytes);
-        result = {event->kind, event->status, event->id, output_bytes(bytes)};
+        Event taken = std::move(*event);
         event == events_.begin() ? events_.pop_front() : static_cast<void>(events_.erase(event));
+        unread_bytes_ -= sizeof(Event) + taken.response.bytes.size();
+        const tern_response& response = taken_.of_this_thread().keep(std::move(taken.response));
+        result = {taken.kind, response.status, taken.id, response.bytes};
         return true;
     }
 
@@ -249,7 +285,7 @@ class Client final : public HandleObject {
         if (calls_) return calls_->poll();
         const int work = session_->do_work();
         if (const auto error = session_->take_session_error()) {
-            add({.kind = TERN_EVENT_REJECTED, .bytes = error->what()});
+            add({.kind = TERN_EVENT_REJECTED, .response = {error->what()}});
         }
         return work;
     }
@@ -269,11 +305,13 @@ class Client final : public HandleObject {
             int work, std::int64_t /*limit_ns*/) { backoff->idle(work); };
     std::deque<Event> events_;
     std::size_t unread_bytes_ = 0;
-    ThreadBuffers taken_;                   // the bytes of the event that each caller has
+    ThreadBuffers<KeptResponse> taken_;     // the bytes of the event that each caller has
     std::multiset<std::uint64_t> awaited_;  // poll() leaves their results for the waiting threads
     std::atomic<std::uint64_t> reconnects_{0};
     std::uint64_t last_begun_ = 0;
     std::uint64_t last_finished_ = 0;
+    std::uint64_t last_query_ = 0;
+    std::map<std::uint64_t, cluster::QueryKind> unfinished_queries_;
 
     // Each of these uses those above it. Exactly one of the last two is set.
     std::optional<node::ClientDriver> driver_;
@@ -314,7 +352,7 @@ std::int32_t tern_client_send(tern_client client, const void* message, std::size
 std::int32_t tern_client_begin_call(tern_client client, const void* command, std::size_t length,
                                     std::int64_t timeout_ns, std::uint64_t* call) {
     return guarded([&] {
-        return InUse<Client>(client)->begin_call(input_bytes(command, length, "command"),
+        return InUse<Client>(client)->begin_call({input_bytes(command, length, "command")},
                                                  timeout_ns, required(call, "call"));
     });
 }
@@ -329,7 +367,33 @@ std::int32_t tern_client_wait_call(tern_client client, std::uint64_t call, std::
 std::int32_t tern_client_call(tern_client client, const void* command, std::size_t length,
                               tern_event* result) {
     return guarded([&] {
-        InUse<Client>(client)->call(input_bytes(command, length, "command"),
-                                    required(result, "result"));
+        InUse<Client>(client)
+            ->call({input_bytes(command, length, "command")}, required(result, "result"))
+            .check();
     });
+}
+
+std::int32_t tern_client_request(tern_client client, const tern_request* request,
+                                 tern_response* response) {
+    return guarded([&] {
+        tern_response& result = required(response, "response");
+        const InUse<Client> used(client);
+        tern_event event{};
+        const KeptResponse& kept = used->call(checked_request(request), event);
+        result = kept.view();
+        kept.check();
+    });
+}
+
+std::int32_t tern_client_begin_request(tern_client client, const tern_request* request,
+                                       std::int64_t timeout_ns, std::uint64_t* id) {
+    return guarded([&] {
+        return InUse<Client>(client)->begin_call(checked_request(request), timeout_ns,
+                                                 required(id, "id"));
+    });
+}
+
+std::int32_t tern_client_last_response(tern_client client, tern_response* response) {
+    return guarded(
+        [&] { required(response, "response") = InUse<Client>(client)->last_response(); });
 }

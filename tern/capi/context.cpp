@@ -90,3 +90,22 @@ std::int32_t tern_write_record(tern_context context, const void* record, std::si
             .service->queue(Request::record, 0, input_bytes(record, length, "record"));
     });
 }
+
+std::int32_t tern_emit(tern_context context, const void* event, std::size_t length) {
+    return guarded([&] {
+        callback_of(context, Callback::Kind::log_entry, "emitting an event")
+            .service->emit_now(input_bytes(event, length, "event"));
+    });
+}
+
+std::int32_t tern_events_full(tern_context context, std::int32_t* is_full) {
+    return guarded(
+        [&] { required(is_full, "is_full") = service_of(context).events_full() ? 1 : 0; });
+}
+
+std::int32_t tern_reply(tern_context context, const void* reply, std::size_t length) {
+    return guarded([&] {
+        *callback_of(context, Callback::Kind::query, "tern_reply()").output =
+            tern::as_text(input_bytes(reply, length, "reply"));
+    });
+}

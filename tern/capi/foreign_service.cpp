@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "tern/capi/boundary.hpp"
-#include "tern/cluster/service/reply_table.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 
 namespace tern::capi {
 namespace {
@@ -18,7 +18,29 @@ cluster::ExactlyOnceLimits limits_of(const tern_service& table) {
     set_unless_zero(limits.max_clients, table.max_clients);
     set_unless_zero(limits.max_bytes_per_client, table.max_bytes_per_client);
     set_unless_zero(limits.max_bytes, table.max_bytes);
+    set_unless_zero(limits.key_timeout_ns, table.key_timeout_ns);
+    set_unless_zero(limits.max_key_bytes, table.max_key_bytes);
     return limits;
+}
+
+std::vector<cluster::EventOptions> copy_event_options(const tern_event_options* next) {
+    std::vector<cluster::EventOptions> all;
+    while (next != nullptr) {
+        if (std::ssize(all) > cluster::kMaxServiceVersion)
+            refuse_argument("events", "has more options than there are versions");
+        const tern_event_options given = input_structure(next, "events");
+        if (given.consumer_count > cluster::kMaxEventConsumers)
+            refuse_argument("events", "has more than 64 consumers");
+        if (given.consumer_count > 0) required(given.consumers, "events->consumers");
+        cluster::EventOptions& options = all.emplace_back();
+        set_unless_zero(options.max_bytes, given.max_bytes);
+        options.drops_when_full = given.drops_when_full != 0;
+        options.since_version = given.since_version;
+        for (const char* name : std::span(given.consumers, given.consumer_count))
+            options.consumers.emplace_back(&required(name, "a consumer's name"));
+        next = given.next;
+    }
+    return all;
 }
 
 /// Rounds up, so that a timer never fires early.
@@ -29,8 +51,8 @@ std::int64_t to_cluster_time(std::int64_t time_ns, cluster::TimeUnit unit) {
 
 }  // namespace
 
-tern_service checked_service(const tern_service* service) {
-    const tern_service table =
+ServiceTable checked_service(const tern_service* service) {
+    tern_service table =
         input_structure(service, "service", offsetof(tern_service, canonical_snapshots));
     required(table.create, "service->create");
     required(table.on_message, "service->on_message");
@@ -42,12 +64,13 @@ tern_service checked_service(const tern_service* service) {
             fmt::format("has versions {} to {}, but they must satisfy 0 <= oldest <= newest <= {}",
                         table.oldest_version, table.newest_version, cluster::kMaxServiceVersion));
     }
-    const cluster::ReplyTable checks_the_limits(limits_of(table));
-    return table;
+    auto events = copy_event_options(std::exchange(table.events, nullptr));
+    const cluster::ServiceTables checks_the_limits(limits_of(table), events);
+    return {table, std::move(events)};
 }
 
-ForeignService::ForeignService(const tern_service& table, const void* owner)
-    : table_(table), owner_(owner) {}
+ForeignService::ForeignService(ServiceTable table, const void* owner)
+    : table_(std::move(table)), owner_(owner) {}
 
 ForeignService::~ForeignService() {
     if (!is_created_ || table_.destroy == nullptr) return;
@@ -79,6 +102,7 @@ std::int32_t ForeignService::invoke(const Site& site,
     queued_bytes_.clear();
     session_ids_.clear();
     const std::int32_t status = Callback{site.name, site.kind, owner_, this}.run(call);
+    check_not_failed();  // The callback may have ignored a failure of emit_now().
     if (status == TERN_OK || (status == TERN_AGAIN && site.kind == Callback::Kind::save)) {
         return status;
     }
@@ -114,6 +138,17 @@ void ForeignService::queue(Request kind, std::int64_t id, ConstBytes bytes,
     queued_bytes_.insert(queued_bytes_.end(), bytes.begin(), bytes.end());
     requests_.push_back({kind, id, deadline_ns, bytes.size()});
     is_queueing_ = has_failed;
+}
+
+void ForeignService::emit_now(ConstBytes event) {
+    if (table_.event_options.empty())
+        throw StatusError(TERN_ERROR_STATE, "the service has no event options, so it cannot emit");
+    if (event.size() > cluster::kMaxEventLength) refuse_argument("event", "is longer than 64 KiB");
+    try {
+        emit(event);
+    } catch (const std::exception& error) {
+        fail("emit", error.what());  // The other members have this event.
+    }
 }
 
 void ForeignService::carry_out_requests(cluster::SnapshotWriter* snapshot) {
@@ -178,12 +213,17 @@ void ForeignService::create_and_configure() {
     tern_service table = table_;
     invoke({"configure", Callback::Kind::read_only},
            [&](tern_context) { return table_.configure(instance_, &table); });
-    table_ = checked_service(&table);
+    ServiceTable configured = checked_service(&table);
+    if (table.events == nullptr) configured.event_options = table_.event_options;
+    table_ = std::move(configured);
 }
 
 void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot) {
     if (!is_created_) create();
-    if (table_.exactly_once != 0) enable_exactly_once(limits_of(table_));
+    if (table_.exactly_once != 0 || !table_.event_options.empty())
+        enable_exactly_once(limits_of(table_));
+    for (const auto& options : table_.event_options) enable_events(options);
+    if (table_.on_query != nullptr) enable_queries();
     is_started_ = true;
     StateMachine::on_start(cluster, snapshot);
 }
@@ -218,6 +258,25 @@ void ForeignService::save(cluster::SnapshotWriter& snapshot) {
 void ForeignService::load(ConstBytes record) {
     const tern_bytes bytes = output_bytes(as_text(record));
     notify({"load", Callback::Kind::read_only}, table_.load, bytes.data, bytes.length);
+}
+
+void ForeignService::on_query(std::string_view caller, ConstBytes request,
+                              std::string& reply) const {
+    check_not_failed();
+    // The context of a query changes only these two caches.
+    auto& self = const_cast<ForeignService&>(*this);
+    self.subject_ = nullptr;
+    self.session_ids_.clear();
+    const Callback callback{.name = "on_query",
+                            .kind = Callback::Kind::query,
+                            .owner = owner_,
+                            .service = &self,
+                            .output = &reply};
+    const std::int32_t status = callback.run([&](tern_context context) {
+        return table_.on_query(instance_, context, output_bytes(caller).data, caller.size(),
+                               output_bytes(as_text(request)).data, request.size());
+    });
+    if (status != TERN_OK) throw Error(describe_callback_failure(status));
 }
 
 void ForeignService::on_timer_event(std::int64_t id, std::int64_t /*timestamp*/) {

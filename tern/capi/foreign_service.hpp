@@ -17,8 +17,13 @@
 
 namespace tern::capi {
 
+/// A tern_service that owns its event options.
+struct ServiceTable : tern_service {
+    std::vector<cluster::EventOptions> event_options;
+};
+
 /// Returns a copy of the table. Throws if it cannot be used.
-[[nodiscard]] tern_service checked_service(const tern_service* service);
+[[nodiscard]] ServiceTable checked_service(const tern_service* service);
 
 class ForeignService final : public cluster::StateMachine {
   public:
@@ -32,7 +37,7 @@ class ForeignService final : public cluster::StateMachine {
     };
 
     /// The user's instance is created by on_start(). `owner` is for is_inside_callback_of().
-    explicit ForeignService(const tern_service& table, const void* owner = nullptr);
+    explicit ForeignService(ServiceTable table, const void* owner = nullptr);
     ~ForeignService() override;
     ForeignService(const ForeignService&) = delete;
     ForeignService& operator=(const ForeignService&) = delete;
@@ -48,6 +53,9 @@ class ForeignService final : public cluster::StateMachine {
 
     // For the functions that take a context.
     void queue(Request kind, std::int64_t id, ConstBytes bytes = {}, std::int64_t deadline_ns = 0);
+    /// It is not queued, so that events_full() and a failed entry behave as in C++.
+    void emit_now(ConstBytes event);
+    using StateMachine::events_full;
     [[nodiscard]] tern_cluster_info cluster_info();
     [[nodiscard]] std::span<const std::int64_t> session_ids();
     [[nodiscard]] cluster::ClientSession* find_session(std::int64_t id);
@@ -56,6 +64,7 @@ class ForeignService final : public cluster::StateMachine {
     void on_message(cluster::ClientSession* sender, ConstBytes message) override;
     void save(cluster::SnapshotWriter& snapshot) override;
     void load(ConstBytes record) override;
+    void on_query(std::string_view caller, ConstBytes request, std::string& reply) const override;
     void on_timer_event(std::int64_t id, std::int64_t timestamp) override;
     void on_session_open(cluster::ClientSession& session, std::int64_t timestamp) override;
     void on_session_close(cluster::ClientSession& session, std::int64_t timestamp,
@@ -94,7 +103,7 @@ class ForeignService final : public cluster::StateMachine {
     void carry_out_requests(cluster::SnapshotWriter* snapshot);
     [[noreturn]] void fail(std::string_view callback, std::string_view why);
 
-    tern_service table_;
+    ServiceTable table_;
     const void* owner_;
     void* instance_ = nullptr;
     bool is_created_ = false;

@@ -10,6 +10,7 @@
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/foreign_service.hpp"
 #include "tern/capi/handles.hpp"
+#include "tern/capi/request.hpp"
 #include "tern/testing/service_harness.hpp"
 
 namespace tern::capi {
@@ -58,6 +59,19 @@ class Harness final : public HandleObject {
         keep(session, running_kit().send(session, as_text(message)));
     }
 
+    void request(std::int64_t session, const ClientRequest& request, tern_response& response) {
+        response = response_.keep(request.query ? ask(*request.query) : call(session, request));
+        response_.check();
+    }
+
+    void verify_events() {
+        try {
+            running_kit().verify_events();
+        } catch (const testkit::DivergenceError& error) {
+            throw StatusError(TERN_ERROR_DIVERGED, error.what());
+        }
+    }
+
     std::int32_t take_reply(std::int64_t session, tern_bytes& reply) {
         keep(session, kit_.take_replies(session));
         std::deque<std::string>& waiting = replies_[session];
@@ -81,6 +95,30 @@ class Harness final : public HandleObject {
     [[nodiscard]] std::int64_t time_ns() const { return kit_.time() * kNanosPerMilli; }
 
   private:
+    Response ask(const cluster::ServiceQuery& query) {
+        try {
+            auto [reply, cursor] = running_kit().read(query);
+            return {.bytes = std::move(reply), .content = query.kind, .cursor = cursor};
+        } catch (const cluster::QueryError& error) {
+            return Response::of(
+                {.status = error.status(), .error = error.what(), .cursor = error.cursor()},
+                query.kind);
+        } catch (const testkit::DivergenceError& error) {
+            throw StatusError(TERN_ERROR_DIVERGED, error.what());
+        }
+    }
+
+    Response call(std::int64_t session, const ClientRequest& request) {
+        const std::string_view command = as_text(request.command);
+        try {
+            if (session == TERN_NO_SESSION)
+                return {running_kit().call(command, request.attributes.value())};
+            return {running_kit().call(session, command, request.attributes.value())};
+        } catch (const cluster::CallError& error) {
+            return {error.what(), error.status(), error.refusal()};
+        }
+    }
+
     void keep(std::int64_t session, std::vector<std::string> replies) {
         for (std::string& reply : replies) replies_[session].push_back(std::move(reply));
     }
@@ -88,6 +126,7 @@ class Harness final : public HandleObject {
     testkit::ServiceHarness kit_;
     std::map<std::int64_t, std::deque<std::string>> replies_;
     std::string taken_;  // the reply that the caller has
+    KeptResponse response_;
 };
 
 }  // namespace
@@ -132,6 +171,18 @@ std::int32_t tern_harness_send(tern_harness harness, std::int64_t session, const
                                std::size_t length) {
     return guarded(
         [&] { InUse<Harness>(harness)->send(session, input_bytes(message, length, "message")); });
+}
+
+std::int32_t tern_harness_request(tern_harness harness, std::int64_t session,
+                                  const tern_request* request, tern_response* response) {
+    return guarded([&] {
+        InUse<Harness>(harness)->request(session, checked_request(request),
+                                         required(response, "response"));
+    });
+}
+
+std::int32_t tern_harness_verify_events(tern_harness harness) {
+    return guarded([&] { InUse<Harness>(harness)->verify_events(); });
 }
 
 std::int32_t tern_harness_take_reply(tern_harness harness, std::int64_t session,

@@ -106,7 +106,8 @@ TEST_F(CHarness, ASnapshotInPartsEqualsThatOfACppService) {
         return written < kRecords ? TERN_AGAIN : TERN_OK;
     };
     testkit::ServiceHarness in_cpp(testkit::make_service<Counter>);
-    testkit::ServiceHarness in_c([&] { return std::make_shared<ForeignService>(service_.table); });
+    testkit::ServiceHarness in_c(
+        [&] { return std::make_shared<ForeignService>(checked_service(&service_.table)); });
     EXPECT_TRUE(in_c.take_snapshot().service == in_cpp.take_snapshot().service);
 }
 

@@ -89,7 +89,7 @@ class Member final : public HandleObject, private Agent {
         return service;
     }
 
-    tern_service table_;
+    ServiceTable table_;
     std::vector<std::string> arguments_;
     platform::StopFlag stop_;
     platform::StopFlag has_result_;  // The member has ended, or `blocked_stop_` says why it cannot.

@@ -12,6 +12,7 @@
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/foreign_service.hpp"
 #include "tern/capi/handles.hpp"
+#include "tern/capi/request.hpp"
 #include "tern/testing/causes.hpp"
 
 namespace tern::capi {
@@ -27,31 +28,38 @@ constexpr std::string_view kFailedCallbackCause =
     "See the error. It would end every member, and again after each restart. Reply with an error "
     "instead of failing.";
 
-std::string make_command(const tern_simulation_options& options, testkit::CommandRequest& request) {
+std::string make_command(decltype(tern_simulation_options::command) generate, void* user,
+                         testkit::CommandRequest& request) {
     std::string command;
     const Callback callback{.name = "command",
                             .kind = Callback::Kind::command,
                             .request = &request,
-                            .command = &command};
+                            .output = &command};
     const std::int32_t status = callback.run([&](tern_context context) {
-        return options.command(options.user, context, request.client, request.number);
+        return generate(user, context, request.client, request.number);
     });
     if (status != TERN_OK) throw Error(describe_callback_failure(status));
     return command;
 }
 
-testkit::SimulationOptions to_kit_options(const tern_service& table,
+testkit::SimulationOptions to_kit_options(const ServiceTable& table,
                                           const tern_simulation_options& given) {
     required(given.command, "options->command");
     testkit::SimulationOptions options{
         .service = [table] { return std::make_shared<ForeignService>(table); },
-        .command = [given](auto& request) { return make_command(given, request); },
+        .command =
+            [given](auto& request) { return make_command(given.command, given.user, request); },
         .compare_snapshots = given.ignore_snapshot_bytes == 0};
     set_unless_zero(options.members, given.members);
     set_unless_zero(options.clients, given.clients);
     set_unless_zero(options.first_seed, given.first_seed);
     set_unless_zero(options.seeds, given.seeds);
     set_unless_zero(options.duration, given.seconds);
+    if (given.query != nullptr) {
+        options.query = [given](auto& request) {
+            return make_command(given.query, given.user, request);
+        };
+    }
     if (given.trace == nullptr) return options;
     options.trace = [given](std::string_view text) {
         Callback{.name = "trace"}.run([&](tern_context) {
@@ -82,8 +90,9 @@ class Simulation final : public HandleObject {
         if (is_inside_callback()) {
             throw StatusError(TERN_ERROR_BUSY, "a callback cannot start a simulation");
         }
-        const tern_service table = checked_service(service);
-        result_ = testkit::simulate(to_kit_options(table, input_structure(options, "options")));
+        const ServiceTable table = checked_service(service);
+        result_ = testkit::simulate(to_kit_options(
+            table, input_structure(options, "options", offsetof(tern_simulation_options, query))));
         if (result_.failure && result_.failure->likely_cause == testkit::kExceptionCause) {
             result_.failure->likely_cause = kFailedCallbackCause;
         }
@@ -140,6 +149,19 @@ class Simulation final : public HandleObject {
                 .message = output_bytes(found.message)};
     }
 
+    std::int32_t event(std::size_t run, std::size_t index, tern_service_event& result) const {
+        if (index >= history(run).events.size()) return TERN_AGAIN;
+        result = output_event(history(run).events[index]);
+        return TERN_OK;
+    }
+
+    std::int32_t query(std::size_t run, std::size_t index, tern_answered_query& result) const {
+        if (index >= history(run).queries.size()) return TERN_AGAIN;
+        const auto& [position, request, has_failed, reply] = history(run).queries[index];
+        result = {position, output_bytes(request), has_failed ? 1 : 0, output_bytes(reply)};
+        return TERN_OK;
+    }
+
   private:
     [[nodiscard]] const testkit::History& history(std::size_t run) const {
         return element_at(result_.histories, run, "run");
@@ -167,7 +189,7 @@ std::int32_t tern_random(tern_context context, std::int64_t min, std::int64_t ma
 
 std::int32_t tern_set_command(tern_context context, const void* command, std::size_t length) {
     return guarded([&] {
-        *callback_of(context, Callback::Kind::command, "tern_set_command()").command =
+        *callback_of(context, Callback::Kind::command, "tern_set_command()").output =
             tern::as_text(input_bytes(command, length, "command"));
     });
 }
@@ -205,5 +227,19 @@ std::int32_t tern_simulation_get_output(tern_simulation simulation, std::size_t 
                                         std::size_t entry, std::size_t index, tern_output* result) {
     return guarded([&] {
         required(result, "result") = InUse<Simulation>(simulation)->output(run, entry, index);
+    });
+}
+
+std::int32_t tern_simulation_get_event(tern_simulation simulation, std::size_t run,
+                                       std::size_t index, tern_service_event* result) {
+    return guarded([&] {
+        return InUse<Simulation>(simulation)->event(run, index, required(result, "result"));
+    });
+}
+
+std::int32_t tern_simulation_get_query(tern_simulation simulation, std::size_t run,
+                                       std::size_t index, tern_answered_query* result) {
+    return guarded([&] {
+        return InUse<Simulation>(simulation)->query(run, index, required(result, "result"));
     });
 }

@@ -49,7 +49,8 @@ enum tern_status {
     TERN_ERROR_CONFIGURATION = -6,  ///< a setting, flag or option cannot be used
     TERN_ERROR_TIMEOUT = -7,        ///< no member answered in time
     TERN_ERROR_DISCONNECTED = -8,   ///< the session has ended; open a new client
-    TERN_ERROR_CALLBACK = -9        ///< one of your callbacks failed
+    TERN_ERROR_CALLBACK = -9,       ///< one of your callbacks failed
+    TERN_ERROR_DIVERGED = -10       ///< a harness has found that members would differ
 };
 
 typedef uint64_t tern_handle;
@@ -89,6 +90,19 @@ enum tern_close_reason {
 };
 
 enum tern_save_step { TERN_SAVE_FIRST = 0, TERN_SAVE_NEXT = 1, TERN_SAVE_CANCEL = 2 };
+
+/// How a service keeps its events. The options must be the same on every member.
+typedef struct tern_event_options {
+    size_t size;
+    /// Beyond this, acknowledged events are dropped. If that frees too little, calls are refused.
+    uint64_t max_bytes;            ///< default: 64 MiB
+    const char* const* consumers;  ///< the names of the consumers that exist from the start
+    size_t consumer_count;
+    int32_t drops_when_full;  ///< not 0: drop unacknowledged events instead of refusing calls
+    /// A cluster that has already run needs a new service version to enable or change its events.
+    int32_t since_version;
+    const struct tern_event_options* next;  ///< optional: the options of another version
+} tern_event_options;
 
 /// A replicated state machine. Its state must follow from the log alone.
 ///
@@ -158,6 +172,17 @@ typedef struct tern_service {
     /// caller gets TERN_CALL_FAILED. Return TERN_ERROR_FAILED for a failure that other members may
     /// not share, such as a lack of memory: that still ends the member.
     int64_t continues_after_failure;
+
+    /// Optional. Answers a query with tern_reply(), on this member alone and between two log
+    /// entries, so it must change nothing. `caller` is the client's principal. A failure fails only
+    /// the query.
+    int32_t (*on_query)(void* instance, tern_context context, const char* caller,
+                        size_t caller_length, const char* request, size_t length);
+    /// Optional. It allows tern_emit(), and implies `exactly_once`. `configure` sees null here, and
+    /// may replace the options with others that outlive its call.
+    const tern_event_options* events;
+    int64_t key_timeout_ns;  ///< how long an unused idempotency key is kept; default: 10 minutes
+    uint64_t max_key_bytes;  ///< for all keys and their replies; default: 256 MiB
 } tern_service;
 
 typedef struct tern_cluster_info {
@@ -172,11 +197,13 @@ typedef struct tern_cluster_info {
 int32_t tern_get_cluster_info(tern_context context, tern_cluster_info* info);
 /// The ids of the open sessions, in ascending order.
 int32_t tern_get_sessions(tern_context context, const int64_t** sessions, size_t* count);
-/// Who the session authenticated as. Returns TERN_AGAIN if the session is not open.
+/// Who the session authenticated as, or for whom a gateway makes the current call. Do not keep it
+/// for the next call. Returns TERN_AGAIN if the session is not open.
 int32_t tern_get_principal(tern_context context, int64_t session, tern_bytes* principal);
 
 // These five never wait: they queue a request, which is carried out when the callback has returned.
-// In `save`, `load` and `on_role_change` they give TERN_ERROR_STATE. One callback may queue 1 GiB.
+// In `save`, `load`, `on_query` and `on_role_change` they give TERN_ERROR_STATE. One callback may
+// queue 1 GiB.
 
 /// Sends a message to a client. It does nothing if the session is not open.
 int32_t tern_answer(tern_context context, int64_t session, const void* message, size_t length);
@@ -187,6 +214,14 @@ int32_t tern_offer(tern_context context, const void* message, size_t length);
 int32_t tern_schedule_timer(tern_context context, int64_t timer, int64_t deadline_ns);
 int32_t tern_cancel_timer(tern_context context, int64_t timer);
 int32_t tern_close_session(tern_context context, int64_t session);
+
+/// Appends an event of up to 64 KiB to the service's stream. It is allowed where tern_offer() is,
+/// but is not queued: with `continues_after_failure`, the event remains if the callback then fails.
+int32_t tern_emit(tern_context context, const void* event, size_t length);
+/// Whether the consumers are so far behind that calls are refused.
+int32_t tern_events_full(tern_context context, int32_t* is_full);
+/// Sets the reply to a query. It is allowed only in `on_query`.
+int32_t tern_reply(tern_context context, const void* reply, size_t length);
 
 /// Adds a record to the snapshot. It is allowed only in `save`.
 int32_t tern_write_record(tern_context context, const void* record, size_t length);
@@ -225,10 +260,11 @@ typedef struct tern_client_options {
 } tern_client_options;
 
 enum tern_event_kind {
-    TERN_EVENT_MESSAGE = 0,     ///< a plain message from the service
-    TERN_EVENT_RESULT = 1,      ///< a call has finished; results come in the order of the calls
-    TERN_EVENT_NEW_LEADER = 2,  ///< plain clients only: messages in flight may have been lost
-    TERN_EVENT_REJECTED = 3     ///< plain clients only: the cluster refused a message
+    TERN_EVENT_MESSAGE = 0,      ///< a plain message from the service
+    TERN_EVENT_RESULT = 1,       ///< a call has finished; results come in the order of the calls
+    TERN_EVENT_NEW_LEADER = 2,   ///< plain clients only: messages in flight may have been lost
+    TERN_EVENT_REJECTED = 3,     ///< plain clients only: the cluster refused a message
+    TERN_EVENT_QUERY_RESULT = 4  ///< a query has finished; these results come in any order
 };
 
 enum tern_call_status {
@@ -256,6 +292,7 @@ typedef struct tern_event {
 int32_t tern_client_open(const tern_client_options* options, tern_client* client);
 /// Waits for a session with the leader, or returns TERN_AGAIN. A plain client gives up with
 /// TERN_ERROR_TIMEOUT after aeron.cluster.message.timeout (5 s). An exactly-once client goes on.
+/// A client that has begun with queries opens no session until its first call.
 int32_t tern_client_connect(tern_client client, int64_t timeout_ns);
 /// How often the client has got a new session or a new leader. It may have missed plain messages
 /// each time, and a service that pushes messages to a session may need a new subscription.
@@ -279,6 +316,115 @@ int32_t tern_client_wait_call(tern_client client, uint64_t call, int64_t timeout
 int32_t tern_client_call(tern_client client, const void* command, size_t length,
                          tern_event* result);
 
+// ---- Queries, events and idempotency keys -------------------------------------------------------
+
+/// Names an event and all events before it. Zeros are the cursor before the first event.
+typedef struct tern_cursor {
+    uint64_t sequence;
+    uint64_t checksum;
+} tern_cursor;
+
+enum tern_limit {
+    TERN_CURSOR_TEXT_SIZE = 38,
+    TERN_MAX_KEY_LENGTH = 255,
+    TERN_MAX_QUERY_LENGTH = 65536
+};
+
+/// Writes the cursor as the HTTP API does, with a zero byte. TERN_CURSOR_TEXT_SIZE is always
+/// enough.
+int32_t tern_cursor_format(const tern_cursor* cursor, char* text, size_t size);
+int32_t tern_cursor_parse(const char* text, size_t length, tern_cursor* cursor);
+
+/// The first four are calls. The others are queries, which write nothing to the log, and reflect
+/// everything that was acknowledged or read before they began.
+enum tern_request_kind {
+    TERN_REQUEST_COMMAND = 0,
+    TERN_REQUEST_ADD_CONSUMER = 1,
+    TERN_REQUEST_REMOVE_CONSUMER = 2,
+    TERN_REQUEST_ACKNOWLEDGE = 3,
+    TERN_REQUEST_QUERY = 4,
+    TERN_REQUEST_EVENTS = 5,  ///< waits for up to a second if there are none
+    TERN_REQUEST_EVENT_STATUS = 6
+};
+
+typedef struct tern_request {
+    size_t size;
+    int32_t kind;        ///< a tern_request_kind
+    uint32_t max_bytes;  ///< for a batch of events; default: 256 KiB
+    tern_bytes bytes;    ///< the command, the query or the consumer's name
+    /// The event to acknowledge or to read after. Without it, a read begins with the oldest event.
+    const tern_cursor* cursor;
+    /// Optional, for a command: 1 to 255 bytes. Of all the commands that one principal sends with
+    /// this idempotency key, only one is applied, and the others get its result.
+    tern_bytes key;
+    /// Numbers a series of commands that share a key. Only the highest one's result is kept.
+    uint64_t key_sequence;
+    /// Optional, for members, operators and the harness: the caller whom the service sees.
+    tern_bytes principal;
+} tern_request;
+
+enum tern_refusal {
+    TERN_REFUSAL_NONE = 0,
+    TERN_REFUSAL_UNSUPPORTED = 1,  ///< the service or a member's release lacks the feature
+    TERN_REFUSAL_INVALID = 2,      ///< malformed, or a query's reply is too long
+    TERN_REFUSAL_FORBIDDEN = 3,
+    TERN_REFUSAL_KEY_REUSED = 4,      ///< the key was used for another command
+    TERN_REFUSAL_STALE_SEQUENCE = 5,  ///< the key has a higher sequence by now
+    TERN_REFUSAL_KEYS_FULL = 6,
+    TERN_REFUSAL_EVENTS_FULL = 7,
+    TERN_REFUSAL_UNKNOWN_CONSUMER = 8,
+    TERN_REFUSAL_TOO_MANY_CONSUMERS = 9,
+    TERN_REFUSAL_TRIMMED = 10,       ///< events after the cursor have been dropped
+    TERN_REFUSAL_OTHER_HISTORY = 11  ///< the cursor does not belong to this stream
+};
+
+typedef struct tern_service_event {
+    tern_cursor cursor;
+    int64_t log_position;
+    int64_t time_ns;     ///< cluster time
+    int32_t ends_entry;  ///< not 0: the last event of its log entry
+    tern_bytes data;
+} tern_service_event;
+
+typedef struct tern_consumer {
+    tern_bytes name;
+    tern_cursor cursor;  ///< the last event that it has acknowledged
+} tern_consumer;
+
+typedef struct tern_event_status {
+    tern_cursor oldest;  ///< the events after this one are retained
+    tern_cursor newest;
+    uint64_t bytes;  ///< of the events that some consumer has not acknowledged
+    uint64_t max_bytes;
+    const tern_consumer* consumers;
+    size_t consumer_count;
+} tern_event_status;
+
+/// What it points to is valid as long as the bytes of a tern_event are.
+typedef struct tern_response {
+    /// A tern_call_status. A query that was refused or not answered has TERN_CALL_NOT_APPLIED.
+    int32_t status;
+    int32_t refusal;   ///< a tern_refusal
+    tern_bytes bytes;  ///< the reply, or else the text of the error
+    /// For a query: the last event that the response reflects or holds, or after
+    /// TERN_REFUSAL_TRIMMED the oldest cursor that works.
+    tern_cursor cursor;
+    int32_t has_cursor;
+    const tern_service_event* events;
+    size_t event_count;
+    const tern_event_status* event_status;  ///< null for other requests
+} tern_response;
+
+/// As tern_client_call(), for any request. It needs an exactly-once client.
+int32_t tern_client_request(tern_client client, const tern_request* request,
+                            tern_response* response);
+/// As tern_client_begin_call(), for any request. Take its result with tern_client_wait_call() or
+/// tern_client_poll(). The id of a query is never that of a call.
+int32_t tern_client_begin_request(tern_client client, const tern_request* request,
+                                  int64_t timeout_ns, uint64_t* id);
+/// The whole response for the event that this thread took last. The event's bytes stay valid.
+int32_t tern_client_last_response(tern_client client, tern_response* response);
+
 // ---- Test kit: one service, with no cluster -----------------------------------------------------
 
 // Callbacks run on the calling thread. Before a function returns, the harness delivers offered
@@ -295,6 +441,13 @@ int32_t tern_harness_disconnect(tern_harness harness, int64_t session, int32_t r
 int32_t tern_harness_is_connected(tern_harness harness, int64_t session, int32_t* is_connected);
 int32_t tern_harness_send(tern_harness harness, int64_t session, const void* message,
                           size_t length);
+/// As tern_client_request(), but it never waits. A call uses `session`, or a session of its own
+/// for TERN_NO_SESSION. A query that changes what the service saves gives TERN_ERROR_DIVERGED.
+int32_t tern_harness_request(tern_harness harness, int64_t session, const tern_request* request,
+                             tern_response* response);
+/// Replays everything since the last restart on a follower, which answers no queries. It gives
+/// TERN_ERROR_DIVERGED if that emits other events.
+int32_t tern_harness_verify_events(tern_harness harness);
 /// Takes the session's oldest reply, or returns TERN_AGAIN. It is valid until the next call with
 /// this harness.
 int32_t tern_harness_take_reply(tern_harness harness, int64_t session, tern_bytes* reply);
@@ -309,15 +462,15 @@ int32_t tern_harness_take_snapshot(tern_harness harness, tern_snapshot* snapshot
 /// Replaces the instance with a new one that loads the snapshot, or one taken now if that is 0.
 /// Sessions, timers and cluster time also return to the snapshot.
 int32_t tern_harness_restart(tern_harness harness, tern_snapshot snapshot);
-/// A record of the snapshot, or TERN_AGAIN after the last. An exactly-once table, if it is not
-/// empty, comes before the service's own records. It is valid until the snapshot is closed.
+/// A record of the snapshot, or TERN_AGAIN after the last. Tables of clients, keys and events
+/// come before the service's own records. It is valid until the snapshot is closed.
 int32_t tern_snapshot_record(tern_snapshot snapshot, size_t index, tern_bytes* record);
 
 // ---- Test kit: a simulated cluster --------------------------------------------------------------
 
 typedef struct tern_simulation_options {
     size_t size;
-    void* user;  ///< passed to the two callbacks
+    void* user;  ///< passed to the callbacks
     /// Required. Makes a client's next command with tern_set_command(). Both numbers count from 0.
     int32_t (*command)(void* user, tern_context context, int32_t client, int64_t number);
     /// Optional. Receives a line for each fault, start, election and log entry.
@@ -329,11 +482,15 @@ typedef struct tern_simulation_options {
     int32_t seconds;      ///< virtual time with random faults in each run; default: 8
     /// Not 0: equal states may be saved as different bytes, so compare only what is sent.
     int32_t ignore_snapshot_bytes;
+    /// Optional. As `command`, it makes the query that replicas answer after each log entry. Their
+    /// replies must be equal, and the query must change nothing.
+    int32_t (*query)(void* user, tern_context context, int32_t client, int64_t number);
 } tern_simulation_options;
 
-/// In `command` only: a number from `min` to `max`, both included, that depends only on the seed.
+/// In `command` and `query`: a number from `min` to `max`, both included, that depends only on the
+/// seed.
 int32_t tern_random(tern_context context, int64_t min, int64_t max, int64_t* number);
-/// In `command` only. A command has at most 8,160 bytes.
+/// In `command` and `query`. A command has at most 8,160 bytes.
 int32_t tern_set_command(tern_context context, const void* command, size_t length);
 
 /// Runs the seeds in order on the calling thread, until one fails. TERN_OK only means that there is
@@ -411,6 +568,14 @@ typedef struct tern_output {
     tern_bytes message;
 } tern_output;
 
+/// A query that the replicas answered after the log entry at this position.
+typedef struct tern_answered_query {
+    int64_t log_position;
+    tern_bytes request;
+    int32_t has_failed;
+    tern_bytes reply;  ///< the error, if it has failed
+} tern_answered_query;
+
 // Indexes count from 0. Bytes and instances are valid until the simulation is closed.
 int32_t tern_simulation_get_result(tern_simulation simulation, tern_simulation_result* result);
 int32_t tern_simulation_get_run(tern_simulation simulation, size_t run, tern_run* result);
@@ -420,6 +585,11 @@ int32_t tern_simulation_get_entry(tern_simulation simulation, size_t run, size_t
                                   tern_entry* result);
 int32_t tern_simulation_get_output(tern_simulation simulation, size_t run, size_t entry,
                                    size_t index, tern_output* result);
+// These two return TERN_AGAIN after the last.
+int32_t tern_simulation_get_event(tern_simulation simulation, size_t run, size_t index,
+                                  tern_service_event* result);
+int32_t tern_simulation_get_query(tern_simulation simulation, size_t run, size_t index,
+                                  tern_answered_query* result);
 
 #ifdef __cplusplus
 }

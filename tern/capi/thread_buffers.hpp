@@ -3,14 +3,14 @@
 
 #include <map>
 #include <memory>
-#include <string>
 
 namespace tern::capi {
 
+template <typename Buffer>
 class ThreadBuffers {
   public:
     /// The buffers of threads that have ended are freed when a new thread comes.
-    [[nodiscard]] std::string& of_this_thread() {
+    [[nodiscard]] Buffer& of_this_thread() {
         thread_local const auto kThread = std::make_shared<char>();
         if (const auto found = buffers_.find(kThread); found != buffers_.end())
             return found->second;
@@ -19,7 +19,7 @@ class ThreadBuffers {
     }
 
   private:
-    std::map<std::weak_ptr<char>, std::string, std::owner_less<>> buffers_;
+    std::map<std::weak_ptr<char>, Buffer, std::owner_less<>> buffers_;
 };
 
 }  // namespace tern::capi

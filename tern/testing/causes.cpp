@@ -31,7 +31,8 @@ std::string bytes_of_outputs(const Outcome& outcome) {
     for (const auto& output : outcome.outputs) {
         bytes += fmt::format("{} {} {} ", output.id, output.deadline, output.message);
     }
-    return bytes;
+    for (const auto& event : outcome.events) bytes += event.data + " ";
+    return bytes + outcome.query_reply.value_or("");
 }
 
 /// The monotonic clock is left out, because its readings are small enough to be ordinary numbers.
@@ -66,7 +67,8 @@ bool has_current_time(std::string_view bytes, std::size_t offset) {
 
 std::string_view guess_cause(const Outcome& first, const Outcome& second,
                              std::string_view fallback) {
-    const bool is_state = first.outputs == second.outputs;
+    const bool is_state = first.outputs == second.outputs && first.events == second.events &&
+                          first.query_reply == second.query_reply;
     std::string one = is_state ? first.state : bytes_of_outputs(first);
     std::string other = is_state ? second.state : bytes_of_outputs(second);
     if (one == other) return fallback;

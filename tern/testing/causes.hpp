@@ -16,6 +16,10 @@ inline constexpr std::string_view kExceptionCause =
     "See the exception. A member would log it and continue, perhaps with a half-applied change. "
     "Reply with an error instead of throwing.";
 
+inline constexpr std::string_view kChangingQueryCause =
+    "on_query changes the state. A query is not part of the log and runs on one member, so make "
+    "the change in a command.";
+
 /// Recognises reordered bytes and readings of the wall clock. Otherwise returns `fallback`.
 [[nodiscard]] std::string_view guess_cause(const Outcome& first, const Outcome& second,
                                            std::string_view fallback);

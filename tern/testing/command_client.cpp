@@ -16,6 +16,14 @@ constexpr platform::sim::Range kCommandPauseNs{0, 80 * kNanosPerMilli};
 constexpr std::uint32_t kCommandBurstPpm = 300'000;
 }  // namespace
 
+CommandRequest make_request(int client, std::int64_t number, platform::sim::Prng& prng) {
+    return {client, number, [&prng](std::int64_t min, std::int64_t max) {
+                if (min > max)
+                    throw Error(fmt::format("random({}, {}) has an empty range", min, max));
+                return prng.between({min, max});
+            }};
+}
+
 CommandClient::CommandClient(sim::Run& run, platform::sim::Host& host, Spec spec)
     : Actor(run, host, fmt::format("client-{}", spec.index)),
       spec_(std::move(spec)),
@@ -70,11 +78,7 @@ int CommandClient::send_if_due(cluster::AsyncClusterClient& session) {
 }
 
 void CommandClient::generate_command() {
-    CommandRequest request{
-        spec_.index, command_count_++, [this](std::int64_t min, std::int64_t max) {
-            if (min > max) throw Error(fmt::format("random({}, {}) has an empty range", min, max));
-            return command_prng_.between({min, max});
-        }};
+    CommandRequest request = make_request(spec_.index, command_count_++, command_prng_);
     try {
         std::string command = spec_.options.command(request);
         if (command.size() > kMaxSimulatedMessageLength) {

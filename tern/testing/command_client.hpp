@@ -11,6 +11,10 @@
 
 namespace tern::testkit {
 
+/// `prng` must outlive the request.
+[[nodiscard]] CommandRequest make_request(int client, std::int64_t number,
+                                          platform::sim::Prng& prng);
+
 class CommandClient final : public sim::Actor {
   public:
     /// The referents must outlive the client.

@@ -37,11 +37,29 @@ std::string describe_output(const cluster::ServiceOutput& output, std::string_vi
     std::unreachable();
 }
 
+std::string describe_events(const Outcome& outcome, const Outcome& other) {
+    if (outcome.events == other.events) return "emitted events up to " + outcome.cursor.to_string();
+    const auto cursor = &cluster::ServiceEvent::cursor;
+    const auto [own, theirs] =
+        std::ranges::mismatch(outcome.events, other.events, {}, cursor, cursor);
+    if (own == outcome.events.end())
+        return outcome.events.empty() ? "emitted nothing" : "emitted nothing more";
+    return fmt::format(
+        "emitted {} as event {}",
+        quote_difference(own->data, theirs == other.events.end() ? "" : theirs->data),
+        own->cursor.sequence);
+}
+
 /// What `outcome` has where it first differs from `other`.
 std::string describe_difference(const Outcome& outcome, const Outcome& other) {
     if (outcome.error != other.error)
         return outcome.error.empty() ? "did not throw" : outcome.error;
+    if (outcome.query_reply != other.query_reply) {
+        if (!outcome.query_reply) return "failed the query";
+        return "replied " + quote_difference(*outcome.query_reply, other.query_reply.value_or(""));
+    }
     if (outcome.outputs == other.outputs) {
+        if (outcome.cursor != other.cursor) return describe_events(outcome, other);
         return "saved " + quote_difference(outcome.state, other.state);
     }
     const auto [own, theirs] = std::ranges::mismatch(outcome.outputs, other.outputs);

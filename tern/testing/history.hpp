@@ -46,6 +46,14 @@ struct ClientEvent {
     std::string message{};
 };
 
+/// A query that the replicas answered after the log entry at this position.
+struct AnsweredQuery {
+    std::int64_t log_position = 0;
+    std::string request{};
+    bool has_failed = false;
+    std::string reply{};  ///< the error, if it has failed
+};
+
 struct History {
     std::uint64_t seed = 0;
     std::vector<ClientEvent> client_events{};  ///< in order of time
@@ -54,6 +62,8 @@ struct History {
     /// An instance that has applied the whole log, for checking invariants. It is null if the run
     /// failed. Its Cluster is valid as long as this pointer is held.
     std::shared_ptr<cluster::ClusteredService> final_service{};
+    std::vector<cluster::ServiceEvent> events{};  ///< what the service emitted
+    std::vector<AnsweredQuery> queries{};
 };
 
 struct Failure {

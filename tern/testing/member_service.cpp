@@ -30,6 +30,17 @@ class MemberService final : public cluster::ClusteredService {
         return versions_;
     }
 
+    [[nodiscard]] cluster::ServiceInterfaces service_interfaces() override {
+        if (replica_.service() == nullptr) return {};
+        cluster::ServiceInterfaces interfaces = replica_.service()->service_interfaces();
+        if (!interfaces.query) return interfaces;
+        // The replica's own host must know of the query, in order to refuse what it sends.
+        interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {
+            reply = replica_.query(caller, request);
+        };
+        return interfaces;
+    }
+
     void on_start(cluster::Cluster& cluster, client::Image* image) override {
         cluster_ = &cluster;
         cluster::OfflineSnapshot snapshot = container_state();

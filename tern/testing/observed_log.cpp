@@ -47,7 +47,10 @@ void ObservedLog::applied(std::int32_t member, cluster::Role role, const LogEntr
     Member& state = members_[member];
     state.waiting.push_back({std::exchange(state.position, entry.point.position),
                              entry,
-                             {.outputs = outcome.outputs, .error = outcome.error},
+                             {.outputs = outcome.outputs,
+                              .error = outcome.error,
+                              .events = outcome.events,
+                              .cursor = outcome.cursor},
                              digest_of(outcome.state)});
     if (role == cluster::Role::leader) settle(member);
 }
@@ -89,7 +92,8 @@ void ObservedLog::check(std::int32_t member, const Report& report) {
 void ObservedLog::append(std::int32_t member, const Report& report) {
     const auto& [previous_position, entry, outcome, state_digest] = report;
     history_.log.push_back({entry, outcome.outputs});
-    first_reports_.push_back({member, state_digest});
+    first_reports_.push_back({member, state_digest, outcome.events, outcome.cursor});
+    history_.events.insert(history_.events.end(), outcome.events.begin(), outcome.events.end());
     if (entry.kind == LogEntry::Kind::command) ++command_count_;
     for (const auto& output : outcome.outputs) {
         if (output.kind != cluster::ServiceOutput::Kind::reply) ++request_count_;
@@ -112,8 +116,10 @@ void ObservedLog::compare(std::int32_t member, std::size_t index, const Report& 
     const Outcome& outcome = report.outcome;
     const AppliedEntry& known = history_.log[index];
     const FirstReport& first = first_reports_[index];
-    if (known.outputs != outcome.outputs) {
-        const Outcome expected{.outputs = known.outputs};
+    if (known.outputs != outcome.outputs ||
+        (outcome.error.empty() && first.cursor != outcome.cursor)) {
+        const Outcome expected{
+            .outputs = known.outputs, .events = first.events, .cursor = first.cursor};
         fail_at(known.entry, Failure::Culprit::service,
                 "Two members differ:" + contrast(fmt::format("member {}", first.member), expected,
                                                  fmt::format("member {}", member), outcome),

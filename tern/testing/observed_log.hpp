@@ -45,6 +45,8 @@ class ObservedLog {
     struct FirstReport {
         std::int32_t member;
         std::size_t state_digest;
+        std::vector<cluster::ServiceEvent> events;
+        cluster::EventCursor cursor;
     };
     struct Report {
         std::int64_t previous_position;

@@ -1,5 +1,8 @@
 #include "tern/testing/replay_checks.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <string>
@@ -9,6 +12,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/platform/sim/prng.hpp"
 #include "tern/testing/causes.hpp"
+#include "tern/testing/command_client.hpp"
 #include "tern/testing/descriptions.hpp"
 #include "tern/testing/replica.hpp"
 
@@ -24,11 +28,14 @@ struct Variation {
     Outcome (*disturb)(Replica& replica, std::int64_t index);
     std::string_view cause_at_once;  ///< if the disturbance itself changes the outcome
     std::string_view cause;          ///< if the outcome of an entry differs
+    bool answers_queries = true;
 };
 
 /// In order of precedence: a service that differs from its own twin differs from all the others.
 constexpr std::array kVariations{
     Variation{"an identical replica", 0, nullptr, "", kUnrepeatableCause},
+    Variation{"a replica that answered no query", 0, nullptr, kChangingQueryCause,
+              kChangingQueryCause, false},
     Variation{"a replica restored from a snapshot", 0,
               [](Replica& replica, std::int64_t) { return replica.restart(); },
               "load() does not restore exactly what save() wrote.",
@@ -54,6 +61,10 @@ constexpr std::array kVariations{
               "The service depends on state that do_background_work sets. Use a timer."},
 };
 
+constexpr const Variation& kUnqueried = kVariations[1];
+constexpr Variation kQueriedTwice{"the same replica, asked again,", 0, nullptr, "",
+                                  kChangingQueryCause};
+
 /// Varies which addresses the allocator hands out next, as a long-running process would.
 class HeapShuffler {
   public:
@@ -78,11 +89,14 @@ struct Divergence {
     Outcome expected;
     Outcome actual;
     bool is_disturbance = false;
+    bool is_query = false;
 };
 
 class Replay {
   public:
-    explicit Replay(SimulationOptions options) : options_(std::move(options)) {
+    /// `queries` has the request that follows each entry, or is empty.
+    Replay(SimulationOptions options, std::vector<AnsweredQuery> queries)
+        : options_(std::move(options)), queries_(std::move(queries)) {
         for (const Variation& variation : kVariations)
             variants_.emplace_back(options_, variation.member_id);
     }
@@ -94,29 +108,63 @@ class Replay {
             if (found) break;
             found = compare(index, false,
                             [&](Replica& replica) { return replica.apply(log[index].entry); });
+            if (found || queries_.empty()) continue;
+            found = ask(index);
+            if (found) found->is_query = true;
         }
         return found;
     }
 
     [[nodiscard]] cluster::ClusteredService* service() const { return reference_.service(); }
+    [[nodiscard]] const std::vector<AnsweredQuery>& queries() const { return queries_; }
 
   private:
     std::optional<Divergence> compare(std::size_t index, bool is_before_entry,
                                       FunctionRef<Outcome(Replica&)> step) {
         expected_ = step(reference_);
         for (std::size_t i = 0; i < kVariations.size(); ++i) {
+            if (!kVariations[i].answers_queries && queries_.empty()) continue;
             heap_.shuffle();
             Outcome actual = step(variants_[i]);
             if (actual == expected_) continue;
             return Divergence{index, &kVariations[i], is_before_entry, expected_,
                               std::move(actual)};
         }
-        if (expected_.error.empty()) return std::nullopt;
-        return Divergence{index, nullptr, is_before_entry, expected_, expected_};
+        if (!expected_.error.empty())
+            return Divergence{index, nullptr, is_before_entry, expected_, expected_};
+        expected_.outputs.clear();
+        expected_.events.clear();
+        return std::nullopt;
+    }
+
+    static Outcome answer(Replica& replica, AnsweredQuery& query) {
+        try {
+            query.reply = replica.query("", as_bytes(query.request));
+            return {.query_reply = query.reply};
+        } catch (const std::exception& error) {
+            query.has_failed = true;
+            query.reply = error.what();
+            return {};
+        }
+    }
+
+    std::optional<Divergence> ask(std::size_t index) {
+        AnsweredQuery repeat = queries_[index];
+        const Outcome reply = answer(reference_, queries_[index]);
+        if (Outcome after = reference_.save(); after != expected_)
+            return Divergence{index, &kUnqueried, false, std::move(after), expected_};
+        if (Outcome again = answer(reference_, repeat); again != reply)
+            return Divergence{index, &kQueriedTwice, false, reply, std::move(again)};
+        for (std::size_t i = 0; i < kVariations.size(); ++i) {
+            if (!kVariations[i].answers_queries) continue;
+            answer(variants_[i], repeat);  // It must differ from the reference in one way only.
+            if (Outcome actual = answer(variants_[i], repeat); actual != reply)
+                return Divergence{index, &kVariations[i], false, reply, std::move(actual)};
+        }
+        return std::nullopt;
     }
 
     std::optional<Divergence> disturb(std::size_t index) {
-        expected_.outputs.clear();
         for (std::size_t i = 0; i < kVariations.size(); ++i) {
             if (kVariations[i].disturb == nullptr) continue;
             Outcome actual = kVariations[i].disturb(variants_[i], static_cast<std::int64_t>(index));
@@ -127,6 +175,7 @@ class Replay {
     }
 
     SimulationOptions options_;
+    std::vector<AnsweredQuery> queries_;
     Replica reference_{options_, 0};
     std::deque<Replica> variants_;
     Outcome expected_;
@@ -136,8 +185,9 @@ class Replay {
 /// A coarse clock or a rare random number can strike any replica. A variation is to blame only if
 /// a second replay diverges in the same way.
 std::string_view explain(const Divergence& found, const SimulationOptions& options,
-                         std::span<const AppliedEntry> log) {
-    const auto again = Replay(options).run(log);
+                         std::span<const AppliedEntry> log,
+                         const std::vector<AnsweredQuery>& queries) {
+    const auto again = Replay(options, queries).run(log);
     const bool is_repeatable = again && again->variation == found.variation &&
                                again->index == found.index && again->actual == found.actual;
     const std::string_view cause =
@@ -145,17 +195,52 @@ std::string_view explain(const Divergence& found, const SimulationOptions& optio
     return guess_cause(found.expected, found.actual, is_repeatable ? cause : kUnrepeatableCause);
 }
 
+std::vector<AnsweredQuery> generate_queries(const SimulationOptions& options,
+                                            std::span<const AppliedEntry> log, std::uint64_t seed) {
+    std::vector<AnsweredQuery> queries;
+    if (!options.query) return queries;
+    platform::sim::Prng prng(seed);
+    for (const AppliedEntry& applied : log) {
+        const std::int64_t number = std::ssize(queries);
+        CommandRequest request =
+            make_request(static_cast<int>(number % options.clients), number, prng);
+        queries.push_back({applied.entry.point.position, options.query(request)});
+    }
+    return queries;
+}
+
+ReplayResult faulty_queries(std::string_view problem, std::string_view error) {
+    return {Failure{.culprit = Failure::Culprit::test,
+                    .problem = fmt::format("{}: {}", problem, quote(error, kMaxQuotedErrorLength)),
+                    .likely_cause = "The function in SimulationOptions::query has a mistake, or "
+                                    "the service does not answer its queries."},
+            nullptr};
+}
+
 }  // namespace
 
-ReplayResult check_by_replay(const SimulationOptions& options, std::span<const AppliedEntry> log) {
-    const auto replay = std::make_shared<Replay>(options);
+ReplayResult check_by_replay(const SimulationOptions& options, std::span<const AppliedEntry> log,
+                             std::uint64_t seed) {
+    std::vector<AnsweredQuery> queries;
+    try {
+        queries = generate_queries(options, log, seed);
+    } catch (const std::exception& error) {
+        return faulty_queries("A query could not be generated", error.what());
+    }
+    const auto replay = std::make_shared<Replay>(options, queries);
     const auto found = replay->run(log);
-    if (!found) return {.failure = std::nullopt, .final_service = {replay, replay->service()}};
+    if (!found && !queries.empty() &&
+        std::ranges::all_of(replay->queries(), &AnsweredQuery::has_failed))
+        return faulty_queries("Every query failed", replay->queries().back().reply);
+    if (!found) return {std::nullopt, {replay, replay->service()}, replay->queries()};
     Failure failure;
     if (found->index < log.size()) {
         const LogEntry& entry = log[found->index].entry;
         failure.log_position = entry.point.position;
         failure.entry = (found->is_before_entry ? "just before " : "") + describe(entry);
+        if (found->is_query)
+            failure.entry = fmt::format("query {} after {}", quote(queries[found->index].request),
+                                        failure.entry);
     }
     if (found->variation == nullptr) {
         failure.problem = "The service " + found->actual.error + ".";
@@ -164,7 +249,7 @@ ReplayResult check_by_replay(const SimulationOptions& options, std::span<const A
         failure.problem =
             "Two replicas of the same log differ:" +
             contrast("one replica", found->expected, found->variation->replica_name, found->actual);
-        failure.likely_cause = explain(*found, options, log);
+        failure.likely_cause = explain(*found, options, log, queries);
     }
     return {.failure = std::move(failure), .final_service = nullptr};
 }

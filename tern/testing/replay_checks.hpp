@@ -13,9 +13,10 @@ namespace tern::testkit {
 struct ReplayResult {
     std::optional<Failure> failure;
     std::shared_ptr<cluster::ClusteredService> final_service;  ///< null after a failure
+    std::vector<AnsweredQuery> queries{};
 };
 
 [[nodiscard]] ReplayResult check_by_replay(const SimulationOptions& options,
-                                           std::span<const AppliedEntry> log);
+                                           std::span<const AppliedEntry> log, std::uint64_t seed);
 
 }  // namespace tern::testkit

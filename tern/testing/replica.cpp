@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/service/event_table.hpp"
 #include "tern/testing/descriptions.hpp"
 
 namespace tern::testkit {
@@ -22,6 +23,7 @@ Outcome Replica::start(const cluster::OfflineSnapshot* snapshot) {
                           .on_output = [this](const auto& output) { outputs_.push_back(output); },
                           .snapshot_term_length = options_.snapshot_term_length});
         snapshot == nullptr ? host_->start() : host_->start(*snapshot);
+        cursor_ = events_of(*service_, {.sequence = UINT64_MAX}).cursor;
     });
 }
 
@@ -31,7 +33,7 @@ Outcome Replica::restart() {
 }
 
 Outcome Replica::apply(const LogEntry& entry) {
-    return observe("applying the entry", [&] { deliver(entry); });
+    return observe("applying the entry", [&] { deliver_entry(host_.value(), entry); });
 }
 
 Outcome Replica::change_role(cluster::Role role) {
@@ -42,8 +44,25 @@ Outcome Replica::do_background_work(std::int64_t now_ns) {
     return observe("running do_background_work", [&] { host_.value().do_background_work(now_ns); });
 }
 
-void Replica::deliver(const LogEntry& entry) {
-    cluster::OfflineHost& host = host_.value();
+Outcome Replica::save() {
+    return observe("", [] {});
+}
+
+std::string Replica::query(std::string_view caller, ConstBytes request) {
+    return host_.value().query({.request = request, .principal = caller}).reply;
+}
+
+Outcome events_of(cluster::ClusteredService& service, cluster::EventCursor after) {
+    const auto events = service.service_interfaces().events;
+    const cluster::EventTable* const table = events ? events() : nullptr;
+    if (table == nullptr) return {};
+    if (after.sequence < table->oldest().sequence) after = table->oldest();
+    std::string batch;
+    if (after.sequence < table->newest().sequence) table->read(after, SIZE_MAX, batch);
+    return {.events = cluster::decode_events(as_bytes(batch)), .cursor = table->newest()};
+}
+
+void deliver_entry(cluster::OfflineHost& host, const LogEntry& entry) {
     switch (entry.kind) {
         case LogEntry::Kind::session_open:
             return host.open_session(entry.point, entry.session);
@@ -63,6 +82,8 @@ Outcome Replica::observe(std::string_view callback, FunctionRef<void()> step) {
     Outcome outcome;
     try {
         step();
+        outcome = events_of(*service_, cursor_);
+        cursor_ = outcome.cursor;
         callback = "saving a snapshot";
         snapshot_ = host_.value().take_snapshot();
         if (options_.compare_snapshots) {

@@ -17,8 +17,17 @@ struct Outcome {
     std::vector<cluster::ServiceOutput> outputs{};
     std::string state{};  ///< the snapshot's bytes; empty if snapshots are not compared
     std::string error{};  ///< which callback threw what; empty if none did
+    std::vector<cluster::ServiceEvent> events{};
+    cluster::EventCursor cursor{};             ///< It also covers events that were dropped at once.
+    std::optional<std::string> query_reply{};  ///< empty unless a query has succeeded
     bool operator==(const Outcome&) const = default;
 };
+
+void deliver_entry(cluster::OfflineHost& host, const LogEntry& entry);
+
+/// Sets only the outcome's `cursor`, and as its `events` the retained ones after `after`.
+[[nodiscard]] Outcome events_of(cluster::ClusteredService& service,
+                                cluster::EventCursor after = {});
 
 class Replica {
   public:
@@ -35,6 +44,10 @@ class Replica {
     Outcome apply(const LogEntry& entry);
     Outcome change_role(cluster::Role role);
     Outcome do_background_work(std::int64_t now_ns);
+    /// Does nothing but save the state again.
+    Outcome save();
+    /// This is not a step. Throws QueryError.
+    std::string query(std::string_view caller, ConstBytes request);
 
     /// The snapshot after the last step.
     [[nodiscard]] const cluster::OfflineSnapshot& snapshot() const noexcept { return snapshot_; }
@@ -42,7 +55,6 @@ class Replica {
 
   private:
     Outcome observe(std::string_view callback, FunctionRef<void()> step);
-    void deliver(const LogEntry& entry);
 
     const SimulationOptions& options_;
     std::int32_t member_id_;
@@ -50,6 +62,7 @@ class Replica {
     std::optional<cluster::OfflineHost> host_;
     std::vector<cluster::ServiceOutput> outputs_;
     cluster::OfflineSnapshot snapshot_;
+    cluster::EventCursor cursor_;
 };
 
 }  // namespace tern::testkit

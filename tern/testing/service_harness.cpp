@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/testing/replica.hpp"
 
 namespace tern::testkit {
 
@@ -38,6 +40,9 @@ void ServiceHarness::start(const Snapshot* snapshot, std::optional<std::int32_t>
     service_ = std::move(instance);
     host_ = std::move(host);
     requests_.clear();
+    has_events_ = service_->service_interfaces().events != nullptr;
+    if (has_events_ && snapshot != nullptr) origin_ = snapshot->service;
+    log_.clear();
     host_->change_role(cluster::Role::leader);
     begin_term(version.value_or(
         service_->implemented_versions().value_or(cluster::ServiceVersions{}).newest));
@@ -58,19 +63,20 @@ void ServiceHarness::begin_term(std::int32_t version) {
         .leadership_term_id = next_term_id_++,
         .term_base_log_position = point_.position,
         .app_version = cluster::with_service_version(cluster::kDefaultAppVersion, version)};
-    host_->begin_term(next_point(), term);
+    apply({.kind = LogEntry::Kind::new_term, .term = term});
     run_until(time());
 }
 
 std::int64_t ServiceHarness::connect(std::string_view principal) {
     const std::int64_t client = next_session_id_++;
-    host_->open_session(next_point(), {.id = client, .encoded_principal = std::string(principal)});
+    apply({.kind = LogEntry::Kind::session_open,
+           .session = {.id = client, .encoded_principal = std::string(principal)}});
     run_until(time());
     return client;
 }
 
 void ServiceHarness::disconnect(std::int64_t client, cluster::CloseReason reason) {
-    host_->close_session(next_point(), client, reason);
+    apply({.kind = LogEntry::Kind::session_close, .id = client, .close_reason = reason});
     run_until(time());
 }
 
@@ -80,7 +86,7 @@ bool ServiceHarness::is_connected(std::int64_t client) const {
 
 std::vector<std::string> ServiceHarness::send(std::int64_t client, std::string_view message) {
     if (!is_connected(client)) throw Error(fmt::format("client {} is not connected", client));
-    host_->deliver_message(next_point(), client, as_bytes(message));
+    apply({.id = client, .message = std::string(message)});
     run_until(time());
     return take_replies(client);
 }
@@ -112,7 +118,10 @@ void ServiceHarness::restart(const Snapshot& snapshot) {
 
 void ServiceHarness::on_output(const cluster::ServiceOutput& output) {
     using enum cluster::ServiceOutput::Kind;
-    if (output.kind == reply) {
+    if (output.kind == reply && response_ != nullptr &&
+        cluster::CallEnvelope::read(as_bytes(output.message))) {
+        *response_ = output.message;
+    } else if (output.kind == reply) {
         if (is_connected(output.id)) replies_[output.id].push_back(output.message);
     } else if (output.kind == schedule_timer) {
         timers_[output.id] = output.deadline;
@@ -123,9 +132,11 @@ void ServiceHarness::on_output(const cluster::ServiceOutput& output) {
     }
 }
 
-cluster::LogPoint ServiceHarness::next_point() {
+void ServiceHarness::apply(LogEntry entry) {
     point_.position += kHarnessEntryLength;
-    return point_;
+    entry.point = point_;
+    if (has_events_) log_.push_back(entry);
+    deliver_entry(*host_, entry);
 }
 
 void ServiceHarness::run_until(std::int64_t end_time) {
@@ -148,7 +159,7 @@ void ServiceHarness::run_until(std::int64_t end_time) {
             point_.time = deadline;
             events = 0;
         }
-        host_->fire_timer(next_point(), id);
+        apply({.kind = LogEntry::Kind::timer, .id = id});
     }
     throw Error(
         fmt::format("the service caused more than {} events while no time passed: check "
@@ -158,9 +169,11 @@ void ServiceHarness::run_until(std::int64_t end_time) {
 
 void ServiceHarness::carry_out(const cluster::ServiceOutput& request) {
     if (request.kind == cluster::ServiceOutput::Kind::offer) {
-        host_->deliver_message(next_point(), kNullValue, as_bytes(request.message));
+        apply({.kind = LogEntry::Kind::offered_message, .message = request.message});
     } else if (is_connected(request.id)) {
-        host_->close_session(next_point(), request.id, cluster::CloseReason::service_action);
+        apply({.kind = LogEntry::Kind::session_close,
+               .id = request.id,
+               .close_reason = cluster::CloseReason::service_action});
     }
 }
 

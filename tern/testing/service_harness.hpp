@@ -26,7 +26,9 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/cluster/client/call_options.hpp"
 #include "tern/cluster/service/offline_host.hpp"
+#include "tern/testing/history.hpp"
 
 namespace tern::testkit {
 
@@ -38,6 +40,12 @@ template <typename Service>
 std::shared_ptr<cluster::ClusteredService> make_service() {
     return std::make_shared<Service>();
 }
+
+/// A query has changed the state, or a replay has emitted other events.
+class DivergenceError : public Error {
+  public:
+    using Error::Error;
+};
 
 class ServiceHarness {
   public:
@@ -68,6 +76,37 @@ class ServiceHarness {
     /// Returns what the client has received since the previous call.
     std::vector<std::string> take_replies(std::int64_t client);
 
+    /// Makes an exactly-once call, as in `call(client, "pay", {.key = "order-17"})`, and returns
+    /// its reply. Throws CallError if it is refused. The client has the rights of an operator.
+    std::string call(std::int64_t client, std::string_view command,
+                     const cluster::CallAttributes& attributes = {});
+    /// The same in a session of its own.
+    std::string call(std::string_view command, const cluster::CallAttributes& attributes = {});
+
+    // These work as in ExactlyOnceClient, but never wait. A query that changes what the service
+    // saves throws DivergenceError.
+    std::string query(std::string_view request, std::string_view caller = {}) {
+        return read({.request = as_bytes(request), .principal = caller}).reply;
+    }
+    cluster::QueryReply read(const cluster::ServiceQuery& query);
+    std::vector<cluster::ServiceEvent> read_events(
+        std::optional<cluster::EventCursor> after = {},
+        std::uint32_t max_bytes = cluster::kDefaultEventBatchBytes);
+    cluster::EventStatus event_status();
+    void add_consumer(std::string_view name) {
+        call(name, {.operation = cluster::CallOperation::add_consumer});
+    }
+    void remove_consumer(std::string_view name) {
+        call(name, {.operation = cluster::CallOperation::remove_consumer});
+    }
+    void acknowledge(std::string_view name, cluster::EventCursor cursor) {
+        call(name, {.operation = cluster::CallOperation::acknowledge, .cursor = cursor});
+    }
+
+    /// Replays everything since the last restart on a follower, which answers no queries. Throws
+    /// DivergenceError if that emits other events, and Error if the service has none enabled.
+    void verify_events();
+
     /// Moves cluster time forward. Each timer fires at its deadline.
     void advance(std::chrono::milliseconds duration);
     [[nodiscard]] std::int64_t time() const noexcept { return point_.time; }
@@ -91,7 +130,9 @@ class ServiceHarness {
     void start(const Snapshot* snapshot, std::optional<std::int32_t> version);
     void begin_term(std::int32_t version);
     void on_output(const cluster::ServiceOutput& output);
-    [[nodiscard]] cluster::LogPoint next_point();
+    void apply(LogEntry entry);
+    /// Sends a message of the exactly-once protocol, and returns the response.
+    std::string exchange(std::int64_t client, std::string message);
     void run_until(std::int64_t time);
     void carry_out(const cluster::ServiceOutput& request);
 
@@ -104,6 +145,11 @@ class ServiceHarness {
     std::map<std::int64_t, std::int64_t> timers_;
     std::deque<cluster::ServiceOutput> requests_;  // offers and session closes
     std::map<std::int64_t, std::vector<std::string>> replies_;
+    std::string* response_ = nullptr;  // during exchange()
+    // What verify_events() replays. They are kept only for a service with events.
+    bool has_events_ = false;
+    std::optional<cluster::OfflineSnapshot> origin_;
+    std::vector<LogEntry> log_;
 };
 
 }  // namespace tern::testkit

@@ -43,8 +43,10 @@ std::optional<Failure> check_seed(const SimulationOptions& options, History& his
     // If members applied different entries, the log itself cannot be trusted.
     if (observed && observed->culprit == Failure::Culprit::tern && observed->log_position >= 0)
         return observed;
-    ReplayResult replay = check_by_replay(options, history.log);
-    if (replay.failure) return replay.failure;
+    ReplayResult replay = check_by_replay(options, history.log, history.seed);
+    history.queries = std::move(replay.queries);
+    if (replay.failure && (!observed || replay.failure->culprit == Failure::Culprit::service))
+        return replay.failure;
     if (!observed) history.final_service = std::move(replay.final_service);
     return observed;
 }

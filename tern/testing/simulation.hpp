@@ -6,8 +6,8 @@
 //                                   .command = [](CommandRequest&) { return "Ada"; }});
 //     EXPECT_TRUE(result.passed()) << result.report();
 //
-// The kit checks that every replica sends the same messages and saves the same state after each log
-// entry, whatever its role, and that the state survives a snapshot.
+// The kit checks that every replica sends the same messages and events and saves the same state
+// after each log entry, whatever its role, and that the state survives a snapshot.
 //
 // Thread safety: none.
 
@@ -51,6 +51,9 @@ struct SimulationOptions {
     std::int32_t snapshot_term_length = 512 * 1024;
     /// Receives a line for each fault, start, election and log entry.
     std::function<void(std::string_view)> trace{};
+    /// Optional. Makes the query that replicas answer after each log entry. Their replies must be
+    /// equal, and the query must change nothing. `number` counts the entries.
+    std::function<std::string(CommandRequest&)> query{};
 };
 
 struct SimulationResult {
