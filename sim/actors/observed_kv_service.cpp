@@ -82,8 +82,9 @@ class AnsweredSession final : public ClientSession {
 class ObservedKvService final : public ClusteredService {
   public:
     ObservedKvService(std::int32_t member, ServiceObserver& observer,
-                      std::function<bool()> is_alive)
+                      std::function<bool()> is_alive, bool has_queries)
         : member_(member),
+          has_queries_(has_queries),
           observer_(observer),
           is_alive_(std::move(is_alive)),
           kv_(node::make_kv_service(state_.kv())) {}
@@ -116,6 +117,16 @@ class ObservedKvService final : public ClusteredService {
         while (is_retryable(snapshot.offer(ConstBytes(events)))) cluster_->idle();
         kv_->on_take_snapshot(snapshot);
     }
+    /// A reply is the log position of the state, and kv's reply.
+    cluster::ServiceInterfaces service_interfaces() override {
+        if (!has_queries_) return {};
+        return {.query = [this, query = kv_->service_interfaces().query](auto caller, auto request,
+                                                                         std::string& reply) {
+            query(caller, request, reply);
+            const std::int64_t position = cluster_->log_position();
+            reply.insert(0, as_text(std::as_bytes(std::span(&position, 1))));
+        }};
+    }
     void on_role_change(cluster::Role) override {}
     void on_terminate(Cluster&) override {}
     void on_new_leadership_term_event(std::int64_t term_id, std::int64_t log_position,
@@ -136,6 +147,7 @@ class ObservedKvService final : public ClusteredService {
     }
 
     std::int32_t member_;
+    bool has_queries_;
     ServiceObserver& observer_;
     std::function<bool()> is_alive_;
     ObservedState state_;
@@ -206,8 +218,9 @@ void ObservedKvService::act(CommandId id, std::uint8_t flags, std::int64_t times
 
 std::shared_ptr<ClusteredService> make_observed_kv_service(std::int32_t member,
                                                            ServiceObserver& observer,
-                                                           std::function<bool()> is_alive) {
-    return std::make_shared<ObservedKvService>(member, observer, std::move(is_alive));
+                                                           std::function<bool()> is_alive,
+                                                           bool has_queries) {
+    return std::make_shared<ObservedKvService>(member, observer, std::move(is_alive), has_queries);
 }
 
 std::vector<std::byte> encode(const ObservedCommand& command) {

@@ -70,6 +70,7 @@ class ServiceObserver {
 
 /// `is_alive`: whether what it does has effect; the observer is told nothing of the rest.
 [[nodiscard]] std::shared_ptr<cluster::ClusteredService> make_observed_kv_service(
-    std::int32_t member, ServiceObserver& observer, std::function<bool()> is_alive);
+    std::int32_t member, ServiceObserver& observer, std::function<bool()> is_alive,
+    bool has_queries = false);
 
 }  // namespace tern::sim

@@ -43,6 +43,7 @@ Small renamed_set(Small set, const Names& names) {
 
 World renamed(const World& world, const Names& names) {
     World result = world;
+    result.round.counted = renamed_set(world.round.counted, names);
     for (int id = 0; id < kMembers; ++id) {
         const Member& old = nth(world.members, id);
         Member& member = nth(result.members, nth(names, id));

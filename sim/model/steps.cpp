@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "sim/model/reads.hpp"
 #include "sim/model/recovery.hpp"
 
 namespace tern::model {
@@ -72,6 +73,7 @@ Steps::Steps(const Options& options, const World& world, Visit visit, bool tells
         }
         snapshot(self);
         ballot(self);
+        read(self);
         if (member(self).leads()) {
             leader(self);
         } else if (member(self).state >= State::follower_replication) {
@@ -181,6 +183,18 @@ void Steps::snapshot(int self) {
             changed.snapshot = position;
             ++turn.world().snapshots;
         });
+    }
+}
+
+void Steps::read(int self) {
+    const State state = member(self).state;
+    if (options_.reads == 0 || (state != State::leader && state != State::live)) return;
+    if (world_.round.term == 0) {
+        play("begins a round of reads", self, kNone,
+             [&](Turn& turn, Member& asker) { begin_round(turn.world(), asker); });
+    } else {
+        play("confirms the round of reads", self, kNone,
+             [&](Turn& turn, Member&) { confirm_round(options_, turn.world(), self); });
     }
 }
 

@@ -33,6 +33,7 @@ class Steps {
     void lost_disk(int self);
     void inquiry(int self);
     void snapshot(int self);
+    void read(int self);
     void ballot(int self);
     void leader(int self);
     void end_of_leader_election(int self);

@@ -172,6 +172,7 @@ enum Violation : int {
     kFollowerHasOtherLog = 8,
     kAppliedIsCut = 16,   ///< possible only in a mixed cluster (CON-6.20)
     kSnapshotIsCut = 32,  ///< the member ends itself, at every start
+    kStaleRead = 64,
 };
 
 struct World {
@@ -183,6 +184,13 @@ struct World {
     // What the recovering member knows. At most one is recovering at a time.
     std::array<rules::Testimony, kMembers> heard;
     rules::Admission admission;
+    /// A round of reads. Who has begun it does not matter, and neither does a delay of its replies.
+    struct Round {
+        Small term;     ///< 0: there is none
+        Small needed;   ///< what had been acknowledged or applied when it began
+        Small counted;  ///< a set of members
+        Small index;    ///< 0 until the leader has confirmed
+    } round;
     Small crashes;
     Small wipes;
     Small snapshots;
@@ -212,6 +220,7 @@ struct Options {
     bool own_term_late = false;
     bool tail_announced = false;
     bool commit_of_any_term = false;
+    bool read_without_quorum = false;
 
     // Bounds.
     int start = 2;  ///< see initial_world()
@@ -220,10 +229,11 @@ struct Options {
     int crashes = 1;
     int wipes = 0;
     int snapshots = 0;
+    int reads = 0;  ///< 1 adds rounds of reads
     int late = 0;   ///< messages under way at a time; the others are read at once, or lost
     int steps = 0;  ///< 0: any number
     int violations = kLeaderLacksAcknowledged | kOtherEntryCommitted | kFollowerHasOtherLog |
-                     kAppliedIsCut | kSnapshotIsCut;
+                     kAppliedIsCut | kSnapshotIsCut | kStaleRead;
 };
 
 }  // namespace tern::model

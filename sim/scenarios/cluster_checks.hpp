@@ -33,6 +33,11 @@ class ClusterChecks final : public ServiceObserver, public ClientObserver {
     void check_log(platform::Storage& storage, std::int32_t member,
                    const std::string& archive_directory, std::int64_t recording_id,
                    std::int64_t segment_length);
+    /// A query that began at `begin_ns` has just returned this reply of kv.
+    void has_read(std::string_view key, std::int64_t begin_ns, ConstBytes reply) {
+        report(kv_.answered(kv_.called(0, begin_ns, node::KvOperation::get, key), run_.now_ns(),
+                            static_cast<node::KvStatus>(reply.front()), as_text(reply.subspan(1))));
+    }
     /// At the end, when this member has all of the log.
     void ends(std::int32_t member);
     /// After the last member's end.

@@ -3,12 +3,14 @@
 #include <fmt/format.h>
 
 #include <array>
+#include <deque>
 #include <memory>
 #include <optional>
 
 #include "sim/harness/election_nemesis.hpp"
 #include "sim/harness/nemesis.hpp"
 #include "sim/scenarios/backup_options.hpp"
+#include "sim/scenarios/kv_reader.hpp"
 #include "sim/scenarios/member_accidents.hpp"
 #include "sim/scenarios/member_operations.hpp"
 #include "sim/scenarios/members_stage.hpp"
@@ -45,11 +47,14 @@ constexpr FaultSet kPossibleForMembers =
 class MembersScenario {
   public:
     /// `members`: 0 draws three or five. With spare hosts, an operator changes the membership.
-    explicit MembersScenario(Run& run, int members = 0, int spares = 0)
+    explicit MembersScenario(Run& run, int members = 0, int spares = 0, bool has_queries = false)
         : run_(run),
           world_(run.make_world(kPossibleForMembers)),
-          stage_(run, draw_spec(members, spares)) {
+          stage_(run, draw_spec(members, spares, has_queries)) {
         if (spares > 0) operator_.emplace(run, stage_);
+        if (!has_queries) return;
+        for (const auto& member : stage_.members())
+            readers_.emplace_back(run, stage_, member).actor().start();
     }
     void play(bool with_backup = false);
     /// Instead of any member losing its disk now and then, one of them has all kinds of accidents.
@@ -58,7 +63,8 @@ class MembersScenario {
     void draw_retention();
 
   private:
-    [[nodiscard]] MembersSpec draw_spec(int members, int spares);
+    [[nodiscard]] MembersSpec draw_spec(int members, int spares, bool has_queries);
+    void finish_readers();
     void choose_icmp();
     void choose_log_window();
     void operate();
@@ -76,18 +82,20 @@ class MembersScenario {
     std::unique_ptr<BackupActor> backup_;
     std::optional<MemberAccidents> accidents_;
     std::optional<MembershipOperator> operator_;
+    std::deque<KvReader> readers_;  // by member id
     std::int64_t next_request_ns_ = 0;
     std::int64_t next_loss_ns_ = 0;
     std::int64_t next_operation_ns_ = 0;
 };
 
-MembersSpec MembersScenario::draw_spec(int members, int spares) {
+MembersSpec MembersScenario::draw_spec(int members, int spares, bool has_queries) {
     auto& prng = run_.prng();
     const auto& on = run_.faults().on;
     MembersSpec spec;
     spec.members = prng.chance(kFiveMembersPpm) ? 5 : 3;
     if (members != 0) spec.members = members;
     spec.spares = spares;
+    spec.has_queries = has_queries;
     spec.clients = static_cast<int>(prng.between({2, 3}));
     const std::int64_t heartbeat_ms = prng.between({200, 2'000});
     spec.heartbeat_timeout_ns = heartbeat_ms * kNanosPerMilli;
@@ -148,10 +156,18 @@ void MembersScenario::play(bool with_backup) {
     stage_.serve_again("after the faults");
     expect_no_more_failures();
     fail_over();
+    finish_readers();
     if (run_.prng().chance(kLargeDatagramsLostPpm)) drop_large_datagrams_of_leader(run_, stage_);
     if (run_.prng().chance(kFinalShutdownPpm)) shut_down_with_lagging_members(run_, stage_);
     stage_.finish();
     if (backup_) start_on_copy();
+}
+
+void MembersScenario::finish_readers() {
+    if (readers_.empty()) return;
+    for (const auto& member : stage_.members())
+        readers_[static_cast<std::size_t>(member.id)].await_reply();
+    readers_.clear();
 }
 
 void MembersScenario::add_accidents() {
@@ -310,6 +326,14 @@ void play_accidents(Run& run) {
 void play_membership(Run& run) {
     const auto members = static_cast<int>(run.prng().between({1, 4}));
     MembersScenario(run, members, kMembershipHosts - members).play();
+}
+
+void play_queries(Run& run) {
+    const auto kind = run.prng().between({0, 2});
+    const auto members = kind == 0 ? static_cast<int>(run.prng().between({1, 4})) : 0;
+    MembersScenario scenario(run, members, kind == 0 ? kMembershipHosts - members : 0, true);
+    if (kind == 1) scenario.add_accidents();
+    scenario.play();
 }
 
 void play_backup(Run& run) { MembersScenario(run).play(true); }

@@ -13,6 +13,8 @@ void play_seven_members(Run& run);
 void play_accidents(Run& run);
 /// In addition, an operator adds, promotes and removes members.
 void play_membership(Run& run);
+/// One of the three above, with a client for each member that queries it.
+void play_queries(Run& run);
 
 /// The same with a backup on another host, which has its faults, too. In the end a node that is
 /// started on the copy has the whole history.

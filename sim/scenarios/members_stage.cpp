@@ -64,9 +64,10 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
         {"aeron.cluster.snapshot.channel", "aeron:ipc?alias=snapshot|term-length=1m"}};
     options.settings.insert(options.settings.end(), common.begin(), common.end());
     options.settings.insert(options.settings.end(), spec.settings.begin(), spec.settings.end());
-    options.make_service = [this, id,
-                            wrap = spec.wrap_service](const virtual_world::Process& process) {
-        auto kv = make_observed_kv_service(id, checks_, [&process] { return process.is_alive(); });
+    options.make_service = [this, id, wrap = spec.wrap_service,
+                            has_queries = spec.has_queries](const virtual_world::Process& process) {
+        auto kv = make_observed_kv_service(
+            id, checks_, [&process] { return process.is_alive(); }, has_queries);
         return wrap ? wrap(id, std::move(kv)) : kv;
     };
     options.on_led = [this, id](std::int64_t term_id) {

@@ -40,6 +40,7 @@ struct MembersSpec {
         std::int32_t member_id, std::shared_ptr<cluster::ClusteredService> kv)>
         wrap_service{};
     bool has_data_defaults = false;  ///< as in NodeActorOptions
+    bool has_queries = false;
 };
 
 class MembersStage {

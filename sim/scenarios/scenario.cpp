@@ -13,6 +13,7 @@
 #include "sim/scenarios/cluster.hpp"
 #include "sim/scenarios/durability.hpp"
 #include "sim/scenarios/elections.hpp"
+#include "sim/scenarios/events.hpp"
 #include "sim/scenarios/intruder.hpp"
 #include "sim/scenarios/loss.hpp"
 #include "sim/scenarios/members.hpp"
@@ -37,6 +38,11 @@ constexpr std::array kScenarios{
              "cluster", play_membership},
     Scenario{"calls", "exactly-once clients through failovers, snapshots, restarts and evictions",
              "cluster", play_calls},
+    Scenario{"queries", "members, accidents or membership, with queries on every member", "cluster",
+             play_queries},
+    Scenario{"events",
+             "idempotency keys, a consumer and a relay through failovers, lost disks and purges",
+             "cluster", play_events},
     Scenario{"elections",
              "scripted partitions and crashes in which weaker consensus rules would lose commands",
              "cluster", play_elections},

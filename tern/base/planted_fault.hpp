@@ -290,6 +290,15 @@
     X(receiver_not_admitted, "driver", "a stream is sent to a peer that is not admitted")          \
     X(image_owner_unchecked, "driver", "an image takes data from any admitted peer")               \
     X(revoked_link_kept, "driver", "a link outlives its peer's revocation")                        \
+    X(read_round_reused, "cluster", "a confirmation of an earlier round of reads counts")          \
+    X(late_query_joins_round, "cluster", "a query joins a round that has already begun")           \
+    X(learner_confirms_read, "cluster", "a learner counts towards the quorum of a read")           \
+    X(read_ignores_configuration, "cluster", "a read is confirmed across configurations")          \
+    X(query_answered_early, "cluster", "a query does not wait for its read index")                 \
+    X(key_forgotten, "cluster", "a command is applied again despite its key")                      \
+    X(keys_not_in_snapshot, "cluster", "a snapshot omits the idempotency keys")                    \
+    X(unread_events_dropped, "cluster", "events are dropped before they are acknowledged")         \
+    X(forwarding_unchecked, "cluster", "any client may name another principal")                    \
     X(member_identity_unchecked, "cluster", "any admitted peer may speak as a member")             \
     X(session_owner_unchecked, "cluster", "the first image to name a session gets it")             \
     X(reconnects_not_awaited, "cluster", "a session times out in the queue for a handshake")       \

@@ -37,7 +37,10 @@ class BuiltinService : public ClusteredService {
         bool complete = false;
         bool is_first = true;
         bool has_table = false;
-        cluster::SnapshotRecords table([&](ConstBytes record) { calls_->table().load(record); });
+        cluster::SnapshotRecords table([&](ConstBytes record) {
+            if (!calls_->tables().load(0, record))
+                throw Error("the snapshot has an unexpected format");
+        });
         client::ImageFragmentAssembler<> assembler([&](ConstBytes message, const client::Header&) {
             if (std::exchange(is_first, false)) has_table = begins_table(message);
             if (has_table && !table.is_complete()) {
@@ -60,9 +63,9 @@ class BuiltinService : public ClusteredService {
     }
     /// Without exactly-once clients, the snapshot has the format of earlier releases.
     void on_take_snapshot(client::ExclusivePublication& snapshot) final {
-        if (calls_->table().client_count() > 0) {
+        if (calls_->tables().has_callers()) {
             cluster::SnapshotWriter writer(*cluster_, snapshot);
-            calls_->table().save([&](ConstBytes record) { writer.write(record); });
+            calls_->tables().save(0, [&](ConstBytes record) { writer.write(record); });
             writer.finish();
         }
         save_state(snapshot);
@@ -74,8 +77,16 @@ class BuiltinService : public ClusteredService {
         answers_.close(session.id());
     }
 
+    cluster::ServiceInterfaces service_interfaces() final {
+        return {.has_calls = true,
+                .query = [this](std::string_view /*caller*/, ConstBytes request,
+                                std::string& reply) { reply = as_text(query(request)); }};
+    }
+
   protected:
     virtual void apply(ClientSession* session, ConstBytes message) = 0;
+    /// The result is valid until the next call.
+    virtual ConstBytes query(ConstBytes request) = 0;
     virtual void save_state(client::ExclusivePublication& snapshot) = 0;
     /// Takes one snapshot message; true when the state is complete.
     virtual bool restore(ConstBytes message) = 0;
@@ -132,6 +143,7 @@ class EchoService final : public BuiltinService {
         BuiltinService::on_session_message(session, timestamp, message, header);
     }
     void apply(ClientSession* session, ConstBytes message) override { answer(session, message); }
+    ConstBytes query(ConstBytes request) override { return request; }
     void save_state(client::ExclusivePublication& snapshot) override {
         save_number(snapshot, count_);
     }
@@ -159,6 +171,10 @@ class CounterService final : public BuiltinService {
         }
         answer(session, total);
     }
+    ConstBytes query(ConstBytes /*request*/) override {
+        return std::as_bytes(std::span(&total_, 1));
+    }
+
     void save_state(client::ExclusivePublication& snapshot) override {
         save_number(snapshot, total_);
     }
@@ -203,6 +219,11 @@ class KvService final : public BuiltinService {
         BuiltinService::on_session_close(session, timestamp, reason);
         watchers_.erase(session.id());
     }
+    /// Any other operation than `get` is malformed here.
+    ConstBytes query(ConstBytes request) override {
+        return state_->apply(kv_operation(request) == KvOperation::get ? request : ConstBytes{});
+    }
+
     /// What was told by the old leader, and what was not, only the watchers know.
     void on_new_leadership_term_event(std::int64_t, std::int64_t, std::int64_t, std::int64_t,
                                       std::int32_t, std::int32_t, cluster::TimeUnit,

@@ -12,9 +12,11 @@
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/service/run_service.hpp"
 #include "tern/cluster/service/service_container_context.hpp"
+#include "tern/node/event_text.hpp"
 #include "tern/node/hosted_member.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/runtime/member_runtime.hpp"
+#include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/service_replay.hpp"
 #include "tern/platform/posix/platform.hpp"
@@ -22,8 +24,9 @@
 namespace tern::node {
 namespace {
 
-constexpr std::array kMemberFlags{kDataFlag,  kIdFlag,    kMembersFlag,
-                                  kCertsFlag, kUsersFlag, kJoinFlag};
+constexpr std::array kMemberFlags{kDataFlag,         kIdFlag,         kMembersFlag, kCertsFlag,
+                                  kUsersFlag,        kJoinFlag,       kHttpFlag,    kHttpOriginFlag,
+                                  kHttpInsecureFlag, kCredentialsFlag};
 
 constexpr std::string_view kMemberUsage =
     "Runs one member of a Tern cluster.\n\n"
@@ -36,6 +39,10 @@ constexpr std::string_view kMemberUsage =
     "it\n"
     "  --certs DIR      This member's certificate directory, from `tern certs issue`\n"
     "  --users FILE     Names, secrets and roles of clients that have no certificate\n"
+    "  --http ADDRESS   Serve the HTTP API on HOST:PORT, or on a port of 127.0.0.1\n"
+    "  --http-origin LIST  Origins of the web pages that may use it, separated by commas\n"
+    "  --http-insecure  Serve it without TLS on any address\n"
+    "  --credentials FILE  An operator's name:secret, for --http with --users but no --certs\n"
     "  -Dname=value     Set one property; may be repeated\n"
     "  FILE             Read a property file\n";
 
@@ -51,6 +58,7 @@ constexpr std::string_view kReplayUsage =
     "  --replay DIR     The member's data directory or cluster directory, or a copy of it\n"
     "  --until POSITION The last entry to apply; default: the last one in the log\n"
     "  --from-start     Ignore snapshots; default: load the latest one before that entry\n"
+    "  --events-after CURSOR  Print the service's events after this cursor, as lines of JSON\n"
     "  --archive DIR    The archive directory; default: the one beside the cluster directory\n\n"
     "Example: stop in a debugger just before the entry at position 4096 is applied.\n"
     "  gdb -ex 'break tern_replay_break' -ex run --args PROGRAM --replay DIR --until 4096\n\n"
@@ -69,6 +77,7 @@ ReplayOptions read_replay_options(int argc, const char* const* argv,
         std::erase_if(arguments, [](std::string_view word) { return word == "--from-start"; }) > 0;
     constexpr std::array kFlags{cluster::SettingFlag{"--replay", "tern.replay.dir"},
                                 cluster::SettingFlag{"--until", "tern.replay.until"},
+                                cluster::SettingFlag{"--events-after", "tern.replay.events.after"},
                                 cluster::SettingFlag{"--archive", "tern.replay.archive.dir"}};
     const Properties properties = cluster::read_program_arguments(
         static_cast<int>(arguments.size()), arguments.data(), kFlags, platform);
@@ -80,6 +89,8 @@ ReplayOptions read_replay_options(int argc, const char* const* argv,
     if (const auto until = properties.find("tern.replay.until")) {
         options.until = cluster::parse_typed_number("--until", *until);
     }
+    if (const auto after = properties.find("tern.replay.events.after"))
+        options.events_after = parse_typed_cursor("--events-after", *after);
     return options;
 }
 

@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/log/entry_delivery.hpp"
 #include "tern/cluster/log/log_entry.hpp"
+#include "tern/node/replayed_events.hpp"
 #include "tern/node/stored_member.hpp"
 
 extern "C" {
@@ -77,12 +78,13 @@ std::string describe_output(const cluster::ServiceOutput& output) {
 }
 
 /// Entries can only be read forwards, so the search goes back one term buffer at a time.
-std::int64_t last_entry_position(const cluster::StoredLog& log, std::int64_t term_length) {
-    for (std::int64_t before = log.end(); before > log.start();) {
+std::int64_t last_entry_position(const cluster::StoredLog& log, std::int64_t term_length,
+                                 std::int64_t end) {
+    for (std::int64_t before = end; before > log.start();) {
         before = (before - 1) / term_length * term_length;
         cluster::StoredLogReader reader(log, before + 1);
         std::optional<std::int64_t> last;
-        while (const auto entry = reader.next()) last = entry->end;
+        while (const auto entry = reader.next(end)) last = entry->end;
         if (last) return *last;
     }
     throw Error("the log has no entries");
@@ -102,19 +104,25 @@ std::int64_t checked_entry_position(const cluster::StoredLog& log, std::int64_t 
 class ServiceReplay {
   public:
     ServiceReplay(std::shared_ptr<cluster::ClusteredService> service, const cluster::StoredLog& log,
-                  std::int64_t until)
+                  std::int64_t until, std::optional<cluster::EventCursor> events_after)
         : log_(log),
           until_(until),
+          steps_(events_after ? stderr : stdout),
+          events_(
+              events_after.transform([&](auto after) { return ReplayedEvents(*service, after); })),
           stops_on_exception_(service->stops_on_exception()),
           host_(std::move(service),
                 {.member_id = log.member_id(), .on_output = [this](const auto& output) {
                      if (!is_at_last_) return;
-                     print_replay_line(stdout, "  the service " + describe_output(output));
+                     print_replay_line(steps_, "  the service " + describe_output(output));
                  }}) {}
 
     /// Starts the service, and returns the position of its state.
     std::int64_t start(const ReplayOptions& options) {
-        for (const auto& snapshot : log_.snapshots(options.service_id)) {
+        auto snapshots = log_.snapshots(options.service_id);
+        if (events_) std::ranges::reverse(snapshots);
+        if (events_ && log_.start() == 0) snapshots.clear();
+        for (const auto& snapshot : snapshots) {
             const bool fits =
                 snapshot.log_position < until_ && snapshot.log_position >= log_.start();
             if (fits && !options.from_start && load(snapshot)) return snapshot.log_position;
@@ -128,7 +136,7 @@ class ServiceReplay {
                     ? "so it cannot be replayed from the start"
                     : "and there is no usable snapshot between there and the entry"));
         }
-        print_replay_line(stdout, "starting from the beginning of the log");
+        print_replay_line(steps_, "starting from the beginning of the log");
         run_on_start(0, [&] { host_.start(); });
         return 0;
     }
@@ -143,14 +151,16 @@ class ServiceReplay {
             if (options.should_stop && options.should_stop()) {
                 throw Error(fmt::format("the replay was stopped before position {}", entry->end));
             }
+            if (events_) events_->print();
             apply(*entry, recording);
             ++count;
             if (is_at_last_ || clock.nano_time() < next_progress_ns) continue;
             next_progress_ns = clock.nano_time() + kNanosPerSecond;
-            print_replay_line(stdout, fmt::format("at position {} of {}", entry->end, until_));
+            print_replay_line(steps_, fmt::format("at position {} of {}", entry->end, until_));
         }
         if (!is_at_last_) throw Error("the log changed during the replay; replay a copy of it");
-        print_replay_line(stdout, fmt::format("replayed to position {}: {} {}, {} {}", until_,
+        if (events_) events_->finish();
+        print_replay_line(steps_, fmt::format("replayed to position {}: {} {}, {} {}", until_,
                                               count, count == 1 ? "entry" : "entries", exceptions_,
                                               exceptions_ == 1 ? "exception" : "exceptions"));
         return exceptions_;
@@ -181,7 +191,7 @@ class ServiceReplay {
             return false;
         }
         print_replay_line(
-            stdout, fmt::format("loading the snapshot at position {}", snapshot.log_position));
+            steps_, fmt::format("loading the snapshot at position {}", snapshot.log_position));
         const auto next = [&] {
             return reader->next().transform([](const auto& message) { return message.bytes; });
         };
@@ -205,7 +215,7 @@ class ServiceReplay {
         is_at_last_ = entry.end == until_;
         if (is_at_last_) {
             print_replay_line(
-                stdout, fmt::format("applying position {}: {}", entry.end, describe_entry(entry)));
+                steps_, fmt::format("applying position {}: {}", entry.end, describe_entry(entry)));
             // Through this pointer, no optimiser can call a renamed copy of the function.
             void (*const volatile stop_here)() = tern_replay_break;
             stop_here();
@@ -237,6 +247,8 @@ class ServiceReplay {
 
     const cluster::StoredLog& log_;
     std::int64_t until_;
+    std::FILE* steps_;
+    std::optional<ReplayedEvents> events_;
     bool is_at_last_ = false;
     std::int64_t exceptions_ = 0;
     bool stops_on_exception_;
@@ -252,9 +264,17 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
     for (const std::string& warning : log.warnings()) print_replay_warning(warning);
     const auto& recording = log.recording();
     if (!recording) throw Error("the log has no entries");
+    const std::int64_t end =
+        options.events_after && !options.until ? std::min(log.end(), log.committed()) : log.end();
+    if (end < log.end()) {
+        print_replay_warning(fmt::format(
+            "the entries after position {} are not known to be committed, and are left out. "
+            "`--until {}` includes them",
+            end, last_entry_position(log, recording->summary.term_buffer_length, log.end())));
+    }
     const std::int64_t until =
         options.until ? checked_entry_position(log, *options.until)
-                      : last_entry_position(log, recording->summary.term_buffer_length);
+                      : last_entry_position(log, recording->summary.term_buffer_length, end);
     if (!options.until && recording->has_partial_frame) {
         print_replay_warning(recording->describe_partial_frame());
     }
@@ -262,7 +282,7 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
         print_replay_warning(fmt::format(
             "the entries after position {} are not known to be committed", log.committed()));
     }
-    ServiceReplay replay(std::move(service), log, until);
+    ServiceReplay replay(std::move(service), log, until, options.events_after);
     const std::int64_t from = replay.start(options);
     return replay.apply_entries(from, *recording, platform.clock, options) == 0 ? 0
                                                                                 : kExitServiceThrew;

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 
+#include "tern/cluster/client/events.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/platform/platform.hpp"
 
@@ -30,6 +31,9 @@ struct ReplayOptions {
     bool from_start = false;                 ///< ignore the snapshots
     std::int32_t service_id = 0;
     std::function<bool()> should_stop = {};  ///< optional; asked before each entry
+    /// Prints the events after this cursor on stdout, as lines of JSON, and the steps on stderr.
+    /// The replay then starts as early as it can, and by default ends at the last committed entry.
+    std::optional<cluster::EventCursor> events_after = {};
 };
 
 /// Prints its steps on stdout, and warnings and the service's exceptions on stderr. Returns 0 or

@@ -13,6 +13,7 @@
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
+#include "tern/tools/archive_command.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_profile.hpp"
@@ -81,15 +82,17 @@ void complete_channels(Properties& properties) {
     }
 }
 
-void run(const ArchiveCommandOptions& options) {
+}  // namespace
+
+void run_archive(Properties properties, bool is_driver_elsewhere, const ArchiveJob& job) {
     const platform::Platform platform = platform::posix::make_platform();
     node::ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
-    Properties properties = read_configuration(options.configuration, platform);
+
     const int cpus = platform::posix::usable_cpus();
     const std::string profile = apply_driver_profile(properties, cpus);
     node::choose_archive_threads(properties, cpus);
-    if (!options.is_driver_elsewhere) {
+    if (!is_driver_elsewhere) {
         node::tell_of_short_buffers(
             node::choose_driver_buffers(properties, node::room_for_driver(properties, platform)));
     }
@@ -108,13 +111,13 @@ void run(const ArchiveCommandOptions& options) {
 
     const platform::Platform drivers = network.start(platform);
     hosts.add(context.driver);
-    if (options.is_driver_elsewhere) hosts.use_separate_driver(context.driver.aeron_directory);
+    if (is_driver_elsewhere) hosts.use_separate_driver(context.driver.aeron_directory);
     hosts.add(context.archive);
     hosts.add_endpoint(own_metrics.listen());
     if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.archive.archive_directory}, platform);
     const Launched launched = launch_once_free(
-        platform, stop, [&] { return launch(context, options.is_driver_elsewhere, drivers); });
+        platform, stop, [&] { return launch(context, is_driver_elsewhere, drivers); });
     const archive::ArchiveContext& archive = launched.archive().context();
     say("archive started, pid {}", platform.system.process_id());
     say("  media driver  {}", launched.driver());
@@ -122,9 +125,13 @@ void run(const ArchiveCommandOptions& options) {
         archive::to_string(archive.threading_mode));
     say("  control       {}",
         archive.control_channel_enabled ? archive.control_channel : "aeron:ipc");
-    if (!profile.empty() && !options.is_driver_elsewhere) say("profile: {}", profile);
+    if (!profile.empty() && !is_driver_elsewhere) say("profile: {}", profile);
     process.ready({archive.archive_directory});
-    serve(launched, process);
+    if (job) {
+        job(archive, [&] { return process.goes_on(); });
+    } else {
+        serve(launched, process);
+    }
     process.closing();
     say("Shutdown Archive...");
     launched.close();
@@ -133,6 +140,8 @@ void run(const ArchiveCommandOptions& options) {
     }
     say("archive closed");
 }
+
+namespace {
 
 std::string archive_help() {
     return fmt::format(
@@ -179,7 +188,11 @@ void add_archive_command(Command& tern) {
     add_certs_option(command, options->configuration.certs);
     add_configuration_arguments(command, options->configuration);
     command.footer(archive_help());
-    command.run([options] { run(*options); });
+    command.run([options] {
+        begin_log();
+        run_archive(read_configuration(options->configuration, platform::posix::make_platform()),
+                    options->is_driver_elsewhere);
+    });
 }
 
 }  // namespace tern::tools

@@ -9,6 +9,7 @@ void add_demo_command(Command& tern);
 void add_driver_command(Command& tern);
 void add_archive_command(Command& tern);
 void add_node_command(Command& tern);
+void add_gateway_command(Command& tern);
 void add_backup_command(Command& tern);
 void add_module_command(Command& tern);
 void add_service_command(Command& tern);
@@ -34,6 +35,8 @@ void add_admin_command(Command& tern);
 void add_certs_command(Command& tern);
 void add_kv_command(Command& tern);
 void add_counter_command(Command& tern);
+void add_events_command(Command& tern);
+void add_relay_command(Command& tern);
 void add_metrics_command(Command& tern);
 void add_console_command(Command& tern);
 

@@ -16,6 +16,7 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_driver_command(tern);
         add_archive_command(tern);
         add_node_command(tern);
+        add_gateway_command(tern);
         add_backup_command(tern);
         add_module_command(tern);
         add_service_command(tern);
@@ -37,6 +38,8 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_certs_command(tern);
         add_kv_command(tern);
         add_counter_command(tern);
+        add_events_command(tern);
+        add_relay_command(tern);
         add_metrics_command(tern);
         add_console_command(tern);
         add_log_command(tern);

@@ -99,6 +99,23 @@ class ExactlyOnceInNode : public ::testing::Test {
     std::vector<std::string> plain_;
 };
 
+TEST_F(ExactlyOnceInNode, AMillionQueriesLeaveTheLogUnchanged) {
+    constexpr int kQueries = 1'000'000;
+    start(node::make_builtin_service("echo"));
+    int replies = 0;
+    const auto client =
+        node::exactly_once_client(context("1m"), {.on_query_result = [&](const auto& result) {
+                                      replies += as_text(result.reply) == "q" ? 1 : 0;
+                                  }});
+    EXPECT_EQ(client->query("first"), "first");
+    const auto position = node_.node().module()->status().append_position;
+    for (int sent = 0; sent < kQueries || client->pending() > 0; client->poll()) {
+        while (sent < kQueries && client->query_async({.request = as_bytes("q")})) ++sent;
+    }
+    EXPECT_EQ(replies, kQueries);
+    EXPECT_EQ(node_.node().module()->status().append_position, position);
+}
+
 TEST_F(ExactlyOnceInNode, EveryKindOfAnswerEndsTheCall) {
     start_machine(true);
     const auto client = node::exactly_once_client(context());

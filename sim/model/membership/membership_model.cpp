@@ -27,6 +27,9 @@ struct Weakened {
 };
 
 constexpr std::array kWeakened{
+    Weakened{"read-ignores-configuration",
+             {4, 1, 3, 2, false, Weakening::read_ignores_configuration, true}},
+    Weakened{"learner-confirms-read", {4, 3, 3, 0, false, Weakening::learner_confirms_read, true}},
     Weakened{"vote-ignores-configuration",
              {3, 3, 2, 2, false, Weakening::vote_ignores_configuration}},
     Weakened{"report-ignores-configuration",
@@ -46,7 +49,8 @@ constexpr std::array kWeakened{
              {4, 3, 2, 2, true, Weakening::admission_ignores_configuration}},
 };
 constexpr std::array kExhaustive{Bounds{3, 1, 3, 3, false}, Bounds{3, 3, 2, 2, true},
-                                 Bounds{4, 4, 2, 2, false}};
+                                 Bounds{4, 4, 2, 2, false},
+                                 Bounds{3, 2, 3, 1, false, Weakening::none, true}};
 
 /// Worlds that differ only in the numbering of their members mostly get the same fingerprint.
 std::size_t fingerprint(const World& world, std::size_t member_count) {
@@ -65,14 +69,19 @@ std::size_t fingerprint(const World& world, std::size_t member_count) {
     std::ranges::transform(order, keys.begin(), key);
     std::ranges::sort(std::span(order).first(member_count), {},
                       [&](std::size_t id) -> const Member& { return keys.at(id); });
+    const auto renumber = [&](Set& set) {
+        const Set old = std::exchange(set, 0);
+        for (std::size_t id = 0; id < member_count; ++id) {
+            if ((old & only(order.at(id))) != 0) set |= only(id);
+        }
+    };
     World renumbered = world;
     for (std::size_t id = 0; id < member_count; ++id) {
-        Member& member = renumbered.members.at(id) = world.members.at(order.at(id));
-        const Set voters = std::exchange(member.voters, 0);
-        for (std::size_t voter = 0; voter < member_count; ++voter) {
-            if ((voters & only(order.at(voter))) != 0) member.voters |= only(voter);
-        }
+        renumbered.members.at(id) = world.members.at(order.at(id));
+        renumber(renumbered.members.at(id).voters);
     }
+    renumber(renumbered.round.voters);
+    renumber(renumbered.round.counted);
     const auto bytes = std::bit_cast<std::array<char, sizeof(World)>>(renumbered);
     return std::hash<std::string_view>()({bytes.data(), bytes.size()});
 }
@@ -155,7 +164,7 @@ int run(const std::vector<std::string>& words) {
     const bool wipes_a_disk = digit(4, 0, 1) == 1;
     return is_safe({members, digit(1, wipes_a_disk ? 2 : 1, members),
                     static_cast<int>(digit(2, 1, kMaxTerms)), static_cast<int>(digit(3, 0, 9)),
-                    wipes_a_disk})
+                    wipes_a_disk, Weakening::none, true})
                ? 0
                : 1;
 }

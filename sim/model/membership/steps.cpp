@@ -32,6 +32,8 @@ class Steps {
             follow(id, other);
             if (member.role == Role::established) change(id, other);
         }
+        if (bounds_.has_reads && member.joined == member.promised && member.role != Role::elected)
+            read(id);
         if (member.role == Role::elected) establish(id);
         if (member.role == Role::established) append_or_commit(id);
         if (member.standing != Standing::voter) recover(id);
@@ -216,6 +218,26 @@ class Steps {
         });
     }
 
+    void read(std::size_t id) const {
+        const Member& own = world_.members.at(id);
+        const rules::ReadView view{own.promised, own.configuration};
+        const bool is_asker = world_.round.voters == 0;
+        if (is_asker ? std::ranges::max(world_.committed_in) <= own.promised
+                     : !has(world_.round.voters, id))
+            return;
+        auto round = is_asker ? World::Round{view, own.voters} : world_.round;
+        if (is(Weakening::read_ignores_configuration)) round.view.configuration = own.configuration;
+        const bool is_voter = own.standing == Standing::voter &&
+                              (has(own.voters, id) || is(Weakening::learner_confirms_read));
+        const auto vote = rules::confirm_read(
+            round.view, {view, is_voter, own.role == Role::established, rules::Position(0)});
+        if (!vote || round.voters == 0) return;
+        if (vote->counts) round.counted |= only(id);
+        round.has_index |= vote->read_index.has_value();
+        take({is_asker ? "begins a round of reads" : "confirms the round", id},
+             [&](World& next, Member&) { next.round = round; });
+    }
+
     void wipe(std::size_t id) const {
         take({"loses its disk", id}, [](World& next, Member& member) {
             next.before_wipe = {.joined = member.joined,
@@ -292,6 +314,12 @@ void for_each_step(const World& world, const Bounds& bounds,
 
 std::string violation(const World& world, const Bounds& bounds) {
     if (world.has_two_leaders_in_a_term) return "two members have led one term";
+    if (world.round.has_index) {
+        rules::ReadRound round(0, static_cast<std::size_t>(std::popcount(world.round.voters)));
+        for (std::size_t id = 0; id < bounds.members; ++id)
+            round.on_vote(0, id, {has(world.round.counted, id), rules::Position(0)});
+        if (round.read_index()) return "a read misses what a later leader has committed";
+    }
     for (std::size_t id = 0; id < bounds.members; ++id) {
         const Member& leader = world.members.at(id);
         if (leader.role == Role::follower) continue;

@@ -13,6 +13,7 @@
 
 #include "tern/cluster/consensus/rules/admission.hpp"
 #include "tern/cluster/consensus/rules/membership.hpp"
+#include "tern/cluster/consensus/rules/read_round.hpp"
 
 namespace tern::membership_model {
 
@@ -38,6 +39,8 @@ enum class Weakening : std::uint8_t {
     only_former_voters_hold_log,
     admission_ignores_configuration,
     admission_ignores_learners,
+    read_ignores_configuration,
+    learner_confirms_read,
 };
 
 struct Bounds {
@@ -47,6 +50,7 @@ struct Bounds {
     int changes;
     bool wipes_a_disk;
     Weakening weakening = Weakening::none;
+    bool has_reads = false;
 };
 
 enum class Role : std::uint8_t { follower, elected, established };
@@ -81,6 +85,13 @@ struct World {
     Set led_terms = 0;
     bool has_two_leaders_in_a_term = false;
     std::int8_t changes = 0;
+    /// A round of reads that must not succeed: a later leader had committed when it began.
+    struct Round {
+        rules::ReadView view{};
+        Set voters = 0;  ///< as the asker knows them; 0 if there is no round
+        Set counted = 0;
+        bool has_index = false;
+    } round;
 };
 
 struct Step {

@@ -22,6 +22,7 @@ struct CallEnvelope {
         command = 3,
         cancel = 4,
         unregister = 5,
+        extended = 6,
         // From the service.
         supported = 128,
         unsupported = 129,
@@ -33,6 +34,7 @@ struct CallEnvelope {
         reply_lost = 135,
         unknown_client = 136,
         out_of_order = 137,
+        refused = 138,
     };
 
     /// The command's number. In `registered`, the service's client timeout in milliseconds.

@@ -10,6 +10,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/cluster/client/query.hpp"
 
 namespace tern::cluster {
 
@@ -24,22 +25,70 @@ enum class CallStatus : std::uint8_t {
     outcome_unknown,  ///< The command was applied once or not at all.
 };
 
+/// Why the service has refused a call. The status is `not_applied`, except where noted.
+enum class CallRefusal : std::uint8_t {
+    none,
+    unsupported,     ///< The service has not enabled this, or a member's release lacks it.
+    invalid,         ///< The request is malformed or too long.
+    forbidden,       ///< Only members and operators may do this.
+    key_reused,      ///< The key was used for another command.
+    stale_sequence,  ///< The key has a higher sequence by now. The outcome is unknown.
+    keys_full,
+    events_full,
+    unknown_consumer,
+    too_many_consumers,
+    trimmed,
+    other_history,
+};
+
+/// For all but `command`, the call's bytes are the name of a consumer of events.
+enum class CallOperation : std::uint8_t { command, add_consumer, remove_consumer, acknowledge };
+
+/// The limit for a key, and for a forwarded principal.
+inline constexpr std::size_t kMaxKeyLength = 255;
+inline constexpr std::uint32_t kMaxKeyIndex = 4095;
+
+struct CallAttributes {
+    /// An idempotency key. Of all the calls that one principal makes with this key, from any
+    /// process, only one is applied, and the others get its result.
+    std::string_view key{};
+    /// These let a series of batches share a key: the batch's number, and the command's place in
+    /// it. The service keeps only the results of a key's highest sequence.
+    std::uint64_t key_sequence = 0;
+    std::uint32_t key_index = 0;
+    /// The caller for whom a gateway calls. Only members and operators may set it.
+    std::optional<std::string_view> principal{};
+    CallOperation operation = CallOperation::command;
+    EventCursor cursor{};  ///< for `acknowledge`
+
+    /// Whether only members and operators may make this call.
+    [[nodiscard]] bool needs_trust() const noexcept {
+        return principal || operation == CallOperation::add_consumer ||
+               operation == CallOperation::remove_consumer;
+    }
+};
+
 /// The views are valid only during the callback.
 struct CallResult {
     CallId id = 0;
     CallStatus status = CallStatus::ok;
     ConstBytes reply{};        ///< empty unless the status is `ok`
     std::string_view error{};  ///< empty if the status is `ok`
+    CallRefusal refusal = CallRefusal::none;
 };
 
 /// A blocking call has ended with a status other than `ok`.
 class CallError : public Error {
   public:
-    CallError(const std::string& message, CallStatus status) : Error(message), status_(status) {}
+    CallError(const std::string& message, CallStatus status,
+              CallRefusal refusal = CallRefusal::none)
+        : Error(message), status_(status), refusal_(refusal) {}
+    [[nodiscard]] CallRefusal refusal() const noexcept { return refusal_; }
     [[nodiscard]] CallStatus status() const noexcept { return status_; }
 
   private:
     CallStatus status_;
+    CallRefusal refusal_;
 };
 
 struct CallOptions {
@@ -53,6 +102,9 @@ struct CallOptions {
     /// The client has a new session or a new leader, so it may have missed plain messages. A
     /// service that pushes messages to a session may need a new subscription.
     std::function<void()> on_reconnect{};
+    /// Receives the result of each query_async() once, in any order. Queries have the timeout of
+    /// calls, and a window of their own with the same limits.
+    std::function<void(const QueryResult&)> on_query_result{};
 };
 
 }  // namespace tern::cluster

@@ -6,11 +6,14 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/client/extended_call.hpp"
 
 namespace tern::cluster {
 namespace {
 
-constexpr std::size_t kCallDeadlineLength = sizeof(std::int64_t);
+/// A call in the window begins with its deadline, and a byte that is 1 if it has attributes.
+constexpr std::size_t kCallFlagOffset = sizeof(std::int64_t);
+constexpr std::size_t kCallPrefixLength = kCallFlagOffset + 1;
 constexpr std::string_view kNotEnabledAdvice =
     "check that the service calls enable_exactly_once(), or that a built-in service runs with "
     "tern.cluster.builtin.exactly.once=true";
@@ -25,10 +28,15 @@ CallWindow::CallWindow(CallOptions options, platform::Random& random)
     }
 }
 
-std::optional<CallId> CallWindow::add(ConstBytes command) {
+std::optional<CallId> CallWindow::add(ConstBytes command, const CallAttributes* attributes) {
     if (is_full()) return std::nullopt;
-    static constexpr std::array<std::byte, kCallDeadlineLength + CallEnvelope::kLength> kBlank{};
-    calls_.push(kBlank, command);
+    static constexpr std::array<std::byte, kCallPrefixLength + CallEnvelope::kLength> kBlank{};
+    if (attributes != nullptr) {
+        head_ = as_text(kBlank);
+        ExtendedCall::append(head_, *attributes);
+        head_[kCallFlagOffset] = static_cast<char>(head_.size() > kBlank.size());
+    }
+    calls_.push(attributes != nullptr ? as_bytes(head_) : kBlank, command);
     return end_id() - 1;
 }
 
@@ -65,7 +73,8 @@ void CallWindow::check_progress(std::int64_t now_ns) {
         if (now_ns < grace_end_ns_) return;
         renew_client();
         fail_all(fmt::format("the service treated the exactly-once probe as a plain message: {}",
-                             kNotEnabledAdvice));
+                             kNotEnabledAdvice),
+                 CallRefusal::unsupported);
     } else if (!is_request_sent_ && next_id_ == first_id_) {
         resend_ns_ = kNever;
     } else if (resend_ns_ == kNever) {
@@ -81,9 +90,11 @@ ConstBytes CallWindow::next_message() {
     if (phase_ == Phase::probing) return request(Kind::probe);
     if (phase_ == Phase::registering) return request(Kind::register_client);
     const bool is_cancelled = !cancelled_.empty() && cancelled_.contains(next_id_);
-    const Bytes message = calls_[next_id_ - first_id_].subspan(kCallDeadlineLength);
+    const Bytes call = calls_[next_id_ - first_id_];
+    const Bytes message = call.subspan(kCallPrefixLength);
+    const bool is_extended = call[kCallFlagOffset] != std::byte{};
     CallEnvelope{.sequence = next_id_,
-                 .kind = is_cancelled ? Kind::cancel : Kind::command,
+                 .kind = is_cancelled || is_extended ? Kind::cancel : Kind::command,
                  .client = client_,
                  .registration = registration_,
                  .unanswered = static_cast<std::uint32_t>(next_id_ - first_id_)}
@@ -157,7 +168,8 @@ void CallWindow::on_handshake(const CallEnvelope& response) {
     } else if (response.kind == Kind::unsupported) {
         renew_client();
         fail_all(
-            fmt::format("the service does not accept exactly-once calls: {}", kNotEnabledAdvice));
+            fmt::format("the service does not accept exactly-once calls: {}", kNotEnabledAdvice),
+            CallRefusal::unsupported);
     } else if (response.kind == Kind::table_full) {
         renew_client();
         if (response.sequence == CallEnvelope::kIdInUse) return;
@@ -168,7 +180,8 @@ void CallWindow::on_handshake(const CallEnvelope& response) {
 }
 
 void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
-    if (kind < Kind::applied || kind > Kind::reply_lost) return;  // The resend timer closes a gap.
+    // The resend timer closes a gap.
+    if ((kind < Kind::applied || kind > Kind::reply_lost) && kind != Kind::refused) return;
     has_response_ = true;
     if (kind == Kind::applied) {
         finish_first(CallStatus::ok, reply, {});
@@ -180,7 +193,18 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
         const std::string error = "the command is too long: " + found->second;
         finish_first(
             kind == Kind::cancelled ? CallStatus::not_applied : CallStatus::outcome_unknown, {},
-            error);
+            error, kind == Kind::cancelled ? CallRefusal::invalid : CallRefusal::none);
+    } else if (kind == Kind::cancelled) {
+        finish_first(CallStatus::not_applied, {},
+                     "keys, consumers and gateways need a later release of Tern than one member "
+                     "runs: finish the upgrade",
+                     CallRefusal::unsupported);
+    } else if (kind == Kind::refused) {
+        const auto refusal =
+            reply.empty() ? CallRefusal::invalid : static_cast<CallRefusal>(reply.front());
+        finish_first(refusal == CallRefusal::stale_sequence ? CallStatus::outcome_unknown
+                                                            : CallStatus::not_applied,
+                     {}, describe_refusal(refusal), refusal);
     } else {
         finish_first(CallStatus::reply_lost, {},
                      "the command was applied, but its reply was too long to send or to store");
@@ -190,34 +214,38 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
 /// Only the service can say that a command was not applied, so it gets a `cancel` in its place.
 void CallWindow::refuse(std::size_t length, std::string_view reason) {
     for (CallId id = first_id_; id < end_id(); ++id) {
-        if (calls_[id - first_id_].size() - kCallDeadlineLength < length) continue;
+        if (calls_[id - first_id_].size() - kCallPrefixLength < length) continue;
         if (cancelled_.try_emplace(id, reason).second) next_id_ = std::min(next_id_, id);
     }
 }
 
-void CallWindow::fail_before(CallId end, std::string reason) {
+void CallWindow::fail_before(CallId end, std::string reason, CallRefusal refusal) {
+    doom_refusal_ = refusal;
     doomed_end_ = std::max(doomed_end_, end);
     doom_ = std::move(reason);
     fail_doomed();
 }
 
 void CallWindow::fail_doomed() {
-    while (first_id_ < doomed_end_) fail_first(doom_);
+    while (first_id_ < doomed_end_) fail_first(doom_, doom_refusal_);
 }
 
-void CallWindow::fail_first(std::string_view reason) {
+void CallWindow::fail_first(std::string_view reason, CallRefusal refusal) {
     const bool was_sent = first_id_ < sent_end_;
     finish_first(was_sent ? CallStatus::outcome_unknown : CallStatus::not_applied, {},
                  fmt::format("{}; the command {}", reason,
-                             was_sent ? "may or may not have been applied" : "was not sent"));
+                             was_sent ? "may or may not have been applied" : "was not sent"),
+                 was_sent ? CallRefusal::none : refusal);
 }
 
-void CallWindow::finish_first(CallStatus status, ConstBytes reply, std::string_view error) {
+void CallWindow::finish_first(CallStatus status, ConstBytes reply, std::string_view error,
+                              CallRefusal refusal) {
     const CallId id = first_id_++;
     calls_.pop();
     if (!cancelled_.empty()) cancelled_.erase(id);
     next_id_ = std::max(next_id_, first_id_);
-    options_.on_result({.id = id, .status = status, .reply = reply, .error = error});
+    options_.on_result(
+        {.id = id, .status = status, .reply = reply, .error = error, .refusal = refusal});
 }
 
 }  // namespace tern::cluster

@@ -31,7 +31,8 @@ class CallWindow {
     CallWindow(CallOptions options, platform::Random& random);
 
     /// Copies the command. Returns nothing if the window is full.
-    [[nodiscard]] std::optional<CallId> add(ConstBytes command);
+    [[nodiscard]] std::optional<CallId> add(ConstBytes command,
+                                            const CallAttributes* attributes = nullptr);
     [[nodiscard]] std::size_t size() const noexcept { return calls_.size(); }
     [[nodiscard]] bool is_full() const noexcept {
         return size() >= options_.max_calls || calls_.total_length() >= options_.max_bytes;
@@ -52,7 +53,9 @@ class CallWindow {
     /// Messages of this length or more cannot reach the log. Their calls are cancelled.
     void refuse(std::size_t length, std::string_view reason);
     /// Ends every unfinished call.
-    void fail_all(std::string reason) { fail_before(end_id(), std::move(reason)); }
+    void fail_all(std::string reason, CallRefusal refusal = CallRefusal::none) {
+        fail_before(end_id(), std::move(reason), refusal);
+    }
     /// The message that frees this client's entry in the service. Empty if it has none.
     [[nodiscard]] ConstBytes farewell();
 
@@ -68,21 +71,24 @@ class CallWindow {
     void check_progress(std::int64_t now_ns);
     void on_handshake(const CallEnvelope& response);
     void on_outcome(Kind kind, ConstBytes reply);
-    void fail_before(CallId end, std::string reason);
+    void fail_before(CallId end, std::string reason, CallRefusal refusal = CallRefusal::none);
     void fail_doomed();
-    void fail_first(std::string_view reason);
-    void finish_first(CallStatus status, ConstBytes reply, std::string_view error);
+    void fail_first(std::string_view reason, CallRefusal refusal = CallRefusal::none);
+    void finish_first(CallStatus status, ConstBytes reply, std::string_view error,
+                      CallRefusal refusal = CallRefusal::none);
 
     CallOptions options_;
     platform::Random& random_;
 
-    MessageQueue calls_;     // each is a deadline, an envelope and a command
+    std::string head_;       // scratch
+    MessageQueue calls_;     // each is a deadline, a kind, an envelope and a command
     CallId first_id_ = 1;    // of calls_[0]
     CallId next_id_ = 1;     // the next to send
     CallId sent_end_ = 1;    // No call from here on has ever been sent.
     CallId timed_end_ = 1;   // No call from here on has a deadline yet.
     CallId doomed_end_ = 1;  // The calls before this one fail, and must not be sent again.
     std::string doom_;       // the reason for that
+    CallRefusal doom_refusal_ = CallRefusal::none;
     std::map<CallId, std::string> cancelled_;  // with the reasons
 
     Phase phase_ = Phase::probing;

@@ -11,6 +11,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/client/call_window.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
+#include "tern/cluster/client/query_client.hpp"
 #include "tern/cluster/impairments.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
@@ -39,15 +40,23 @@ class ExactlyOnceClient::Impl {
     /// Every other method needs it.
     [[nodiscard]] PollingTurns::Lock lock() const { return turns_.lock(); }
 
-    std::string call(ConstBytes command, PollingTurns::Lock& lock);
-    std::optional<CallId> call_async(ConstBytes command);
+    std::string call(ConstBytes command, const CallAttributes* attributes,
+                     PollingTurns::Lock& lock);
+    std::optional<CallId> call_async(ConstBytes command, const CallAttributes* attributes);
+    QueryReply read(const ServiceQuery& query, PollingTurns::Lock& lock);
+    std::optional<QueryId> query_async(const ServiceQuery& query);
     int poll();
-    [[nodiscard]] std::size_t pending() const noexcept { return window_.size(); }
+    [[nodiscard]] std::size_t pending() const noexcept {
+        return window_.size() + (queries_ ? queries_->size() : 0);
+    }
     [[nodiscard]] bool is_connected() const noexcept {
         return session_ && session_->is_connected();
     }
     void close(PollingTurns::Lock& lock);
-    void abandon_calls() noexcept { on_result_ = nullptr; }
+    void abandon_calls() noexcept {
+        on_result_ = nullptr;
+        on_query_result_ = nullptr;
+    }
 
   private:
     /// Marks the time in which callbacks can run.
@@ -68,6 +77,11 @@ class ExactlyOnceClient::Impl {
     struct Outcome {
         std::optional<CallStatus> status;
         std::string text;  // the reply or the error
+        CallRefusal refusal = CallRefusal::none;
+    };
+    struct QueryOutcome {
+        std::optional<QueryReply> reply;
+        std::optional<QueryError> error;
     };
 
     void wait(PollingTurns::Lock& lock, int work) {
@@ -76,7 +90,9 @@ class ExactlyOnceClient::Impl {
     CallOptions intercept(CallOptions options);
     void intercept(EgressListener& listener);
     void refuse_callback() const;
-    std::optional<CallId> add(ConstBytes command);
+    std::optional<CallId> add(ConstBytes command, const CallAttributes* attributes);
+    std::optional<QueryId> add(const ServiceQuery& query);
+    void on_query_result(const QueryResult& result);
     void on_result(const CallResult& result);
     int keep_session(std::int64_t now_ns);
     int send();
@@ -86,8 +102,8 @@ class ExactlyOnceClient::Impl {
     platform::Platform platform_;
     ClusterClient::Idle idle_;
     std::function<void(const CallResult&)> on_result_;
-    std::function<void()> on_reconnect_;
-    std::int64_t timeout_ns_ = 0;
+    std::function<void(const QueryResult&)> on_query_result_;
+    CallOptions options_;
     CallWindow window_;
     PollingTurns turns_;
     bool is_busy_ = false;
@@ -104,7 +120,12 @@ class ExactlyOnceClient::Impl {
     RetryDelay refusal_delay_{500 * kNanosPerMilli, 4 * kNanosPerSecond};
     bool was_connected_ = false;
     bool is_reconnecting_ = false;
+    bool has_called_ = false;
+    bool is_session_inherited_ = false;  // Another leader has opened it.
+    bool needs_own_role_ = false;
     std::optional<AsyncClusterClient> session_;
+    std::optional<QueryClient> queries_;  // from the first query on
+    std::map<QueryId, std::shared_ptr<QueryOutcome>> awaited_queries_;
 };
 
 ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
@@ -114,7 +135,8 @@ ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
       aeron_(aeron),
       platform_(platform),
       idle_(std::move(idle)),
-      window_(intercept(std::move(options)), platform.random) {
+      options_(intercept(std::move(options))),
+      window_(options_, platform.random) {
     intercept(context_.listener);
     context_.validate();
     if (!idle_) {
@@ -124,8 +146,8 @@ ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
 }
 
 CallOptions ExactlyOnceClient::Impl::intercept(CallOptions options) {
-    on_reconnect_ = options.on_reconnect;
-    timeout_ns_ = options.timeout_ns;
+    on_query_result_ = std::exchange(
+        options.on_query_result, [this](const QueryResult& result) { on_query_result(result); });
     on_result_ =
         std::exchange(options.on_result, [this](const CallResult& result) { on_result(result); });
     return options;
@@ -142,7 +164,7 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
     };
     listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
         window_.resend();
-        is_reconnecting_ = true;
+        is_reconnecting_ = is_session_inherited_ = true;
         if (next) next(event);
     };
     listener.on_session_event = [this, next = listener.on_session_event](const auto& event) {
@@ -157,31 +179,81 @@ void ExactlyOnceClient::Impl::refuse_callback() const {
         throw Error("a callback must not use call(), poll() or close(): use call_async()");
 }
 
-std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command) {
+std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command,
+                                                   const CallAttributes* attributes) {
     if (is_closed_) throw CallError("the client is closed", CallStatus::not_applied);
-    return window_.add(command);
+    has_called_ = true;
+    if (attributes != nullptr && attributes->needs_trust() &&
+        context_.credentials.encoded_credentials)
+        needs_own_role_ = true;
+    return window_.add(command, attributes);
 }
 
-std::optional<CallId> ExactlyOnceClient::Impl::call_async(ConstBytes command) {
+std::optional<QueryId> ExactlyOnceClient::Impl::add(const ServiceQuery& query) {
+    if (is_closed_)
+        throw QueryError({.status = QueryStatus::unavailable, .error = "the client is closed"});
+    if (!queries_) queries_.emplace(context_, options_, aeron_, platform_.random);
+    return queries_->add(query);
+}
+
+std::optional<QueryId> ExactlyOnceClient::Impl::query_async(const ServiceQuery& query) {
+    if (!on_query_result_)
+        throw ConfigurationError("query_async() needs CallOptions::on_query_result");
+    return add(query);
+}
+
+QueryReply ExactlyOnceClient::Impl::read(const ServiceQuery& query, PollingTurns::Lock& lock) {
+    refuse_callback();
+    auto id = add(query);
+    for (const std::int64_t begin_ns = platform_.clock.nano_time(); !id; id = add(query)) {
+        if (platform_.clock.nano_time() - begin_ns > options_.timeout_ns) {
+            throw QueryError({.status = QueryStatus::unavailable,
+                              .error = "the query timed out behind too many unfinished queries"});
+        }
+        wait(lock, poll());
+    }
+    const auto outcome = std::make_shared<QueryOutcome>();
+    awaited_queries_.emplace(*id, outcome);
+    for (int work = poll(); !outcome->reply && !outcome->error; work = poll()) wait(lock, work);
+    turns_.wake_others();
+    if (outcome->error) throw QueryError(*outcome->error);
+    return std::move(outcome->reply).value();
+}
+
+void ExactlyOnceClient::Impl::on_query_result(const QueryResult& result) {
+    turns_.wake_others();
+    if (const auto awaited = awaited_queries_.extract(result.id); !awaited) {
+        if (on_query_result_) on_query_result_(result);
+    } else if (result.status == QueryStatus::ok) {
+        awaited.mapped()->reply = {std::string(as_text(result.reply)), result.cursor};
+    } else {
+        awaited.mapped()->error.emplace(result);
+    }
+}
+
+std::optional<CallId> ExactlyOnceClient::Impl::call_async(ConstBytes command,
+                                                          const CallAttributes* attributes) {
     if (!on_result_) throw ConfigurationError("call_async() needs CallOptions::on_result");
-    return add(command);
+    return add(command, attributes);
 }
 
-std::string ExactlyOnceClient::Impl::call(ConstBytes command, PollingTurns::Lock& lock) {
+std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttributes* attributes,
+                                          PollingTurns::Lock& lock) {
     refuse_callback();
     const std::int64_t begin_ns = window_.is_full() ? platform_.clock.nano_time() : 0;
     while (window_.is_full() && !is_closed_) {
-        if (platform_.clock.nano_time() - begin_ns > timeout_ns_) {
+        if (platform_.clock.nano_time() - begin_ns > options_.timeout_ns) {
             throw CallError("the call timed out behind too many unfinished calls",
                             CallStatus::not_applied);
         }
         wait(lock, poll());
     }
     const auto outcome = std::make_shared<Outcome>();
-    awaited_.emplace(add(command).value(), outcome);
+    awaited_.emplace(add(command, attributes).value(), outcome);
     for (int work = poll(); !outcome->status; work = poll()) wait(lock, work);
     turns_.wake_others();
-    if (*outcome->status != CallStatus::ok) throw CallError(outcome->text, *outcome->status);
+    if (*outcome->status != CallStatus::ok)
+        throw CallError(outcome->text, *outcome->status, outcome->refusal);
     return std::move(outcome->text);
 }
 
@@ -190,7 +262,8 @@ void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
     if (const auto awaited = awaited_.extract(result.id)) {
         *awaited.mapped() = {
             result.status,
-            std::string(result.status == CallStatus::ok ? as_text(result.reply) : result.error)};
+            std::string(result.status == CallStatus::ok ? as_text(result.reply) : result.error),
+            result.refusal};
     } else if (on_result_) {
         on_result_(result);
     }
@@ -201,10 +274,12 @@ int ExactlyOnceClient::Impl::poll() {
     if (is_closed_) return 0;
     const std::int64_t now_ns = platform_.clock.nano_time();
     int work = aeron_.do_work();
+    if (queries_) work += queries_->poll(now_ns);
     work += keep_session(now_ns);
     if (is_connected()) {
         was_connected_ = true;
-        if (std::exchange(is_reconnecting_, false) && on_reconnect_) on_reconnect_();
+        if (std::exchange(is_reconnecting_, false) && options_.on_reconnect)
+            options_.on_reconnect();
     }
     window_.advance(now_ns, is_connected() ? refusal_ : obstacle_);
     return session_ ? work + send() : work;
@@ -212,7 +287,9 @@ int ExactlyOnceClient::Impl::poll() {
 
 int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     if (!session_) {
-        if (now_ns < connect_ns_ || (is_refused_ && pending() == 0)) return 0;
+        if (now_ns < connect_ns_ || (is_refused_ && window_.size() == 0)) return 0;
+        if (queries_ && !has_called_ && !was_connected_) return 0;
+        is_session_inherited_ = false;
         session_.emplace(context_, aeron_, platform_);
     }
     const int work = session_->do_work();
@@ -243,6 +320,11 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
 }
 
 int ExactlyOnceClient::Impl::send() {
+    if (needs_own_role_ && is_session_inherited_) {
+        // Only the leader that has seen a user's secret knows that user's role.
+        session_->begin_close();
+        return 0;
+    }
     int count = 0;
     for (ConstBytes message = window_.next_message(); !message.empty();
          message = window_.next_message()) {
@@ -274,6 +356,7 @@ void ExactlyOnceClient::Impl::close(PollingTurns::Lock& lock) {
     session_.reset();
     const Busy busy(*this);
     window_.fail_all("the client was closed");
+    if (queries_) queries_->close();
 }
 
 ExactlyOnceClient::ExactlyOnceClient(ClusterClientContext context, CallOptions options,
@@ -299,11 +382,32 @@ ExactlyOnceClient::~ExactlyOnceClient() {
 
 std::string ExactlyOnceClient::call(ConstBytes command) {
     auto lock = impl_->lock();
-    return impl_->call(command, lock);
+    return impl_->call(command, nullptr, lock);
+}
+
+std::string ExactlyOnceClient::call(ConstBytes command, const CallAttributes& attributes) {
+    auto lock = impl_->lock();
+    return impl_->call(command, &attributes, lock);
 }
 std::optional<CallId> ExactlyOnceClient::call_async(ConstBytes command) {
     const auto lock = impl_->lock();
-    return impl_->call_async(command);
+    return impl_->call_async(command, nullptr);
+}
+
+std::optional<CallId> ExactlyOnceClient::call_async(ConstBytes command,
+                                                    const CallAttributes& attributes) {
+    const auto lock = impl_->lock();
+    return impl_->call_async(command, &attributes);
+}
+
+QueryReply ExactlyOnceClient::read(const ServiceQuery& query) {
+    auto lock = impl_->lock();
+    return impl_->read(query, lock);
+}
+
+std::optional<QueryId> ExactlyOnceClient::query_async(const ServiceQuery& query) {
+    const auto lock = impl_->lock();
+    return impl_->query_async(query);
 }
 int ExactlyOnceClient::poll() {
     const auto lock = impl_->lock();

@@ -11,7 +11,7 @@
 //
 // It connects in the background of call() and poll(), and again whenever its session ends.
 // `context.listener` is optional here. It receives the service's plain messages, which are
-// delivered at most once.
+// delivered at most once. A client that has made only queries opens no session.
 //
 // Callbacks run inside call(), poll() and close(). They may use call_async(), but not those three.
 // Their exceptions leave through those calls, and the unfinished calls go on.
@@ -56,9 +56,50 @@ class ExactlyOnceClient {
     [[nodiscard]] std::optional<CallId> call_async(std::string_view command) {
         return call_async(as_bytes(command));
     }
+    /// The same with an idempotency key, as in `call(command, {.key = "order-17"})`. Attributes
+    /// beyond their limits throw CallError.
+    std::string call(ConstBytes command, const CallAttributes& attributes);
+    std::string call(std::string_view command, const CallAttributes& attributes) {
+        return call(as_bytes(command), attributes);
+    }
+    [[nodiscard]] std::optional<CallId> call_async(ConstBytes command,
+                                                   const CallAttributes& attributes);
+
+    /// Waits for a reply that reflects everything acknowledged or read before. It asks the first
+    /// member in the list that can answer, and writes nothing to the log. Throws QueryError.
+    std::string query(ConstBytes request) { return read({.request = request}).reply; }
+    std::string query(std::string_view request) { return query(as_bytes(request)); }
+    /// The same for any kind of query. The reply comes with the cursor of the last event.
+    QueryReply read(const ServiceQuery& query);
+    /// Returns nothing if the window is full. Needs CallOptions::on_query_result. Throws QueryError
+    /// if the query is too long or the client is closed.
+    [[nodiscard]] std::optional<QueryId> query_async(const ServiceQuery& query);
+
+    /// Returns the events after the cursor, or from the oldest retained one. If there are none, it
+    /// waits for up to a second. Throws QueryError, and never skips an event.
+    std::vector<ServiceEvent> read_events(std::optional<EventCursor> after,
+                                          std::uint32_t max_bytes = kDefaultEventBatchBytes) {
+        return decode_events(as_bytes(
+            read({.kind = QueryKind::events, .after = after, .max_bytes = max_bytes}).reply));
+    }
+    EventStatus event_status() {
+        return EventStatus::decode(as_bytes(read({.kind = QueryKind::event_status}).reply));
+    }
+    /// The service keeps events until every named consumer has acknowledged them. These three are
+    /// harmless when repeated, and throw CallError.
+    void add_consumer(std::string_view name) {
+        call(name, {.operation = CallOperation::add_consumer});
+    }
+    void remove_consumer(std::string_view name) {
+        call(name, {.operation = CallOperation::remove_consumer});
+    }
+    void acknowledge(std::string_view name, EventCursor cursor) {
+        call(name, {.operation = CallOperation::acknowledge, .cursor = cursor});
+    }
+
     /// Connects, sends, resends and delivers results, without waiting. Returns the work done.
     int poll();
-    /// The number of unfinished calls.
+    /// The number of unfinished calls and queries.
     [[nodiscard]] std::size_t pending() const noexcept;
     /// Whether it has a session with the leader now.
     [[nodiscard]] bool is_connected() const noexcept;

@@ -97,7 +97,9 @@ class ConsensusModule::Impl {
     Phase phase_ = Phase::starting;
     ServiceMessages service_messages_{
         core_, [this](const auto& request) { configurations_.on_tool_request(request); }};
-    Ingress ingress_{core_, [this](ConstBytes request, const client::Header& header) {
+    ReadRounds read_rounds_{core_, core_.standing, core_.links};
+    Readers readers_{core_, core_.standing, read_rounds_};
+    Ingress ingress_{core_, readers_, [this](ConstBytes request, const client::Header& header) {
                          backups_.on_message(request, header);
                      }};
     TerminationDuty termination_{core_};
@@ -114,12 +116,13 @@ class ConsensusModule::Impl {
     std::optional<Leader> leader_;
     std::unique_ptr<Election> election_;
 
-    MemberMessages member_messages_{core_, catchups_, termination_, election_, follower_};
+    MemberMessages member_messages_{core_,     catchups_, termination_,
+                                    election_, follower_, read_rounds_};
     ConfigurationExchange configurations_{core_, election_, leader_};
     DataIntegrity integrity_{core_, termination_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
     Retention retention_{core_, integrity_.scrubber()};
-    BackupSessions backups_{core_, leader_, retention_};
+    BackupSessions backups_{core_, leader_, retention_, readers_};
     NodeRequests requests_{core_};
     ConsensusInvariants invariants_;
     ModuleConnection connection_{core_, handlers()};
@@ -291,6 +294,7 @@ int ConsensusModule::Impl::run() {
     } else {
         work += leader_ ? leader_->work() : follow();
     }
+    work += readers_.poll();
     return work + begin_election();
 }
 
@@ -315,6 +319,7 @@ int ConsensusModule::Impl::slow_tick() {
     report_each_second();
     if (core_.history.is_mark_due()) save_committed_position();
     integrity_.slow_tick();
+    readers_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
     } else if (may_do_housekeeping() && !snapshotting_.has_unlisted_recordings()) {
@@ -415,6 +420,7 @@ int ConsensusModule::Impl::begin_election() {
     core_.tell_of_election(cause->reason);
     save_committed_position();
     termination_.cancel();
+    readers_.close_all("this member is in an election");
     start_election(std::nullopt, cause->closed_leader_id);
     leader_.reset();  // Only now, so that a tool that awaits a transfer sees the election.
     return 1;
@@ -440,6 +446,7 @@ void ConsensusModule::Impl::on_service_gone(std::int64_t service_id) {
 void ConsensusModule::Impl::quiesce() {
     if (is_quiet_) return;
     is_quiet_ = true;
+    readers_.disconnect();
     closing_.start_timeout();
     if (core_.aeron == nullptr || core_.aeron->is_closed()) return;
     closing_.attempt("counter handler", [&] { connection_.stop_watching_services(); });

@@ -6,6 +6,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/peer_channels.hpp"
+#include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/control/request.hpp"
 #include "tern/cluster/reading_turn.hpp"
@@ -27,8 +28,9 @@ std::int64_t image_of(const client::Header& header) {
 
 }  // namespace
 
-Ingress::Ingress(ModuleCore& core, client::FragmentHandler on_status_request)
+Ingress::Ingress(ModuleCore& core, Readers& readers, client::FragmentHandler on_status_request)
     : core_(core),
+      readers_(readers),
       on_status_request_(std::move(on_status_request)),
       network_assembler_(Handler{this}),
       ipc_assembler_(Handler{this}) {}
@@ -124,6 +126,7 @@ const Ingress::Arrival& Ingress::arrival() {
 void Ingress::on_image_unavailable(const client::Image& image) {
     network_assembler_.free_session(image.session_id());
     ipc_assembler_.free_session(image.session_id());
+    readers_.close(image.correlation_id(), "the client has disconnected");
     if (core_.may_append() && core_.has_quorum()) {
         core_.sessions.on_ingress_image_unavailable(image.correlation_id(), core_.now());
     }
@@ -131,6 +134,11 @@ void Ingress::on_image_unavailable(const client::Image& image) {
 
 ControlledAction Ingress::on_message(ConstBytes message, const client::Header& header) {
     if (is_session_message(message)) return on_session_message(message, header);
+    if (const auto sbe = wire::MessageHeader::read(message);
+        sbe && sbe->template_id == ReadRequest::kId && sbe->schema_id == msg::kSchema.id) {
+        return readers_.on_request(image_of(header), message) ? ControlledAction::continue_
+                                                              : ControlledAction::abort;
+    }
     on_request(message, header);
     return ControlledAction::continue_;
 }
@@ -157,6 +165,7 @@ ControlledAction Ingress::on_message(ConstBytes message, const client::Header& h
         case msg::ChallengeResponse::kId:
             on_challenge_response(message, header);
             break;
+        case ReaderConnect::kId:
         case MemberStatusRequest::kId:
         case OperatorRequest::kId:
             on_status_request_(message, header);
@@ -193,7 +202,7 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
     auto* session = open_session(request.leadership_term_id, request.cluster_session_id, header);
     const bool is_taken_anyway = planted(Fault::closed_session_accepted) && is_leader();
     if (session == nullptr && !is_taken_anyway) return ControlledAction::continue_;
-    const auto payload = message.subspan(kSessionHeaderLength);
+    auto payload = message.subspan(kSessionHeaderLength);
     if (payload.size() > core_.log_publisher.max_payload_length()) [[unlikely]] {
         if (session != nullptr) core_.sessions.refuse_long_message(*session, payload.size());
         return ControlledAction::continue_;
@@ -202,11 +211,24 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
         return ControlledAction::continue_;
     }
+    if (ExtendedCall::needs_decision(payload) && core_.versions.has_calls() && session != nullptr)
+        payload = decide_on_call(payload, *session, header);
     const auto appended = core_.log_publisher.append_message(
         request.cluster_session_id, core_.term().value(), arrival().cluster_time, payload);
     if (!appended) return ControlledAction::abort;
     if (session != nullptr) session->time_of_last_activity_ns = arrival().monotonic_ns;
     return ControlledAction::continue_;
+}
+
+[[gnu::noinline]] ConstBytes Ingress::decide_on_call(ConstBytes call, const ClusterSession& session,
+                                                     const client::Header& header) {
+    decided_call_.assign(call.begin(), call.end());
+    ExtendedCall::decide(
+        decided_call_,
+        std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls),
+        is_trusted(core_.callers.role_in_session(header.context(), session.caller.role),
+                   core_.ctx.authenticator_supplier != nullptr));
+    return decided_call_;
 }
 
 void Ingress::on_connect(ConstBytes message, const client::Header& header) {
@@ -253,6 +275,8 @@ void Ingress::on_close(ConstBytes message, const client::Header& header) {
 
 void Ingress::on_challenge_response(ConstBytes message, const client::Header& header) {
     const auto response = wire::decode<msg::ChallengeResponse>(message);
+    // Only sessions have ids from 0 up.
+    if (response && response->cluster_session_id < 0) return on_status_request_(message, header);
     if (!response || !is_leader()) return;
     core_.sessions.on_challenge_response(response->cluster_session_id, image_of(header),
                                          response->correlation_id, response->encoded_credentials,

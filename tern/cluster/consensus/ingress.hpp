@@ -23,6 +23,7 @@
 #include "tern/client/async_resource.hpp"
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/reads/readers.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
 namespace tern::cluster {
@@ -34,7 +35,7 @@ class Ingress {
     static constexpr std::int64_t kClosingPortDelayNs = kNanosPerMilli;
     static constexpr std::int64_t kMaxRetryDelayNs = 5 * kNanosPerSecond;
 
-    Ingress(ModuleCore& core, client::FragmentHandler on_status_request);
+    Ingress(ModuleCore& core, Readers& readers, client::FragmentHandler on_status_request);
     Ingress(const Ingress&) = delete;
     Ingress& operator=(const Ingress&) = delete;
 
@@ -78,6 +79,9 @@ class Ingress {
                                                       const client::Header& header);
     [[nodiscard]] client::ControlledAction on_session_message(ConstBytes message,
                                                               const client::Header& header);
+    /// Returns a copy of an extended call that says what the services are to do with it.
+    [[nodiscard]] ConstBytes decide_on_call(ConstBytes call, const ClusterSession& session,
+                                            const client::Header& header);
     /// All but the messages of sessions.
     void on_request(ConstBytes message, const client::Header& header);
     void on_connect(ConstBytes message, const client::Header& header);
@@ -96,6 +100,8 @@ class Ingress {
     [[nodiscard]] const Arrival& arrival();
 
     ModuleCore& core_;
+    Readers& readers_;
+    std::vector<std::byte> decided_call_;
     client::FragmentHandler on_status_request_;
     std::optional<Arrival> arrival_;  // empty until it is asked for
     Entrance network_;

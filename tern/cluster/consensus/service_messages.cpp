@@ -73,6 +73,11 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
                 }
             });
             break;
+        case InterfacesNotice::kId:
+            with.operator()<InterfacesNotice>([&](const auto& m) {
+                core_.versions.declare_interfaces(m.service_id, m.has_calls != 0, m.has_reads != 0);
+            });
+            break;
         case CanonicalSnapshotsNotice::kId:
             with.operator()<CanonicalSnapshotsNotice>(
                 [&](const auto& m) { core_.versions.declare_canonical(m.service_id); });

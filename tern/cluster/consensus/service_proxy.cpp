@@ -19,6 +19,8 @@ bool ServiceProxy::send(const Message& message) {
 
 bool ServiceProxy::join_log(const msg::JoinLog& message) { return send(message); }
 
+bool ServiceProxy::read_stream(const ReadStreamNotice& notice) { return send(notice); }
+
 void ServiceProxy::change_reply(const ChangeReply& reply) { (void)send(reply); }
 
 bool ServiceProxy::termination_position(std::int64_t log_position, bool is_ack_required) {

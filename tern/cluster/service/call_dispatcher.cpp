@@ -11,18 +11,76 @@ std::int64_t CallDispatcher::now_ns() const {
     return cluster_.time() * nanos_per(cluster_.time_unit());
 }
 
-bool CallDispatcher::begin_call(ClientSession& sender, const CallEnvelope& request) {
-    const auto decision = table_.decide(request, sender.id(), now_ns());
+void CallDispatcher::expire(std::int64_t now_ns) {
+    tables_.replies().evict_idle(now_ns);
+    tables_.keys().expire(now_ns);
+}
+
+bool CallDispatcher::are_events_full() {
+    const EventTable* const table = events();
+    return table != nullptr && table->is_full();
+}
+
+std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
+                                                     const CallEnvelope& request,
+                                                     ConstBytes payload) {
+    const std::int64_t time_ns = now_ns();
+    tables_.keys().expire(time_ns);
+    const auto decision = tables_.replies().decide(request, sender.id(), time_ns);
     if (decision.is_new_command) {
         caller_ = &sender;
         has_reply_ = false;
         response_.resize(CallEnvelope::kLength);
-    } else if (request.kind == CallEnvelope::Kind::probe && !is_announced_) {
+        if (request.kind == CallEnvelope::Kind::extended) return begin_extended(request, payload);
+        if (are_events_full()) return settle(request, CallRefusal::events_full);
+        return payload;
+    }
+    if (request.kind == CallEnvelope::Kind::probe && !is_announced_) {
         send(sender, request.response(CallEnvelope::Kind::unsupported));
     } else if (!decision.response.empty()) {
         send(sender, decision.response);
     }
-    return decision.is_new_command;
+    return std::nullopt;
+}
+
+std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& request,
+                                                         ConstBytes payload) {
+    const auto call = ExtendedCall::read(payload);
+    if (!call) return settle(request, CallRefusal::invalid);
+    const CallAttributes& attributes = call->attributes;
+    const CallOperation operation = attributes.operation;
+    if (attributes.needs_trust() && !call->is_trusted)
+        return settle(request, CallRefusal::forbidden);
+    if (operation != CallOperation::command) {
+        EventTable* const table = events();
+        return settle(request, table == nullptr ? CallRefusal::unsupported
+                                                : table->apply(operation, as_text(call->command),
+                                                               attributes.cursor));
+    }
+    if (!attributes.key.empty()) {
+        const auto [refusal, earlier] = tables_.keys().decide(
+            attributes.principal.value_or(as_text(caller_->encoded_principal())), *call, now_ns());
+        if (refusal != CallRefusal::none) return settle(request, refusal);
+        if (earlier != nullptr) {
+            answer(*caller_, as_bytes(earlier->reply));
+            end_call(request.response(earlier->has_failed ? CallEnvelope::Kind::failed
+                                                          : CallEnvelope::Kind::applied));
+            return std::nullopt;
+        }
+    }
+    if (are_events_full()) return settle(request, CallRefusal::events_full);
+    has_key_ = !attributes.key.empty();
+    if (attributes.principal)
+        caller_->swap_principal(own_principal_.emplace(*attributes.principal));
+    return call->command;
+}
+
+std::nullopt_t CallDispatcher::settle(const CallEnvelope& request, CallRefusal refusal) {
+    const bool is_refused = refusal != CallRefusal::none;
+    if (is_refused) response_.push_back(static_cast<std::byte>(refusal));
+    end_call(
+        request.response(is_refused ? CallEnvelope::Kind::refused : CallEnvelope::Kind::applied));
+    return std::nullopt;
 }
 
 void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
@@ -41,7 +99,13 @@ void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
 void CallDispatcher::end_call(const CallEnvelope& outcome) {
     ClientSession& caller = *std::exchange(caller_, nullptr);
     outcome.write(response_);
-    table_.store(response_);
+    if (own_principal_) caller.swap_principal(*own_principal_);
+    own_principal_.reset();
+    if (std::exchange(has_key_, false)) {
+        tables_.keys().store(outcome.kind == CallEnvelope::Kind::failed,
+                             ConstBytes(response_).subspan(CallEnvelope::kLength));
+    }
+    tables_.replies().store(response_);
     send(caller, response_);
 }
 

@@ -10,7 +10,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/resource_failure.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
-#include "tern/cluster/service/reply_table.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 
 namespace tern::cluster {
 
@@ -18,10 +18,15 @@ class CallDispatcher {
   public:
     /// Without `is_announced`, new clients are turned away at their probe. That changes no state,
     /// so members may differ in it.
-    CallDispatcher(Cluster& cluster, const ExactlyOnceLimits& limits, bool is_announced = true)
-        : cluster_(cluster), table_(limits), is_announced_(is_announced) {}
+    CallDispatcher(Cluster& cluster, const ExactlyOnceLimits& limits, bool is_announced = true,
+                   std::vector<EventOptions> events = {})
+        : cluster_(cluster), tables_(limits, std::move(events)), is_announced_(is_announced) {}
 
-    [[nodiscard]] ReplyTable& table() noexcept { return table_; }
+    [[nodiscard]] ServiceTables& tables() noexcept { return tables_; }
+    /// Returns null while the service's version has no events.
+    [[nodiscard]] EventTable* events() { return tables_.events(cluster_.service_version()); }
+    [[nodiscard]] bool are_events_full();
+    [[nodiscard]] std::int64_t now_ns() const;
 
     /// Calls `handle(ConstBytes)` for a plain message or a new command. Its exceptions pass.
     template <typename Handler>
@@ -29,13 +34,14 @@ class CallDispatcher {
                   bool stops_on_exception = false) {
         const auto request = sender == nullptr ? std::nullopt : CallEnvelope::read(message);
         if (!request) {
-            if (table_.client_count() > 0) table_.evict_idle(now_ns());
+            if (tables_.has_callers()) expire(now_ns());
             handle(message);
             return;
         }
-        if (!begin_call(*sender, *request)) return;
+        const auto command = begin_call(*sender, *request, message.subspan(CallEnvelope::kLength));
+        if (!command) return;
         try {
-            handle(message.subspan(CallEnvelope::kLength));
+            handle(*command);
         } catch (const AgentTermination&) {
             caller_ = nullptr;  // Only this member stops. The others finish the command.
             throw;
@@ -55,19 +61,28 @@ class CallDispatcher {
     void answer(ClientSession& receiver, ConstBytes message);
 
   private:
-    [[nodiscard]] std::int64_t now_ns() const;
-    /// Returns true if the request is a new command. Otherwise it has dealt with it.
-    [[nodiscard]] bool begin_call(ClientSession& sender, const CallEnvelope& request);
+    void expire(std::int64_t now_ns);
+    /// These return the command if the service must apply it. Otherwise they have responded.
+    [[nodiscard]] std::optional<ConstBytes> begin_call(ClientSession& sender,
+                                                       const CallEnvelope& request,
+                                                       ConstBytes payload);
+    [[nodiscard]] std::optional<ConstBytes> begin_extended(const CallEnvelope& request,
+                                                           ConstBytes payload);
+
+    /// Ends the call without the service. `none` reports a success.
+    std::nullopt_t settle(const CallEnvelope& request, CallRefusal refusal);
     void end_call(const CallEnvelope& outcome);
     void send(ClientSession& receiver, ConstBytes response);
     void send(ClientSession& receiver, const CallEnvelope& response);
 
     Cluster& cluster_;
-    ReplyTable table_;
+    ServiceTables tables_;
     bool is_announced_;
     ClientSession* caller_ = nullptr;  // while the handler applies a command
     bool has_reply_ = false;
-    std::vector<std::byte> response_;  // room for the envelope, and the reply so far
+    bool has_key_ = false;
+    std::optional<std::string> own_principal_;  // the caller's, while it acts for another
+    std::vector<std::byte> response_;           // room for the envelope, and the reply so far
 };
 
 }  // namespace tern::cluster

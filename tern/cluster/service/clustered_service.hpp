@@ -21,6 +21,7 @@
 #include <functional>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 #include "tern/base/bytes.hpp"
@@ -61,6 +62,10 @@ class ClientSession {
     virtual std::int64_t offer(std::span<const ConstBytes> parts) = 0;
     /// Asks the cluster to close the session; harmless when it is closing. Always returns true.
     virtual bool close() = 0;
+
+    /// For Tern's own use. It makes encoded_principal() name the caller behind a gateway for the
+    /// duration of one call.
+    virtual void swap_principal(std::string& /*principal*/) noexcept {}
 };
 
 /// The cluster as a service sees it.
@@ -107,6 +112,19 @@ class Cluster {
     /// The version of the service's behaviour that applies to the current log entry, or that wrote
     /// the snapshot being loaded. Before the first entry of a log it is kNoServiceVersion.
     [[nodiscard]] virtual std::int32_t service_version() const { return 0; }
+
+    /// Throws Error if the current callback may not send messages, schedule timers or emit events.
+    virtual void check_may_send() const {}
+};
+
+class EventTable;
+
+/// What a service offers besides plain messages. StateMachine fills it in.
+struct ServiceInterfaces {
+    bool has_calls = false;
+    std::function<void(std::string_view caller, ConstBytes request, std::string& reply)> query{};
+    /// Returns null while the service's version has no events.
+    std::function<const EventTable*()> events{};
 };
 
 /// Sends a message to a client, or queues it if the client is behind. A negative result needs no
@@ -162,6 +180,9 @@ class ClusteredService {
     /// By default, an exception from the callback of a log entry fails only that entry. Return true
     /// to stop the member instead. A lack of memory or another resource always stops it.
     [[nodiscard]] virtual bool stops_on_exception() const { return false; }
+
+    /// It is called after on_start. A service that wraps another returns that one's result.
+    [[nodiscard]] virtual ServiceInterfaces service_interfaces() { return {}; }
 };
 
 }  // namespace tern::cluster

@@ -19,7 +19,7 @@ ContainerSession::ContainerSession(SessionHost& host, std::int64_t id,
       id_(id),
       response_stream_id_(response_stream_id),
       response_channel_(response_channel),
-      principal_(encoded_principal.begin(), encoded_principal.end()) {}
+      principal_(as_text(encoded_principal)) {}
 
 std::int64_t ContainerSession::offer(ConstBytes message) { return offer({&message, 1}); }
 

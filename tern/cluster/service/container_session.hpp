@@ -55,7 +55,8 @@ class ContainerSession final : public ClientSession {
     [[nodiscard]] std::int64_t id() const override { return id_; }
     [[nodiscard]] std::int32_t response_stream_id() const override { return response_stream_id_; }
     [[nodiscard]] std::string_view response_channel() const override { return response_channel_; }
-    [[nodiscard]] ConstBytes encoded_principal() const override { return principal_; }
+    [[nodiscard]] ConstBytes encoded_principal() const override { return as_bytes(principal_); }
+    void swap_principal(std::string& principal) noexcept override { principal_.swap(principal); }
     [[nodiscard]] bool is_closing() const override { return is_closing_; }
     std::int64_t offer(ConstBytes message) override;
     std::int64_t offer(std::span<const ConstBytes> parts) override;
@@ -77,7 +78,7 @@ class ContainerSession final : public ClientSession {
     std::int64_t id_;
     std::int32_t response_stream_id_;
     std::string response_channel_;
-    std::vector<std::byte> principal_;
+    std::string principal_;
     std::int64_t publication_id_ = kNullValue;  // while it is being added
     std::unique_ptr<client::Publication> publication_;
     std::vector<ConstBytes> parts_;  // scratch

@@ -83,6 +83,11 @@ void ModuleLink::on_message(ConstBytes bytes, ModuleRequests& requests) {
             requests.is_termination_ack_required = end.ack_required != wire::BooleanType::no;
             break;
         }
+        case ReadStreamNotice::kId:
+            if (const auto stream = decode_module_message<ReadStreamNotice>(bytes);
+                stream.service_id == context_.service_id)
+                requests.read_stream = stream;
+            break;
         case message::RequestServiceAck::kId:
             requests.requested_ack_position =
                 decode_module_message<message::RequestServiceAck>(bytes).log_position;
@@ -104,13 +109,16 @@ void ModuleLink::queue_ack(std::int64_t log_position, std::int64_t timestamp,
 
 bool ModuleLink::flush_acks() {
     while (!acks_.empty()) {
-        const std::int64_t result = versions_    ? send(*versions_)
-                                    : canonical_ ? send(*canonical_)
-                                                 : send(acks_.front());
+        const std::int64_t result =
+            notices_.empty() ? send(acks_.front())
+                             : require_usable(publication_->offer(ConstBytes(notices_.front())));
         if (result == client::kNotConnected) throw Error("publication is not connected");
         if (result < 0) return false;
-        if (!std::exchange(versions_, std::nullopt) && !std::exchange(canonical_, std::nullopt))
+        if (notices_.empty()) {
             acks_.pop_front();
+        } else {
+            notices_.pop_front();
+        }
     }
     return true;
 }

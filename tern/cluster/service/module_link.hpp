@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/service/read_stream.hpp"
 #include "tern/cluster/service/service_container_context.hpp"
 #include "tern/cluster/service/versions_notice.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -41,6 +42,7 @@ struct ModuleRequests {
     std::optional<std::int64_t> termination_position;
     bool is_termination_ack_required = true;
     std::optional<std::int64_t> requested_ack_position;
+    std::optional<ReadStreamNotice> read_stream;
 };
 
 class ModuleLink {
@@ -61,11 +63,8 @@ class ModuleLink {
     /// then consumed.
     int poll(ModuleRequests& requests);
 
-    /// They are sent before the next ack.
-    void queue_versions(ServiceVersions versions) {
-        versions_ = {context_.service_id, versions.oldest, versions.newest};
-    }
-    void queue_canonical_snapshots() { canonical_ = {context_.service_id}; }
+    /// A notice is sent before the next ack.
+    void queue_notice(const auto& notice) { encode_into(notices_.emplace_back(), notice); }
     void queue_ack(std::int64_t log_position, std::int64_t timestamp, std::int64_t relevant_id);
     /// True when none is waiting any more. Throws Error when the module cannot be told.
     [[nodiscard]] bool flush_acks();
@@ -94,8 +93,7 @@ class ModuleLink {
     ModuleRequests* polled_ = nullptr;
     client::FragmentAssembler<> assembler_{
         [this](ConstBytes message, const client::Header&) { on_message(message, *polled_); }};
-    std::optional<VersionsNotice> versions_;
-    std::optional<CanonicalSnapshotsNotice> canonical_;
+    std::deque<std::vector<std::byte>> notices_;
     std::deque<wire::cluster::ServiceAck> acks_;
     std::int64_t next_ack_id_ = 0;
 };

@@ -9,6 +9,8 @@
 #include "tern/base/error.hpp"
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/service/memory_stream.hpp"
+#include "tern/cluster/service/query_answer.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 #include "tern/wire/cluster_snapshot_messages.hpp"
 #include "tern/wire/sbe.hpp"
 
@@ -20,21 +22,6 @@ namespace {
 constexpr int kMaxFruitlessIdles = 1'000'000;
 /// The term length that a made-up header assumes, as a shift.
 constexpr int kOfflineHeaderShift = 26;
-
-/// Sets a variable for the duration of a scope.
-template <typename T>
-class ScopedValue {
-  public:
-    ScopedValue(T& variable, T value)
-        : variable_(variable), before_(std::exchange(variable, std::move(value))) {}
-    ~ScopedValue() { variable_ = std::move(before_); }
-    ScopedValue(const ScopedValue&) = delete;
-    ScopedValue& operator=(const ScopedValue&) = delete;
-
-  private:
-    T& variable_;
-    T before_;
-};
 
 template <typename Message>
 Message decode_snapshot_message(ConstBytes bytes) {
@@ -109,6 +96,11 @@ class OfflineHost::Impl final : public Cluster {
     std::int64_t offer(ConstBytes bytes) override {
         emit({.kind = ServiceOutput::Kind::offer, .message = std::string(as_text(bytes))});
         return kMockedOffer;
+    }
+    void check_may_send() const override {
+        if (silent_callback_.empty()) return;
+        throw Error(fmt::format("sending messages or scheduling timers is not allowed from {}",
+                                silent_callback_));
     }
     void idle(int /*work_count*/) override {
         if (move_snapshot_ && move_snapshot_()) {
@@ -241,6 +233,9 @@ class OfflineHost::Impl final : public Cluster {
         ConstBytes encoded_principal() const override {
             return as_bytes(details_.encoded_principal);
         }
+        void swap_principal(std::string& principal) noexcept override {
+            details_.encoded_principal.swap(principal);
+        }
         bool is_closing() const override { return is_closing_; }
         std::int64_t offer(ConstBytes bytes) override { return offer({&bytes, 1}); }
         std::int64_t offer(std::span<const ConstBytes> parts) override {
@@ -267,10 +262,7 @@ class OfflineHost::Impl final : public Cluster {
     };
 
     void emit(const ServiceOutput& output) const {
-        if (!silent_callback_.empty()) {
-            throw Error(fmt::format("sending messages or scheduling timers is not allowed from {}",
-                                    silent_callback_));
-        }
+        check_may_send();
         if (options_.on_output) options_.on_output(output);
     }
 
@@ -361,6 +353,16 @@ void OfflineHost::terminate() {
 }
 
 OfflineSnapshot OfflineHost::take_snapshot() { return impl_->save(); }
+
+QueryReply OfflineHost::query(const ServiceQuery& query) {
+    QueryReply answer;
+    const QueryResult result = impl_->call_silently("on_query", [&](auto& service) {
+        return answer_query(service.service_interfaces(), query, answer.reply);
+    });
+    if (result.status != QueryStatus::ok) throw QueryError(result);
+    answer.cursor = result.cursor;
+    return answer;
+}
 
 Cluster& OfflineHost::cluster() noexcept { return *impl_; }
 

@@ -22,6 +22,7 @@
 #include <vector>
 
 #include "tern/base/bytes.hpp"
+#include "tern/cluster/client/query.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 
 namespace tern::cluster {
@@ -118,6 +119,9 @@ class OfflineHost {
     void terminate();
 
     [[nodiscard]] OfflineSnapshot take_snapshot();
+
+    /// Answers a query as a member would, but never waits for events. Throws QueryError.
+    [[nodiscard]] QueryReply query(const ServiceQuery& query);
 
     /// The cluster as the service sees it.
     [[nodiscard]] Cluster& cluster() noexcept;

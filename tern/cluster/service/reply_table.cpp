@@ -12,7 +12,6 @@
 namespace tern::cluster {
 namespace {
 
-constexpr std::string_view kReplyTableMark = "\xF7TERN-REPLY-TABLE";
 constexpr std::uint32_t kReplyTableVersion = 1;
 constexpr std::uint64_t kMaxCallSequence = INT64_MAX;
 
@@ -57,6 +56,7 @@ ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_
         switch (request.kind) {
             case Kind::command:
             case Kind::cancel:
+            case Kind::extended:
                 if (request.unanswered >= request.sequence || request.sequence > kMaxCallSequence)
                     break;
                 return admit(request, now_ns);
@@ -124,7 +124,7 @@ ReplyTable::Decision ReplyTable::admit(const CallEnvelope& request, std::int64_t
         if (planted(Fault::repeated_call_applied)) return {.is_new_command = true};
         return {.response = client->responses[request.sequence - client->first_stored()]};
     }
-    if (request.kind == Kind::command) return {.is_new_command = true};
+    if (request.kind != Kind::cancel) return {.is_new_command = true};
     const Decision cancelled = respond(request.response(Kind::cancelled));
     store(cancelled.response);
     return cancelled;
@@ -138,6 +138,10 @@ void ReplyTable::store(ConstBytes response) {
                stored_bytes_ + response.size() <= limits_.max_bytes;
     };
     while (!fits()) {
+        // A missing response means "applied", so a refusal can be dropped only with its client.
+        const auto dropped =
+            CallEnvelope::read(client.responses.empty() ? response : client.responses[0]);
+        if (dropped && dropped->kind == Kind::refused) return erase(std::prev(clients_.end()));
         if (client.responses.empty()) return;
         drop_oldest_response(client);
     }
@@ -217,9 +221,9 @@ bool ReplyTable::load(ConstBytes record) {
         const auto table = tern::load<ReplyTableRecord>(record.data() + kReplyTableMark.size());
         if (table.version != kReplyTableVersion) {
             throw Error(fmt::format(
-                "the snapshot's exactly-once table has version {}, but this program reads version "
-                "{}: run the release that wrote the snapshot",
-                table.version, kReplyTableVersion));
+                "the snapshot's exactly-once table has version {}, which this program cannot read: "
+                "run the release that wrote the snapshot",
+                table.version));
         }
         clients_to_load_ = table.client_count;
     }

@@ -18,6 +18,8 @@
 
 namespace tern::cluster {
 
+inline constexpr std::string_view kReplyTableMark = "\xF7TERN-REPLY-TABLE";
+
 class ReplyTable {
   public:
     struct Decision {

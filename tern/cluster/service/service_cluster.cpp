@@ -29,8 +29,8 @@ void ServiceContainer::Impl::for_each_session(const std::function<void(ClientSes
 }
 
 [[gnu::noinline]] void ServiceContainer::Impl::check_may_send() const {
-    static constexpr std::array kNames{"", "onStart", "onTerminate", "onRoleChange",
-                                       "doBackgroundWork"};
+    static constexpr std::array kNames{
+        "", "onStart", "onTerminate", "onRoleChange", "doBackgroundWork", "on_query"};
     if (callback_ == Callback::none) return;
     throw Error(fmt::format("sending messages or scheduling timers is not allowed from {}",
                             kNames[static_cast<std::size_t>(callback_)]));

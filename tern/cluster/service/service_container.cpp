@@ -314,8 +314,11 @@ bool ServiceContainer::Impl::declare_versions() {
                         versions_.oldest, versions_.newest, kMaxServiceVersion));
         return false;
     }
-    if (declared) module_->queue_versions(versions_);
-    if (context_.service->canonical_snapshots()) module_->queue_canonical_snapshots();
+    if (declared)
+        module_->queue_notice(
+            VersionsNotice{context_.service_id, versions_.oldest, versions_.newest});
+    if (context_.service->canonical_snapshots())
+        module_->queue_notice(CanonicalSnapshotsNotice{context_.service_id});
     return true;
 }
 
@@ -341,6 +344,7 @@ void ServiceContainer::Impl::start_service() {
     try {
         within(Callback::start,
                [&] { context_.service->on_start(*this, loader_ ? loader_->image() : nullptr); });
+        declare_interfaces();
     } catch (const AgentTermination&) {
         throw;
     } catch (const std::exception& error) {
@@ -390,6 +394,7 @@ int ServiceContainer::Impl::acknowledge_start() {
 
 int ServiceContainer::Impl::handle_requests() {
     int work = module_->poll(requests_);
+    tick_reads();
     if (requests_.join) {
         // A new log replaces the one that is read: it is read no further than where they meet.
         if (log_image_) {
@@ -425,8 +430,10 @@ int ServiceContainer::Impl::handle_requests() {
 int ServiceContainer::Impl::do_active() {
     if (module_->has_queued_acks() && !module_->flush_acks()) return 0;
     if (join_step_ != JoinStep::none) return do_join();
-    if (log_image_) return poll_log();
-    return 0;
+    const int work = log_image_ ? poll_log() : 0;
+    if (!queries_ || state_ != State::active) return work;
+    // The image's position also counts padding, as a read index does.
+    return work + queries_->poll(log_image_ ? log_image_->position() : log_position_, work > 0);
 }
 
 int ServiceContainer::Impl::take_snapshot() {
@@ -522,6 +529,9 @@ void ServiceContainer::Impl::close() noexcept {
     if (aeron_) aeron_->remove_unavailable_counter_handler(counter_handler_id_);
     if (std::exchange(is_active_, false)) call_on_terminate();
     quiesce();
+    queries_.reset();
+    interfaces_ = {};
+    event_counters_.close();
     if (context_.make_service) {
         const CallbackWatch::Scope watched(watch_, "its destructor", log_position_);
         context_.service.reset();

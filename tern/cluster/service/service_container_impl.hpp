@@ -11,7 +11,9 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/callback_errors.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
+#include "tern/cluster/service/event_counters.hpp"
 #include "tern/cluster/service/module_link.hpp"
+#include "tern/cluster/service/query_server.hpp"
 #include "tern/cluster/service/response_backlog.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/cluster/service/service_snapshot.hpp"
@@ -94,7 +96,14 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
         open_responses,
     };
     /// The callback that runs now, where it restricts what the service may do.
-    enum class Callback : std::uint8_t { none, start, terminate, role_change, background_work };
+    enum class Callback : std::uint8_t {
+        none,
+        start,
+        terminate,
+        role_change,
+        background_work,
+        query
+    };
 
     struct Counters {
         std::unique_ptr<client::Counter> errors, max_cycle, slow_cycles, max_snapshot,
@@ -145,6 +154,10 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t timed_idle();
     int flush_responses();
 
+    // service_reads.cpp
+    void declare_interfaces();
+    void tick_reads();
+
     // service_log.cpp
     template <typename Action>
     void call_service(const CallbackSite& site, const Action& action);
@@ -176,8 +189,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
             Callback before;
             ~Restore() { current = before; }
         } restore{callback_, std::exchange(callback_, callback)};
-        static constexpr std::array kNames{"", "on_start", "on_terminate", "on_role_change",
-                                           "do_background_work"};
+        static constexpr std::array kNames{
+            "", "on_start", "on_terminate", "on_role_change", "do_background_work", "on_query"};
         const CallbackWatch::Scope watched(watch_, kNames[static_cast<std::size_t>(callback)],
                                            log_position_);
         action();
@@ -240,6 +253,12 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t max_log_position_ = 0;
     std::int32_t snapshot_flag_mask_ = 0;
     std::unique_ptr<ContainerSession> opening_;  // its response publication is being added
+
+    // Queries and events.
+    ServiceInterfaces interfaces_;
+    std::optional<QueryServer> queries_;
+    EventCounters event_counters_{context_.cluster_id, context_.service_id};
+    std::int64_t event_counters_due_ns_ = INT64_MIN;
 
     // Cluster state.
     SessionMap sessions_;

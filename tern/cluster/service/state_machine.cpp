@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "tern/cluster/service/call_dispatcher.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 
 namespace tern::cluster {
 
@@ -11,25 +12,57 @@ void StateMachine::enable_exactly_once(const ExactlyOnceLimits& limits) {
     exactly_once_ = limits;
 }
 
+void StateMachine::enable_queries() {
+    if (cluster_ != nullptr) throw Error("call enable_queries() in the service's constructor");
+    has_queries_ = true;
+}
+
+void StateMachine::enable_events(EventOptions options) {
+    if (cluster_ != nullptr) throw Error("call enable_events() in the service's constructor");
+    if (!exactly_once_) enable_exactly_once();
+    event_options_.push_back(std::move(options));
+}
+
+void StateMachine::on_query(std::string_view /*caller*/, ConstBytes /*request*/,
+                            std::string& /*reply*/) const {
+    throw Error("the service has called enable_queries(), but does not override on_query() const");
+}
+
+ServiceInterfaces StateMachine::service_interfaces() {
+    ServiceInterfaces interfaces{.has_calls = calls_ != nullptr};
+    if (has_queries_) interfaces.query = std::bind_front(&StateMachine::on_query, this);
+    if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };
+    return interfaces;
+}
+
+void StateMachine::emit(ConstBytes event) {
+    if (event_options_.empty())
+        throw Error("emit() needs enable_events() in the service's constructor");
+    if (!calls_ || is_saving_)
+        throw Error("emit() is allowed only in the callbacks of log entries");
+    cluster_->check_may_send();
+    if (auto* const table = calls_->events())
+        table->append(event, cluster_->log_position(), calls_->now_ns());
+}
+
+bool StateMachine::events_full() const { return calls_ && calls_->are_events_full(); }
+
 void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
     cluster_ = &cluster;
-    if (exactly_once_) calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_);
+    if (exactly_once_)
+        calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, true, event_options_);
     if (snapshot == nullptr) return;
+    const std::int32_t version = cluster.service_version();
     bool is_first = true;
-    bool is_in_table = false;
     read_snapshot(cluster, *snapshot, [&](ConstBytes record) {
-        if (std::exchange(is_first, false)) is_in_table = ReplyTable::is_first_record(record);
-        if (!is_in_table) {
-            load(record);
-        } else if (calls_) {
-            is_in_table = !calls_->table().load(record);
-        } else {
+        if (std::exchange(is_first, false) && !calls_ && ReplyTable::is_first_record(record)) {
             throw Error(
-                "the snapshot has exactly-once clients, so the service must call "
-                "enable_exactly_once() in its constructor");
+                "the snapshot has exactly-once clients or events, so the service must call "
+                "enable_exactly_once() or enable_events() in its constructor");
         }
+        if (!calls_ || !calls_->tables().load(version, record)) load(record);
     });
-    if (is_in_table) throw Error("the snapshot ends inside its exactly-once table");
+    if (calls_) calls_->tables().finish_loading(version);
 }
 
 void StateMachine::on_session_message(ClientSession* session, std::int64_t /*timestamp*/,
@@ -45,7 +78,10 @@ void StateMachine::on_session_message(ClientSession* session, std::int64_t /*tim
 
 void StateMachine::on_take_snapshot(client::ExclusivePublication& snapshot) {
     SnapshotWriter writer(*cluster_, snapshot);
-    if (calls_) calls_->table().save([&](ConstBytes record) { writer.write(record); });
+    if (calls_)
+        calls_->tables().save(cluster_->service_version(),
+                              [&](ConstBytes record) { writer.write(record); });
+    const ScopedValue saving(is_saving_, true);
     save(writer);
     writer.finish();
 }

@@ -24,6 +24,7 @@
 #include <string_view>
 
 #include "tern/cluster/service/clustered_service.hpp"
+#include "tern/cluster/service/event_options.hpp"
 #include "tern/cluster/service/exactly_once_limits.hpp"
 #include "tern/cluster/service/snapshot_records.hpp"
 
@@ -39,19 +40,37 @@ class StateMachine : public ClusteredService {
     virtual void save(SnapshotWriter& snapshot) = 0;
     /// Takes back one record of save(), in order, before the first message.
     virtual void load(ConstBytes record) = 0;
+    /// Answers a query on this member alone, between two log entries, so it must change nothing.
+    /// `caller` is the client's principal. An exception fails only this query.
+    virtual void on_query(std::string_view caller, ConstBytes request, std::string& reply) const;
 
     void on_start(Cluster& cluster, client::Image* snapshot) override;
     void on_session_message(ClientSession* session, std::int64_t timestamp, ConstBytes message,
                             const client::Header& header) override;
     void on_take_snapshot(client::ExclusivePublication& snapshot) override;
 
+    [[nodiscard]] ServiceInterfaces service_interfaces() override;
+
   protected:
     /// Call it in the constructor to serve ExactlyOnceClient. on_message() then sees each of its
     /// commands once, and the last answer() to the sender is the reply. Plain clients keep working.
     void enable_exactly_once(const ExactlyOnceLimits& limits = {});
+    /// Call it in the constructor to have on_query() called.
+    void enable_queries();
+    /// Call it in the constructor to use emit(), once for each service version that changes the
+    /// options. It implies enable_exactly_once().
+    void enable_events(EventOptions options = {});
+
+    /// Appends an event of up to 64 KiB to the service's stream. It is allowed in the callbacks of
+    /// log entries, and does nothing before EventOptions::since_version.
+    void emit(ConstBytes event);
+    void emit(std::string_view event) { emit(as_bytes(event)); }
+    /// Whether the consumers are so far behind that calls are refused.
+    [[nodiscard]] bool events_full() const;
 
     /// From the first load() on.
     [[nodiscard]] Cluster& cluster() noexcept { return *cluster_; }
+    [[nodiscard]] const Cluster& cluster() const noexcept { return *cluster_; }
     /// Waits for a slow client, and gives up on one that does not read (answer() of
     /// clustered_service.hpp). Nothing, when `receiver` is null.
     void answer(ClientSession* receiver, ConstBytes message);
@@ -62,6 +81,9 @@ class StateMachine : public ClusteredService {
   private:
     Cluster* cluster_ = nullptr;
     std::optional<ExactlyOnceLimits> exactly_once_;
+    std::vector<EventOptions> event_options_;
+    bool has_queries_ = false;
+    bool is_saving_ = false;
     std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_
 };
 

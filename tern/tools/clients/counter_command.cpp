@@ -22,7 +22,7 @@ int add(const CounterOptions& options) {
                          {.question = node::kCounterLast, .offset = sizeof(std::int64_t)});
     std::array<std::byte, sizeof(options.number)> number;
     store(number.data(), options.number);
-    const auto answer = options.number == 0 ? client.read(number) : client.change(number);
+    const auto answer = options.number == 0 ? client.query(number) : client.change(number);
     if (answer.size() < sizeof(std::int64_t)) {
         throw Error(
             "the response is not a total; check that the cluster runs the `counter` service");

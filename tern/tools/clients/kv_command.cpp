@@ -51,7 +51,7 @@ int complain_of_absence(const KvOptions& options) {
 
 int get(const KvOptions& options) {
     ServiceClient client = connect(options);
-    const auto answer = client.read(node::encode_kv_command(KvOperation::get, options.key));
+    const auto answer = client.query(node::encode_kv_command(KvOperation::get, options.key));
     if (status_of(answer) == KvStatus::not_found) return complain_of_absence(options);
     const std::string_view value = as_text(answer).substr(1);
     write_text(stdout, options.service.json

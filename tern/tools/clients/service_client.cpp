@@ -120,7 +120,6 @@ ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answ
         if (message.leadership_term_id != term_id_) return;  // of a leader that is not asked
         received_.emplace_back(message.payload.begin(), message.payload.end());
     };
-    connect();
 }
 
 /// The session closes first, because its listener uses the other members.
@@ -178,10 +177,27 @@ ServiceClient::Message ServiceClient::ask(ConstBytes question) {
     }
 }
 
+/// Members of earlier releases ignore a query, so it gets only a part of the time.
+ServiceClient::Message ServiceClient::query(ConstBytes question) {
+    constexpr std::int64_t kQueryTimeoutNs = 1'500 * kNanosPerMilli;
+    try {
+        const auto aeron = client::Aeron::connect(aeron_context(), setup_.platform());
+        cluster::ExactlyOnceClient reader(
+            setup_.context(), {.timeout_ns = std::min(kQueryTimeoutNs, timeout_ns_ / 4)}, *aeron,
+            platform_, [this](int work_count) { idle(work_count); });
+        const std::string reply = reader.query(question);
+        const ConstBytes bytes = as_bytes(reply);
+        return {bytes.begin(), bytes.end()};
+    } catch (const cluster::QueryError&) {
+        connect();
+        return read(question);
+    }
+}
+
 ServiceClient::Message ServiceClient::read(ConstBytes question) {
     deadline_ns_ = platform_.clock.nano_time() + timeout_ns_;
     for (;;) {
-        if (session_->is_closed()) connect();
+        if (!session_ || session_->is_closed()) connect();
         try {
             Message answer = ask(question);
             deadline_ns_ = INT64_MAX;

@@ -96,7 +96,6 @@ class ServiceClient {
         std::size_t offset;
     };
 
-    /// Waits for a leader.
     ServiceClient(const ServiceOptions& options, LastAnswer last_answer);
     ~ServiceClient();
     ServiceClient(const ServiceClient&) = delete;
@@ -104,6 +103,8 @@ class ServiceClient {
 
     /// The answer to what changes nothing: it may be asked more than once, and in another session.
     Message read(ConstBytes question);
+    /// The same without a log entry, if the cluster answers queries.
+    Message query(ConstBytes question);
     /// The answer to a change that is applied once. Throws Unconfirmed when that cannot be known.
     Message change(ConstBytes command);
     /// What comes behind an answer. Nothing when the leader has changed, or the session has ended:

@@ -7,6 +7,8 @@
 
 #include "tern/base/timestamp.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/client/extended_call.hpp"
+#include "tern/node/event_text.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/tools/utf8.hpp"
@@ -34,37 +36,12 @@ std::string quoted_payload(std::string_view payload, std::size_t limit) {
     return fmt::format("\"{}\"{}", escaped(shown), rest);
 }
 
-bool is_valid_utf8(std::string_view text) {
-    while (!text.empty()) {
-        const std::size_t length = utf8_length(text);
-        if (length == 0) return false;
-        text.remove_prefix(length);
-    }
-    return true;
-}
-
-std::string to_base64(ConstBytes bytes) {
-    constexpr std::string_view kDigits =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    std::string text;
-    for (std::size_t at = 0; at < bytes.size(); at += 3) {
-        const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
-        std::uint32_t group = 0;
-        for (std::size_t i = 0; i < count; ++i) {
-            group |= std::to_integer<std::uint32_t>(bytes[at + i]) << (16 - 8 * i);
-        }
-        for (std::size_t i = 0; i < 4; ++i) {
-            text += i <= count ? kDigits[(group >> (18 - 6 * i)) & 63U] : '=';
-        }
-    }
-    return text;
-}
-
 struct LoggedCall {
     std::string_view kind;
     std::string client;
     std::uint64_t sequence;
     std::optional<ConstBytes> command;
+    cluster::CallAttributes attributes{};
 };
 
 /// A message that a service has offered is never a call.
@@ -75,12 +52,34 @@ std::optional<LoggedCall> call_in(const cluster::LogEntry& entry) {
     if (!entry.payload || entry.type != cluster::LogEntryType::message) return std::nullopt;
     const auto call = CallEnvelope::read(*entry.payload);
     if (!call || call->version != CallEnvelope::kVersion) return std::nullopt;
+    if (call->kind == CallEnvelope::Kind::extended) {
+        constexpr std::array<std::string_view, 4> kOperations{"command", "add-consumer",
+                                                              "remove-consumer", "acknowledge"};
+        const auto extended =
+            cluster::ExtendedCall::read(entry.payload->subspan(CallEnvelope::kLength));
+        if (!extended) return std::nullopt;
+        return LoggedCall{kOperations.at(static_cast<std::size_t>(extended->attributes.operation)),
+                          fmt::format("{:016x}", call->client), call->sequence, extended->command,
+                          extended->attributes};
+    }
     const std::size_t kind = static_cast<std::size_t>(call->kind) - 1;
     if (kind >= kKinds.size()) return std::nullopt;
     return LoggedCall{kKinds.at(kind), fmt::format("{:016x}", call->client), call->sequence,
                       call->kind == CallEnvelope::Kind::command
                           ? std::optional(entry.payload->subspan(CallEnvelope::kLength))
                           : std::nullopt};
+}
+
+std::vector<std::pair<std::string, std::string>> named_attributes(
+    const std::optional<LoggedCall>& call) {
+    std::vector<std::pair<std::string, std::string>> named;
+    if (!call) return named;
+    const cluster::CallAttributes& attributes = call->attributes;
+    if (!attributes.key.empty()) named.emplace_back("key", attributes.key);
+    if (attributes.principal) named.emplace_back("principal", *attributes.principal);
+    if (attributes.operation == cluster::CallOperation::acknowledge)
+        named.emplace_back("cursor", attributes.cursor.to_string());
+    return named;
 }
 
 }  // namespace
@@ -101,6 +100,8 @@ std::string log_line_text(const LogLine& line, std::size_t payload_limit) {
         content += fmt::format("{}call={} client={}", content.empty() ? "" : " ", call->kind,
                                call->client);
     if (call && call->sequence != 0) content += fmt::format(" sequence={}", call->sequence);
+    for (const auto& [name, value] : named_attributes(call))
+        content += fmt::format(" {}={}", name, quoted_payload(value, value.size()));
     if (const auto shown = call ? call->command : entry.payload) {
         if (!content.empty()) content += ' ';
         content += quoted_payload(as_text(*shown), payload_limit);
@@ -128,14 +129,15 @@ std::string log_line_json(const LogLine& line) {
         json[std::string(name)] = std::visit([](const auto& v) { return Json(v); }, value);
     }
     const auto add_bytes = [&](const std::string& name, ConstBytes bytes) {
-        json[name] = is_valid_utf8(as_text(bytes)) ? Json(as_text(bytes)) : Json();
-        json[name + "_base64"] = to_base64(bytes);
+        json[name] = node::is_valid_utf8(as_text(bytes)) ? Json(as_text(bytes)) : Json();
+        json[name + "_base64"] = node::to_base64(bytes);
     };
     if (entry.payload) add_bytes("payload", *entry.payload);
     if (const auto call = call_in(entry)) {
         json["call"] = call->kind;
         json["client"] = call->client;
         json["sequence"] = call->sequence;
+        for (const auto& [name, value] : named_attributes(call)) json[name] = value;
         if (call->command) add_bytes("command", *call->command);
     }
     return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace);

@@ -60,6 +60,11 @@ bool may_operate(PeerRole role) noexcept {
            (role == PeerRole::client && planted(Fault::operator_unchecked));
 }
 
+bool is_trusted(PeerRole role, bool has_authenticator) noexcept {
+    return may_operate(role) || (role == PeerRole::none && !has_authenticator) ||
+           planted(Fault::forwarding_unchecked);
+}
+
 std::string with_client_host(std::string_view response_channel, std::string_view host) {
     if (host.empty()) return std::string(response_channel);
     return wire::ChannelUri::parse(response_channel).put(kClientHostKey, host).to_string();

@@ -34,6 +34,9 @@ class Callers {
 };
 
 [[nodiscard]] bool may_operate(PeerRole role) noexcept;
+/// Whether a caller may act for other principals and manage consumers. Where nobody is
+/// authenticated, everybody may.
+[[nodiscard]] bool is_trusted(PeerRole role, bool has_authenticator) noexcept;
 
 /// Records the host in a session's response channel, which the log and snapshots keep.
 [[nodiscard]] std::string with_client_host(std::string_view response_channel,

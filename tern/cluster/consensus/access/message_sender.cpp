@@ -3,6 +3,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
+#include "tern/cluster/consensus/reads/round_messages.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -25,8 +26,8 @@ bool is_own_message(ConstBytes message, const PeerIdentity& peer) {
            !names_other_sender<msg::AppendPosition, msg::CommitPosition, msg::CanvassPosition,
                                msg::RequestVote, msg::Vote, msg::NewLeadershipTerm,
                                msg::CatchupPosition, msg::TerminationAck, StatusQuery, StatusReply,
-                               ConfigurationMessage, ChangeRequest>(message, header->template_id,
-                                                                    peer.member_id);
+                               ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation>(
+               message, header->template_id, peer.member_id);
 }
 
 }  // namespace tern::cluster

@@ -35,14 +35,17 @@ RequestName request_name(std::uint16_t template_id) {
     if (template_id == msg::HeartbeatRequest::kId) return {"HEARTBEAT", "Heartbeat"};
     if (template_id == MemberStatusRequest::kId) return {"STATUS", "MemberStatusRequest"};
     if (template_id == OperatorRequest::kId) return {"OPERATOR", "OperatorRequest"};
+    if (template_id == ReaderConnect::kId) return {"READER", "ReaderConnect"};
     return {"STANDBY_SNAPSHOT", "StandbySnapshot"};
 }
 
 bool is_served_in_any_state(std::uint16_t template_id) {
-    return template_id == MemberStatusRequest::kId || template_id == OperatorRequest::kId;
+    return template_id == MemberStatusRequest::kId || template_id == OperatorRequest::kId ||
+           template_id == ReaderConnect::kId;
 }
 
 /// These requests carry no version.
+std::int32_t version_of(const ReaderConnect& /*request*/) { return kClientProtocolVersion; }
 std::int32_t version_of(const OperatorRequest& /*request*/) { return kClientProtocolVersion; }
 std::int32_t version_of(const msg::HeartbeatRequest&) { return kClientProtocolVersion; }
 std::int32_t version_of(const MemberStatusRequest&) { return kClientProtocolVersion; }
@@ -105,8 +108,8 @@ class BackupSessions::Proxy final : public archive::SessionProxy {
 };
 
 BackupSessions::BackupSessions(ModuleCore& core, std::optional<Leader>& leader,
-                               Retention& retention)
-    : core_(core), leader_(leader), retention_(retention), notices_(core) {}
+                               Retention& retention, Readers& readers)
+    : core_(core), leader_(leader), retention_(retention), readers_(readers), notices_(core) {}
 
 BackupSessions::~BackupSessions() = default;
 
@@ -124,6 +127,8 @@ bool BackupSessions::on_message(ConstBytes message, const client::Header& header
             return take<msg::StandbySnapshot>(message, header);
         case MemberStatusRequest::kId:
             return take<MemberStatusRequest>(message, header);
+        case ReaderConnect::kId:
+            return take<ReaderConnect>(message, header);
         case OperatorRequest::kId:
             return !leader_ || take<OperatorRequest>(message, header);
         case msg::ChallengeResponse::kId:
@@ -152,7 +157,13 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
         return std::ranges::equal(other->message, message);
     };
     if (std::ranges::any_of(requests_, is_same)) return true;
-    if (requests_.size() >= kMaxSessions) {
+    // Readers have a limit of their own, so that they cannot crowd out backups and operators.
+    const bool is_reader = Message::kId == ReaderConnect::kId;
+    const auto is_alike = [&](const RequestPtr& other) {
+        return (other->template_id == ReaderConnect::kId) == is_reader;
+    };
+    if (std::cmp_greater_equal(std::ranges::count_if(requests_, is_alike), kMaxSessions)) {
+        if (is_reader) return true;  // It tries again.
         core_.errors.event(
             fmt::format("{} dropped: {} backup and standby requests are already pending",
                         name.refusal, kMaxSessions));
@@ -189,8 +200,11 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     session.correlation_id = decoded->correlation_id;
     session.response_stream_id = decoded->response_stream_id;
     const auto* image = header.context();
-    session.response_channel =
-        client::bound_to_sender(decoded->response_channel, image, core_.aeron->counters_reader());
+    session.response_channel = client::bound_to_sender(
+        is_reader ? refine_response_channel(decoded->response_channel, core_.ctx.egress_channel,
+                                            core_.ctx.is_ipc_ingress_allowed)
+                  : std::string(decoded->response_channel),
+        image, core_.aeron->counters_reader());
     session.time_of_last_activity_ns = now.monotonic_ns;
     const auto caller = core_.callers.identify(image, decoded->encoded_credentials);
     if (image != nullptr) session.ingress_image_correlation_id = image->correlation_id();
@@ -340,6 +354,9 @@ bool BackupSessions::tell_rejection(Request& request) {
 
 bool BackupSessions::answer(Request& request, const ClusterNow& now) {
     auto& session = request.session;
+    if (request.template_id == ReaderConnect::kId)
+        return readers_.admit(
+            session, is_trusted(session.caller.role, core_.ctx.authenticator_supplier != nullptr));
     const bool is_notice = request.template_id == msg::StandbySnapshot::kId;
     if (is_notice && !notices_.is_accepting()) {
         reject(request, msg::EventCode::error, "Not configured to accept StandbySnapshot");

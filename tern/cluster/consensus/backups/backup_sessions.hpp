@@ -9,7 +9,7 @@
 //
 // `tern status` asks in the same way, also on the ingress stream. It needs the permission for a
 // BackupQuery, and is answered in every state. `tern admin` asks on both streams too, and only the
-// leader answers it.
+// leader answers it. A reader is authenticated here too, and is then handed to Readers.
 //
 // What cannot be answered now is tried again on the next tick, until the session's time-out: a log
 // without a leadership term yet, for example. Requests that come during an election are dropped, as
@@ -27,6 +27,7 @@
 #include "tern/client/header.hpp"
 #include "tern/cluster/consensus/backups/standby_notices.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/reads/readers.hpp"
 #include "tern/cluster/consensus/retention/retention.hpp"
 #include "tern/cluster/consensus/roles/leader.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
@@ -37,7 +38,8 @@ class BackupSessions {
   public:
     static constexpr std::size_t kMaxSessions = 32;
 
-    BackupSessions(ModuleCore& core, std::optional<Leader>& leader, Retention& retention);
+    BackupSessions(ModuleCore& core, std::optional<Leader>& leader, Retention& retention,
+                   Readers& readers);
     ~BackupSessions();
     BackupSessions(const BackupSessions&) = delete;
     BackupSessions& operator=(const BackupSessions&) = delete;
@@ -72,6 +74,7 @@ class BackupSessions {
     ModuleCore& core_;
     std::optional<Leader>& leader_;
     Retention& retention_;
+    Readers& readers_;
     EgressPublisher egress_;
     StandbyNotices notices_;
     std::vector<RequestPtr> requests_;

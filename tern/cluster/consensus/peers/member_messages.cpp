@@ -27,7 +27,8 @@ void MemberMessages::decode_and_handle(ConstBytes bytes) {
             sender->abstains = false;
         }
         if (core_.state() == ModuleState::init) return;  // The member is still starting.
-        core_.events.on_message(*message);
+        if constexpr (requires { core_.events.on_message(*message); })
+            core_.events.on_message(*message);
         if constexpr (requires { handle(*message, rules::ConfigurationId{}); }) {
             handle(*message, read_configuration_id(bytes));
         } else {
@@ -66,6 +67,10 @@ void MemberMessages::on_message(ConstBytes message) {
             return decode_and_handle<msg::StopCatchup>(message);
         case msg::TerminationPosition::kId:
             return decode_and_handle<msg::TerminationPosition>(message);
+        case ReadProbe::kId:
+            return decode_and_handle<ReadProbe>(message);
+        case ReadConfirmation::kId:
+            return decode_and_handle<ReadConfirmation>(message);
         case msg::TerminationAck::kId:
             return decode_and_handle<msg::TerminationAck>(message);
         default:

@@ -13,6 +13,7 @@
 #include "tern/cluster/consensus/election/election.hpp"
 #include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/reads/read_rounds.hpp"
 #include "tern/cluster/consensus/replication/catchup_replays.hpp"
 
 namespace tern::cluster {
@@ -21,12 +22,14 @@ class MemberMessages {
   public:
     /// `election` and `follower` are empty while the member is not in that role.
     MemberMessages(ModuleCore& core, CatchupReplays& catchups, TerminationDuty& termination,
-                   const std::unique_ptr<Election>& election, std::optional<Follower>& follower)
+                   const std::unique_ptr<Election>& election, std::optional<Follower>& follower,
+                   ReadRounds& rounds)
         : core_(core),
           catchups_(catchups),
           termination_(termination),
           election_(election),
-          follower_(follower) {}
+          follower_(follower),
+          rounds_(rounds) {}
     MemberMessages(const MemberMessages&) = delete;
     MemberMessages& operator=(const MemberMessages&) = delete;
 
@@ -45,6 +48,10 @@ class MemberMessages {
     void handle(const wire::cluster::StopCatchup& message);
     void handle(const wire::cluster::TerminationPosition& message);
     void handle(const wire::cluster::TerminationAck& message);
+    void handle(const ReadProbe& message, rules::ConfigurationId configuration) {
+        rounds_.on_probe(message, configuration);
+    }
+    void handle(const ReadConfirmation& message) { rounds_.on_confirmation(message); }
     void on_leader_heartbeat(std::int32_t leader_id, rules::Term term, rules::Position committed);
     void join_search(const ClusterMember& searching);
 
@@ -53,6 +60,7 @@ class MemberMessages {
     TerminationDuty& termination_;
     const std::unique_ptr<Election>& election_;
     std::optional<Follower>& follower_;
+    ReadRounds& rounds_;
 };
 
 }  // namespace tern::cluster

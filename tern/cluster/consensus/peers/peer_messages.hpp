@@ -111,6 +111,8 @@ inline constexpr std::uint8_t kDiverged = 2;         ///< A quorum has outvoted 
 inline constexpr std::uint8_t kForked = 4;      ///< Its history contradicts the mark in the query.
 inline constexpr std::uint8_t kHasCallers = 8;  ///< A client has recently asked it for a session.
 inline constexpr std::uint8_t kShortOfSpace = 16;  ///< It needs a snapshot so that it can purge.
+/// Its service understands extended calls, or has not started yet.
+inline constexpr std::uint8_t kExtendedCalls = 32;
 }  // namespace status_traits
 
 /// Whether a member has reached another's ingress port. The values are sent.
@@ -199,6 +201,7 @@ struct PeerStatus {
     bool is_diverged = false;
     bool has_callers = false;
     bool is_short_of_space = false;
+    bool has_extended_calls = false;
     Impairments impairments = 0;
     ProbeResult probe_result = ProbeResult::unknown;
     std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived

@@ -27,6 +27,9 @@ struct Peer {
     [[nodiscard]] bool replays_first() const {
         return unstamped_ns || (status && !status->stores_term_first);
     }
+    [[nodiscard]] bool lacks_extended_calls() const {
+        return unstamped_ns || (status && !status->has_extended_calls);
+    }
 };
 
 class PeerTable {

@@ -151,6 +151,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
 
 std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
     std::uint8_t traits = status_traits::kStoresTermFirst;
+    if (core_.versions.has_calls() || !core_.versions.supported())
+        traits |= status_traits::kExtendedCalls;
     if (core_.standing.state().is_diverged) traits |= status_traits::kDiverged;
     if (rules::contradicts(core_.history.marks(), query.latest.mark()))
         traits |= status_traits::kForked;

@@ -1,0 +1,233 @@
+// The HTTP gateway without its sockets, in front of a simulated cluster.
+
+#include "tern/node/gateway/gateway.hpp"
+
+#include <gtest/gtest.h>
+
+#include <deque>
+
+#include "sim/actors/program_actor.hpp"
+#include "sim/harness/sealing.hpp"
+#include "sim/scenarios/member_options.hpp"
+#include "sim/scenarios/trio.hpp"
+#include "tern/cluster/service/state_machine.hpp"
+#include "tern/node/gateway/exchange.hpp"
+
+namespace tern::sim::gateway_test {
+namespace {
+
+namespace http = node::gateway;
+
+/// Replies with its caller and the number of commands.
+class CallCounter final : public cluster::StateMachine {
+  public:
+    explicit CallCounter(int& highest_count) : highest_count_(highest_count) {
+        enable_queries();
+        enable_events({});
+    }
+
+  private:
+    void on_message(cluster::ClientSession* sender, ConstBytes /*command*/) override {
+        highest_count_ = std::max(highest_count_, ++count_);
+        answer(sender, fmt::format("{}:{}", as_text(sender->encoded_principal()), count_));
+    }
+    void on_query(std::string_view caller, ConstBytes /*query*/,
+                  std::string& reply) const override {
+        reply = fmt::format("{}:{}", caller, count_);
+    }
+    void save(cluster::SnapshotWriter& snapshot) override {
+        snapshot.write(std::to_string(count_));
+    }
+    void load(ConstBytes record) override { count_ = std::stoi(std::string(as_text(record))); }
+
+    int& highest_count_;
+    int count_ = 0;
+};
+
+struct CountingCluster {
+    CountingCluster(Run& its_run, std::size_t size, std::string_view users = {})
+        : run(in_fair_weather(its_run)) {
+        std::vector<virtual_world::Host*> hosts;
+        std::vector<std::string> ips;
+        while (hosts.size() < size) {
+            hosts.push_back(&run.world().add_host(fmt::format("node-{}", hosts.size())));
+            ips.push_back(ip_of(*hosts.back()));
+        }
+        for (auto* const host : hosts) {
+            auto options = member_options(ips, nodes.size());
+            options.has_data_defaults = true;
+            options.make_service = [this](const virtual_world::Process&) {
+                return std::make_shared<CallCounter>(highest_count);
+            };
+            if (!users.empty()) {
+                auto& editor = host->start("editor");
+                editor.platform()
+                    .storage.create("/users", {.visibility = platform::Visibility::owner_only})
+                    ->write_at(0, as_bytes(users));
+                editor.kill();
+                options.settings.emplace_back("tern.cluster.auth.file", "/users");
+            }
+            endpoints += options.layout.ingress_endpoint + ",";
+            nodes.emplace_back(run, *host, std::move(options));
+        }
+    }
+
+    /// Starts the members that are not running, and returns the leader.
+    NodeActor& start() {
+        for (auto& node : nodes) {
+            if (!node.is_running()) node.start();
+        }
+        run.await("all members to serve", kStoryPatienceNs, [&] {
+            return std::ranges::all_of(nodes, &NodeActor::is_in_office) &&
+                   std::ranges::any_of(nodes, &NodeActor::is_serving);
+        });
+        return *std::ranges::find_if(nodes, &NodeActor::is_serving);
+    }
+
+    Run& run;
+    int highest_count = 0;
+    std::string endpoints;
+    std::deque<NodeActor> nodes;
+};
+
+/// A gateway on its own host, with one connection. It takes its caller for the operator "ada".
+class SimulatedGateway {
+  public:
+    SimulatedGateway(CountingCluster& members, const std::string& name,
+                     std::string_view secret = {})
+        : run_(members.run),
+          driver_(run_, run_.world().add_host(name),
+                  make_driver_context(kDirectory, driver::ThreadingMode::shared)),
+          program_(run_, host(), kDirectory, [this](auto&, auto& aeron) { serve(aeron); }) {
+        context_.ingress_channel = "aeron:udp";
+        context_.ingress_endpoints = members.endpoints;
+        context_.egress_channel = fmt::format("aeron:udp?endpoint={}:0", ip_of(host()));
+        if (secret.empty()) return;
+        context_.credentials.encoded_credentials = [text = as_bytes(secret)] {
+            return std::vector(text.begin(), text.end());
+        };
+    }
+
+    [[nodiscard]] virtual_world::Host& host() const { return driver_.host(); }
+    void kill() {
+        program_.kill();
+        driver_.kill();
+    }
+
+    void send(std::string_view route, std::string_view key) {
+        if (!driver_.is_running()) {
+            driver_.start();
+            program_.start();
+        }
+        request_ = fmt::format("{} HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: {}\r\n\r\n",
+                               route, key);
+        response_.clear();
+    }
+
+    /// Repeats the request after a 503, as a client does.
+    void expect(std::string_view route, std::string_view key, std::string_view text) {
+        constexpr int kMaxAttempts = 10;
+        for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+            send(route, key);
+            run_.await("a response", kStoryPatienceNs, [&] { return !response_.empty(); });
+            if (!response_.starts_with("HTTP/1.1 503")) break;
+        }
+        if (!response_.contains(text))
+            run_.violation(
+                fmt::format("{} at {}: no {} in {}", route, host().name(), text, response_));
+    }
+
+  private:
+    static constexpr const char* kDirectory = "/dev/shm/aeron-gateway";
+
+    void serve(client::Aeron& aeron) {
+        const platform::Platform platform = program_.platform();
+        node::GatewayCounters counters;
+        http::BufferBudget budget;
+        const http::Caller ada{"ada", PeerRole::operator_};
+        http::Site site{{.anonymous = ada}, {}, platform.clock, budget, counters};
+        http::Exchange exchange(site);
+        http::Gateway gateway(
+            {context_, aeron, platform, [this](int) { program_.pause(); }, 5 * kNanosPerSecond},
+            budget);
+        while (program_.pause()) {
+            exchange.receive(std::exchange(request_, {}));
+            if (auto operation = exchange.advance()) {
+                gateway.submit(std::move(*operation),
+                               [&](auto response) { exchange.respond(std::move(response)); });
+            }
+            gateway.poll();
+            response_ += exchange.output();
+            exchange.on_sent(exchange.output().size());
+        }
+    }
+
+    Run& run_;
+    cluster::ClusterClientContext context_;
+    std::string request_;
+    std::string response_;
+    DriverActor driver_;
+    ProgramActor program_;
+};
+
+constexpr std::string_view kUsers = "edge s1 operator\nshop s2 client\n";
+constexpr std::string_view kCall = "POST /v1/call";
+constexpr std::string_view kQuery = "POST /v1/query";
+
+/// The gateway and the leader die together: first when the command has been applied, and then at a
+/// random moment. The surviving gateway's session is older than the failover.
+void retry_at_another_gateway(Run& run) {
+    CountingCluster members(run, 3, kUsers);
+    SimulatedGateway survivor(members, "survivor", "edge:s1");
+    for (const int count : {2, 3}) {
+        NodeActor& leader = members.start();
+        const std::string key = fmt::format("order-{}", count);
+        SimulatedGateway victim(members, "victim-of-" + key, "edge:s1");
+        survivor.expect(kCall, "order-1", "ada:1");
+        victim.expect(kCall, "order-1", "ada:1");
+        victim.send(kCall, key);
+        if (count == 2) {
+            run.await("the command", kStoryPatienceNs, [&] { return members.highest_count == 2; });
+        } else {
+            run.pass(run.prng().between({0, 5 * kNanosPerMilli}));
+        }
+        victim.kill();
+        leader.kill();
+        for (const auto route : {kCall, kQuery})
+            survivor.expect(route, key, fmt::format("ada:{}", count));
+    }
+}
+
+TEST(Gateway, ARetryIsAppliedOnceAfterItsGatewayAndTheLeaderAreKilled) {
+    expect_to_depend_on(Fault::key_forgotten, retry_at_another_gateway);
+}
+
+void expect_no_forwarding(SimulatedGateway& gateway) {
+    for (const auto route : {kCall, kQuery, std::string_view("PUT /v1/consumers/db")})
+        gateway.expect(route, "key", "403 Forbidden");
+}
+
+TEST(Gateway, AUserWithTheRoleClientCannotNameAnotherCaller) {
+    expect_to_depend_on(Fault::forwarding_unchecked, [](sim::Run& run) {
+        CountingCluster members(run, 1, kUsers);
+        SimulatedGateway shop(members, "shop", "shop:s2");
+        members.start();
+        expect_no_forwarding(shop);
+    });
+}
+
+TEST(Gateway, APeerNeedsAnOperatorsCertificateToNameAnotherCaller) {
+    expect_to_depend_on(Fault::forwarding_unchecked, [](sim::Run& run) {
+        Sealing sealing(run, driver::SecurityMode::require);
+        CountingCluster members(run, 1);
+        SimulatedGateway edge(members, "edge");
+        SimulatedGateway shop(members, "shop");
+        sealing.set_role(edge.host(), "operator");
+        members.start();
+        expect_no_forwarding(shop);
+        edge.expect(kCall, "other", "ada:1");
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim::gateway_test

@@ -1,0 +1,124 @@
+#include "tern/cluster/client/extended_call.hpp"
+
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/client/packed.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// The principal, the key and, for an acknowledgement, the cursor follow it.
+struct ExtendedCallHeader {
+    std::uint8_t is_trusted;
+    CallOperation operation;
+    std::uint8_t has_principal;
+    std::uint8_t principal_length;
+    std::uint16_t key_length;
+    std::uint16_t key_index;
+    std::uint64_t key_sequence;
+};
+
+}  // namespace
+
+std::optional<ExtendedCall> ExtendedCall::read(ConstBytes payload) noexcept {
+    if (payload.size() < sizeof(ExtendedCallHeader)) return std::nullopt;
+    const auto header = load<ExtendedCallHeader>(payload.data());
+    const bool has_cursor = header.operation == CallOperation::acknowledge;
+    const std::size_t key_offset = sizeof header + header.principal_length;
+    const std::size_t cursor_offset = key_offset + header.key_length;
+    const std::size_t end = cursor_offset + (has_cursor ? sizeof(EventCursor) : 0);
+    if (payload.size() < end || header.key_length > kMaxKeyLength ||
+        header.key_index > kMaxKeyIndex || header.operation > CallOperation::acknowledge)
+        return std::nullopt;
+    ExtendedCall call{{.key = as_text(payload.subspan(key_offset, header.key_length)),
+                       .key_sequence = header.key_sequence,
+                       .key_index = header.key_index,
+                       .operation = header.operation},
+                      header.is_trusted != 0,
+                      payload.subspan(end)};
+    if (header.has_principal != 0)
+        call.attributes.principal =
+            as_text(payload.subspan(sizeof header, header.principal_length));
+    if (has_cursor) call.attributes.cursor = load<EventCursor>(payload.data() + cursor_offset);
+    return call;
+}
+
+void ExtendedCall::append(std::string& message, const CallAttributes& attributes) {
+    if (attributes.key.empty() && !attributes.principal &&
+        attributes.operation == CallOperation::command)
+        return;
+    const std::string_view principal = attributes.principal.value_or("");
+    if (attributes.key.size() > kMaxKeyLength || principal.size() > kMaxKeyLength ||
+        attributes.key_index > kMaxKeyIndex) {
+        throw CallError(
+            "a key or a principal may have at most 255 bytes, and a key's index may be at most "
+            "4095",
+            CallStatus::not_applied, CallRefusal::invalid);
+    }
+    append_packed(message,
+                  ExtendedCallHeader{0, attributes.operation,
+                                     static_cast<std::uint8_t>(attributes.principal.has_value()),
+                                     static_cast<std::uint8_t>(principal.size()),
+                                     static_cast<std::uint16_t>(attributes.key.size()),
+                                     static_cast<std::uint16_t>(attributes.key_index),
+                                     attributes.key_sequence});
+    message += principal;
+    message += attributes.key;
+    if (attributes.operation == CallOperation::acknowledge)
+        append_packed(message, attributes.cursor);
+}
+
+bool ExtendedCall::needs_decision(ConstBytes message) noexcept {
+    const auto envelope = CallEnvelope::read(message);
+    return envelope && envelope->version == CallEnvelope::kVersion &&
+           (envelope->kind == CallEnvelope::Kind::cancel ||
+            envelope->kind == CallEnvelope::Kind::extended);
+}
+
+void ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted) noexcept {
+    auto envelope = CallEnvelope::read(message).value_or(CallEnvelope{});
+    const bool is_accepted = is_supported && message.size() > CallEnvelope::kLength;
+    envelope.kind = is_accepted ? CallEnvelope::Kind::extended : CallEnvelope::Kind::cancel;
+    envelope.write(message);
+    if (is_accepted) message[CallEnvelope::kLength] = static_cast<std::byte>(is_trusted);
+}
+
+std::string_view describe_refusal(CallRefusal refusal) noexcept {
+    switch (refusal) {
+        case CallRefusal::unsupported:
+            return "the service has no events: it must call enable_events(), and that service "
+                   "version must be in force";
+        case CallRefusal::invalid:
+            return "the request is malformed. A consumer's name has 1 to 64 letters, digits, '_', "
+                   "'-' and '.'";
+        case CallRefusal::forbidden:
+            return "only a member or an operator may call for another principal, or add and remove "
+                   "consumers";
+        case CallRefusal::key_reused:
+            return "the idempotency key was used for another command: use a new key for each "
+                   "command";
+        case CallRefusal::stale_sequence:
+            return "the key has since been used with a higher sequence, so the command may or may "
+                   "not have been applied";
+        case CallRefusal::keys_full:
+            return "the service holds as many idempotency keys as it allows: retry when some have "
+                   "expired";
+        case CallRefusal::events_full:
+            return "the service holds as many unacknowledged events as it allows: start or remove "
+                   "the consumer that `tern events consumers` shows as behind";
+        case CallRefusal::unknown_consumer:
+            return "no consumer has this name: add it first";
+        case CallRefusal::too_many_consumers:
+            return "the service has 64 consumers already: remove one first";
+        case CallRefusal::trimmed:
+            return "the events after this cursor have been dropped. `--replay DIR --events-after "
+                   "CURSOR` regenerates them from a member's or a backup's log";
+        case CallRefusal::other_history:
+            return "the cursor does not belong to this cluster's events: it comes from another "
+                   "cluster, or from before a restore";
+        case CallRefusal::none:
+            break;
+    }
+    return "the service has refused the call";
+}
+
+}  // namespace tern::cluster

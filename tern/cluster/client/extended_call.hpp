@@ -1,0 +1,32 @@
+// A call with attributes, which stand between its envelope and its command. Spec: chapter 54 ONC-7.
+//
+// A client sends it as a `cancel`, which every release refuses in the same way. Only a leader whose
+// members all understand it changes the kind to `extended`.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include "tern/cluster/client/call_options.hpp"
+
+namespace tern::cluster {
+
+struct ExtendedCall {
+    CallAttributes attributes{};
+    bool is_trusted = false;  ///< The leader has found the sender to be a member or an operator.
+    ConstBytes command{};
+
+    /// Returns nothing if the payload of the envelope is malformed.
+    [[nodiscard]] static std::optional<ExtendedCall> read(ConstBytes payload) noexcept;
+    /// Appends nothing for default attributes. Throws CallError if they exceed their limits.
+    static void append(std::string& message, const CallAttributes& attributes);
+
+    /// Whether the leader must call decide() for this whole message, before it goes into the log.
+    [[nodiscard]] static bool needs_decision(ConstBytes message) noexcept;
+    static void decide(Bytes message, bool is_supported, bool is_trusted) noexcept;
+};
+
+/// What has happened and what to do about it.
+[[nodiscard]] std::string_view describe_refusal(CallRefusal refusal) noexcept;
+
+}  // namespace tern::cluster

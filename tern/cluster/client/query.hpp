@@ -1,0 +1,78 @@
+// Queries, which read a service's state or events without a log entry. Spec: chapter 55.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "tern/base/bytes.hpp"
+#include "tern/base/error.hpp"
+#include "tern/cluster/client/events.hpp"
+
+namespace tern::cluster {
+
+inline constexpr std::size_t kMaxQueryLength = std::size_t{64} << 10;
+inline constexpr std::uint32_t kDefaultEventBatchBytes = 256 << 10;
+inline constexpr std::uint32_t kMaxEventBatchBytes = 1 << 20;
+
+/// A client numbers its queries from 1, apart from its calls.
+using QueryId = std::uint64_t;
+
+enum class QueryKind : std::uint8_t {
+    service,       ///< The service's on_query() replies.
+    events,        ///< The reply is for decode_events(). It is empty after a second without events.
+    event_status,  ///< The reply is for EventStatus::decode().
+};
+
+struct ServiceQuery {
+    QueryKind kind = QueryKind::service;
+    ConstBytes request{};
+    /// For events. Without it, the batch begins with the oldest retained event.
+    std::optional<EventCursor> after{};
+    std::uint32_t max_bytes = kDefaultEventBatchBytes;
+    /// The caller for whom a gateway asks. Only members and operators may set it.
+    std::optional<std::string_view> principal{};
+};
+
+enum class QueryStatus : std::uint8_t {
+    ok,
+    failed,         ///< The service threw an exception.
+    unavailable,    ///< No member replied in time, or the client was closed.
+    unsupported,    ///< The service has not enabled this, or a member's release lacks it.
+    forbidden,      ///< The client was not authenticated, or may not set a principal.
+    too_long,       ///< The request or the reply exceeds its limit.
+    trimmed,        ///< Events after the cursor have been dropped.
+    other_history,  ///< The cursor does not belong to this stream of events.
+};
+
+/// The views are valid only during the callback.
+struct QueryResult {
+    QueryId id = 0;
+    QueryStatus status = QueryStatus::ok;
+    ConstBytes reply{};
+    std::string_view error{};
+    /// The last event that the reply reflects or holds. After `trimmed`, it is the oldest cursor
+    /// that works. It is empty if the service has no events.
+    std::optional<EventCursor> cursor{};
+};
+
+struct QueryReply {
+    std::string reply;
+    std::optional<EventCursor> cursor{};  ///< as in QueryResult
+};
+
+/// A blocking query has ended with a status other than `ok`.
+class QueryError : public Error {
+  public:
+    explicit QueryError(const QueryResult& result)
+        : Error(std::string(result.error)), status_(result.status), cursor_(result.cursor) {}
+    [[nodiscard]] QueryStatus status() const noexcept { return status_; }
+    [[nodiscard]] std::optional<EventCursor> cursor() const noexcept { return cursor_; }
+
+  private:
+    QueryStatus status_;
+    std::optional<EventCursor> cursor_;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,126 @@
+// The messages between a reader and a member (chapter 55 QRY-2). Aeron ignores them.
+#pragma once
+
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/cluster/client/query.hpp"
+#include "tern/wire/cluster_messages.hpp"
+
+namespace tern::cluster {
+
+/// A member holds a query for events for this long if there are none.
+inline constexpr std::int64_t kEventWaitNs = kNanosPerSecond;
+/// A member closes a connection without queries after this long.
+inline constexpr std::int64_t kReaderTimeoutNs = 60 * kNanosPerSecond;
+
+inline constexpr std::string_view kNoQueriesText =
+    "the service does not answer such queries: it must call enable_queries() or enable_events()";
+inline constexpr std::string_view kLongQueryText =
+    "a query may have at most 64 KiB, and its principal 255 bytes";
+
+/// The result is valid until `buffer` changes.
+template <typename Message>
+ConstBytes encode_into(std::vector<std::byte>& buffer, const Message& message) {
+    buffer.resize(wire::encoded_length(message));
+    static_cast<void>(wire::encode(Bytes(buffer), message));
+    return buffer;
+}
+
+struct ReaderConnect {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30010};
+    std::int64_t correlation_id = -1;  ///< a random number, which every response repeats
+    std::int32_t response_stream_id = 0;
+    std::string_view response_channel{};
+    ConstBytes encoded_credentials{};
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("correlationId", m.correlation_id);
+        visit("responseStreamId", m.response_stream_id);
+        visit.data("responseChannel", m.response_channel);
+        visit.data("encodedCredentials", m.encoded_credentials);
+    }
+};
+
+struct ReadRequest {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30011};
+    /// Beyond this, the encoded message is invalid.
+    static constexpr std::size_t kMaxLength = kMaxQueryLength + 512;
+    std::uint64_t query_id = 0;
+    EventCursor after{};
+    std::uint32_t max_bytes = 0;
+    std::uint8_t kind = 0;
+    std::uint8_t has_cursor = 0;
+    std::uint8_t has_principal = 0;
+    std::string_view principal{};
+    ConstBytes request{};
+
+    [[nodiscard]] static ReadRequest of(QueryId id, const ServiceQuery& query) {
+        return {id,
+                query.after.value_or(EventCursor{}),
+                query.max_bytes,
+                static_cast<std::uint8_t>(query.kind),
+                static_cast<std::uint8_t>(query.after.has_value()),
+                static_cast<std::uint8_t>(query.principal.has_value()),
+                query.principal.value_or(""),
+                query.request};
+    }
+    [[nodiscard]] ServiceQuery query() const {
+        return {static_cast<QueryKind>(kind), request,
+                has_cursor != 0 ? std::optional(after) : std::nullopt, max_bytes,
+                has_principal != 0 ? std::optional(principal) : std::nullopt};
+    }
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("queryId", m.query_id);
+        visit("afterSequence", m.after.sequence);
+        visit("afterChecksum", m.after.checksum);
+        visit("maxBytes", m.max_bytes);
+        visit("kind", m.kind);
+        visit("hasCursor", m.has_cursor);
+        visit("hasPrincipal", m.has_principal);
+        visit.data("principal", m.principal);
+        visit.data("request", m.request);
+    }
+};
+
+/// Query id 0 stands for the connection: `ok` opens it, and any other status ends it.
+struct ReadResponse {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30012};
+    std::int64_t correlation_id = -1;
+    std::uint64_t query_id = 0;
+    EventCursor cursor{};
+    std::uint8_t status = 0;
+    std::uint8_t has_cursor = 0;
+    ConstBytes body{};  ///< the reply, or the text of the error
+
+    [[nodiscard]] static ReadResponse of(std::int64_t correlation_id, const QueryResult& result) {
+        return {correlation_id,
+                result.id,
+                result.cursor.value_or(EventCursor{}),
+                static_cast<std::uint8_t>(result.status),
+                static_cast<std::uint8_t>(result.cursor.has_value()),
+                result.status == QueryStatus::ok ? result.reply : as_bytes(result.error)};
+    }
+    [[nodiscard]] QueryResult result() const {
+        const auto known = static_cast<QueryStatus>(status) > QueryStatus::other_history
+                               ? QueryStatus::unsupported
+                               : static_cast<QueryStatus>(status);
+        const bool is_ok = known == QueryStatus::ok;
+        return {query_id, known, is_ok ? body : ConstBytes{},
+                is_ok ? std::string_view{} : as_text(body),
+                has_cursor != 0 ? std::optional(cursor) : std::nullopt};
+    }
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("correlationId", m.correlation_id);
+        visit("queryId", m.query_id);
+        visit("sequence", m.cursor.sequence);
+        visit("checksum", m.cursor.checksum);
+        visit("status", m.status);
+        visit("hasCursor", m.has_cursor);
+        visit.data("body", m.body);
+    }
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,159 @@
+#include "tern/cluster/consensus/reads/readers.hpp"
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/checked_record.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// The container subscribes by session, so clusters that share a driver can share this stream id.
+constexpr std::int32_t kReadStreamId = 30014;
+constexpr std::string_view kDivergedReaderText =
+    "this member's state differs from that of the others";
+
+}  // namespace
+
+QueryResult Readers::admission() const {
+    const auto unavailable = [](std::string_view reason) {
+        return QueryResult{.status = QueryStatus::unavailable, .error = reason};
+    };
+    if (replica_.is_electing()) return unavailable("this member is in an election");
+    if (!replica_.versions.reading_service())
+        return {.status = QueryStatus::unsupported, .error = kNoQueriesText};
+    if (std::ranges::any_of(standing_.peers().all(), &Peer::replays_first)) {
+        return {
+            .status = QueryStatus::unsupported,
+            .error =
+                "queries need a later release of Tern than one member runs: finish the upgrade"};
+    }
+    if (standing_.state().is_diverged) return unavailable(kDivergedReaderText);
+    if (std::ssize(readers_) >= replica_.ctx.max_concurrent_sessions)
+        return unavailable("this member has as many readers as aeron.cluster.max.sessions allows");
+    if (waiting_.total_length() >= 2 * kMaxWaitingBytes) return unavailable("this member is busy");
+    return {};
+}
+
+bool Readers::open_stream() {
+    auto& aeron = *replica_.aeron;
+    if (stream_.is_idle())
+        stream_.begin(aeron,
+                      aeron.async_add_exclusive_publication(kReadStreamChannel, kReadStreamId));
+    if (const auto* const stream = stream_.poll(); stream != nullptr && !is_stream_announced_) {
+        is_stream_announced_ = replica_.services.read_stream(
+            {replica_.versions.reading_service().value_or(0), kReadStreamId, stream->session_id()});
+    }
+    return is_stream_announced_;
+}
+
+bool Readers::admit(const ClusterSession& session, bool is_trusted) {
+    const std::int64_t id = session.ingress_image_correlation_id;
+    close(id, "the client has connected again");
+    auto& response = *session.response.get();
+    const std::string members = encode_ingress_endpoints(replica_.members);
+    QueryResult result = admission();
+    result.reply = as_bytes(members);
+    const bool is_admitted = result.status == QueryStatus::ok;
+    if (is_admitted && !open_stream()) return false;
+    if (response.offer(encode_into(scratch_, ReadResponse::of(session.correlation_id, result))) <=
+        0)
+        return false;
+    if (!is_admitted) return true;
+    const ConstBytes opened =
+        encode_into(scratch_, ReaderOpened{session.correlation_id, response.stream_id(),
+                                           static_cast<std::uint8_t>(is_trusted),
+                                           response.channel(), session.encoded_principal});
+    if (opened.size() > ReadRequest::kMaxLength)
+        throw Error("refused a reader whose principal is too long");
+    push(id, opened);
+    Reader& reader = readers_[id];
+    reader.correlation_id = session.correlation_id;
+    reader.response.begin(*replica_.aeron, replica_.aeron->async_add_publication(
+                                               response.channel(), response.stream_id()));
+    return true;
+}
+
+bool Readers::on_request(std::int64_t id, ConstBytes request) {
+    const auto reader = readers_.find(id);
+    if (reader == readers_.end()) return true;
+    if (request.size() > ReadRequest::kMaxLength) {
+        close(id, kLongQueryText);
+        return true;
+    }
+    if (waiting_.total_length() >= kMaxWaitingBytes) return false;
+    reader->second.was_active = true;
+    push(id, request);
+    return true;
+}
+
+void Readers::push(std::int64_t id, ConstBytes message) {
+    waiting_.push(record_bytes(ReadStreamHeader{id}), message);
+}
+
+/// If the notice is lost, the client finds out by its timeout.
+void Readers::close(std::int64_t id, std::string_view reason) {
+    const auto reader = readers_.extract(id);
+    if (!reader) return;
+    push(id, {});
+    try {
+        if (auto* const response = reader.mapped().response.poll()) {
+            static_cast<void>(response->offer(encode_into(
+                scratch_,
+                ReadResponse::of(reader.mapped().correlation_id,
+                                 {.status = QueryStatus::unavailable, .error = reason}))));
+        }
+    } catch (const Error&) {
+        return;  // The driver has refused the publication, or is gone.
+    }
+}
+
+void Readers::close_all(std::string_view reason) {
+    if (readers_.empty() && waiting_.empty()) return;
+    while (!readers_.empty()) close(readers_.begin()->first, reason);
+    rounds_.cancel();
+    waiting_ = {};
+    push(ReadStreamHeader::kAllReaders, {});
+    confirmed_ = 1;
+    in_round_ = 0;
+}
+
+void Readers::disconnect() {
+    close_all("this member is stopping");
+    stream_.close();
+}
+
+void Readers::take_result() {
+    const auto index = rounds_.take_result();
+    if (!index) return;
+    if (planted(Fault::late_query_joins_round)) in_round_ = waiting_.size() - confirmed_;
+    for (; in_round_ > 0; --in_round_)
+        store(waiting_[confirmed_++].data() + offsetof(ReadStreamHeader, read_index),
+              index->value());
+}
+
+int Readers::poll() {
+    if (waiting_.empty() || stream_.get() == nullptr) return 0;
+    int work = 0;
+    take_result();
+    if (waiting_.size() > confirmed_ && rounds_.try_begin()) {
+        in_round_ = waiting_.size() - confirmed_;
+        take_result();  // A lone voter needs nobody else.
+        ++work;
+    }
+    for (; confirmed_ > 0 && stream_.get()->offer(ConstBytes(waiting_[0])) > 0;
+         --confirmed_, ++work)
+        waiting_.pop();
+    return work;
+}
+
+void Readers::slow_tick() {
+    if (readers_.empty()) return;
+    if (standing_.state().is_diverged) close_all(kDivergedReaderText);
+    if (replica_.now_ns() < next_check_ns_) return;
+    next_check_ns_ = replica_.now_ns() + kReaderTimeoutNs;
+    for (auto next = readers_.begin(); next != readers_.end();) {
+        auto& [id, reader] = *next++;
+        if (!std::exchange(reader.was_active, false)) close(id, "the connection was idle");
+    }
+}
+
+}  // namespace tern::cluster

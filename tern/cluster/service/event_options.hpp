@@ -1,0 +1,25 @@
+// How a service keeps its events. The options decide which commands are applied, so they must be
+// the same on every member and in every replay.
+#pragma once
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+namespace tern::cluster {
+
+struct EventOptions {
+    /// Beyond this, the oldest events that every consumer has acknowledged are dropped. If that
+    /// frees too little, calls are refused. At twice the limit, events are dropped regardless. Each
+    /// event counts with a header of 40 bytes.
+    std::size_t max_bytes = std::size_t{64} << 20;
+    /// These consumers exist from the start, so they miss nothing.
+    std::vector<std::string> consumers{};
+    /// Drop unacknowledged events at the limit, instead of refusing calls.
+    bool drops_when_full = false;
+    /// The options apply from this service version on. A cluster that has already run needs a new
+    /// version to enable events or to change their options.
+    std::int32_t since_version = 0;
+};
+
+}  // namespace tern::cluster

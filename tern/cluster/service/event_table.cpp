@@ -1,0 +1,172 @@
+#include "tern/cluster/service/event_table.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/client/packed.hpp"
+#include "tern/cluster/service/crc64.hpp"
+
+namespace tern::cluster {
+
+EventTable::EventTable(std::vector<EventOptions> options) : options_(std::move(options)) {
+    std::ranges::sort(options_, {}, &EventOptions::since_version);
+    std::int32_t previous = -1;
+    for (const EventOptions& each : options_) {
+        if (each.since_version <= std::exchange(previous, each.since_version) ||
+            each.max_bytes == 0) {
+            throw ConfigurationError(
+                "enable_events(): max_bytes must be positive, and each call needs its own "
+                "since_version, from 0 up");
+        }
+        if (each.consumers.size() > kMaxEventConsumers ||
+            !std::ranges::all_of(each.consumers, is_consumer_name)) {
+            throw ConfigurationError(
+                "enable_events(): there can be 64 consumers, whose names have 1 to 64 letters, "
+                "digits, '_', '-' and '.'");
+        }
+    }
+}
+
+void EventTable::use_next_options() {
+    for (const std::string& name : options_[used_++].consumers) {
+        if (consumers_.size() < kMaxEventConsumers) consumers_.try_emplace(name, oldest_);
+    }
+    on_consumers_changed();
+}
+
+void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
+    if (data.size() > kMaxEventLength) {
+        throw Error(fmt::format("an event of {} bytes cannot be emitted: the maximum is {}",
+                                data.size(), kMaxEventLength));
+    }
+    push(data, log_position, time_ns);
+    trim();
+}
+
+void EventTable::push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
+    const EventCursor last = newest();
+    const std::array<std::int64_t, 3> facts{log_position, time_ns, std::ssize(data)};
+    const EventCursor cursor{last.sequence + 1,
+                             crc64(data, crc64(std::as_bytes(std::span(facts)), last.checksum))};
+    if (!events_.empty() && events_.back().header.log_position == log_position)
+        events_.back().header.flags = 0;
+    end_offset_ += sizeof(EventHeader) + data.size();
+    events_.push_back({{cursor, log_position, time_ns, static_cast<std::uint32_t>(data.size()),
+                        EventHeader::kEndsEntry},
+                       end_offset_,
+                       std::string(as_text(data))});
+}
+
+void EventTable::trim() {
+    const bool drops = options().drops_when_full || planted(Fault::unread_events_dropped);
+    while (is_full() && (drops || oldest_.sequence < acknowledged_ ||
+                         (end_offset_ - begin_offset_) / 2 >= options().max_bytes)) {
+        oldest_ = events_.front().header.cursor;
+        begin_offset_ = events_.front().end_offset;
+        events_.pop_front();
+    }
+}
+
+void EventTable::on_consumers_changed() {
+    acknowledged_ = UINT64_MAX;
+    for (const auto& [name, cursor] : consumers_)
+        acknowledged_ = std::min(acknowledged_, cursor.sequence);
+    trim();
+}
+
+CallRefusal EventTable::apply(CallOperation operation, std::string_view consumer,
+                              EventCursor cursor) {
+    if (!is_consumer_name(consumer)) return CallRefusal::invalid;
+    const auto found = consumers_.find(consumer);
+    const bool exists = found != consumers_.end();
+    if (operation == CallOperation::acknowledge) {
+        if (!exists) return CallRefusal::unknown_consumer;
+        const CallRefusal refusal = check(cursor);
+        if (cursor.sequence <= found->second.sequence && refusal != CallRefusal::other_history)
+            return CallRefusal::none;
+        if (refusal != CallRefusal::none) return refusal;
+        found->second = cursor;
+    } else if (operation == CallOperation::add_consumer && !exists) {
+        if (consumers_.size() >= kMaxEventConsumers) return CallRefusal::too_many_consumers;
+        consumers_.emplace(consumer, oldest_);
+    } else if (operation == CallOperation::remove_consumer && exists) {
+        consumers_.erase(found);
+    }
+    on_consumers_changed();
+    return CallRefusal::none;
+}
+
+EventStatus EventTable::status() const {
+    const std::uint64_t done =
+        std::clamp(acknowledged_, oldest_.sequence, newest().sequence) - oldest_.sequence;
+    EventStatus status{oldest_, newest(),
+                       end_offset_ - (done == 0 ? begin_offset_ : events_[done - 1].end_offset),
+                       options().max_bytes};
+    for (const auto& [name, cursor] : consumers_) status.consumers.push_back({name, cursor});
+    return status;
+}
+
+CallRefusal EventTable::check(EventCursor cursor) const noexcept {
+    if (cursor.sequence < oldest_.sequence) return CallRefusal::trimmed;
+    const std::uint64_t count = cursor.sequence - oldest_.sequence;
+    const bool matches = count <= events_.size() &&
+                         cursor == (count == 0 ? oldest_ : events_[count - 1].header.cursor);
+    return matches ? CallRefusal::none : CallRefusal::other_history;
+}
+
+EventCursor EventTable::read(EventCursor after, std::size_t max_bytes, std::string& batch) const {
+    for (auto event =
+             events_.begin() + static_cast<std::ptrdiff_t>(after.sequence - oldest_.sequence);
+         event != events_.end(); ++event) {
+        if (!batch.empty() && batch.size() + sizeof(EventHeader) + event->data.size() > max_bytes)
+            break;
+        append_packed(batch, event->header);
+        batch += event->data;
+        after = event->header.cursor;
+    }
+    return after;
+}
+
+void EventTable::save(const std::function<void(ConstBytes)>& write) const {
+    std::string record = static_cast<char>(options().drops_when_full) + status().encode();
+    write(as_bytes(record));
+    for (EventCursor cursor = oldest_; cursor != newest();) {
+        record.clear();
+        cursor = read(cursor, kDefaultEventBatchBytes, record);
+        write(as_bytes(record));
+    }
+}
+
+bool EventTable::load(ConstBytes record) {
+    PackedReader reader(record, "the snapshot's table of events");
+    if (!loading_until_) {
+        const bool drops = reader.value<std::uint8_t>() != 0;
+        const auto saved = EventStatus::decode(reader.rest());
+        if (used_ == 0 || saved.max_bytes != options().max_bytes ||
+            drops != options().drops_when_full) {
+            throw Error(
+                fmt::format("the snapshot has events with max_bytes={} and drops_when_full={}. The "
+                            "service must call enable_events() with these options, and can change "
+                            "them only with a new service version",
+                            saved.max_bytes, drops));
+        }
+        reader.require(saved.newest.sequence <= INT64_MAX, "it has too many events");
+        oldest_ = saved.oldest;
+        loading_until_ = saved.newest;
+        consumers_.clear();
+        for (const auto& consumer : saved.consumers)
+            consumers_.emplace(consumer.name, consumer.cursor);
+        on_consumers_changed();
+        return oldest_ == saved.newest;
+    }
+    while (!reader.rest().empty()) {
+        const auto header = reader.value<EventHeader>();
+        push(reader.bytes(header.length), header.log_position, header.time_ns);
+        reader.require(newest() == header.cursor, "an event does not match its checksum");
+    }
+    return newest() == *loading_until_;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,76 @@
+// The events that a service retains, and how far each named consumer has acknowledged them. It is
+// replicated state and does no I/O. Spec: chapter 55 QRY-5 and QRY-6.
+#pragma once
+
+#include <deque>
+#include <functional>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "tern/cluster/client/call_options.hpp"
+#include "tern/cluster/service/event_options.hpp"
+
+namespace tern::cluster {
+
+class EventTable {
+  public:
+    /// Throws ConfigurationError.
+    explicit EventTable(std::vector<EventOptions> options);
+
+    /// Puts the options of this service version in force. Returns whether events are enabled. The
+    /// other functions, except load(), require that.
+    bool use_version(std::int32_t service_version) {
+        while (used_ < options_.size() && options_[used_].since_version <= service_version)
+            use_next_options();
+        return used_ > 0;
+    }
+
+    /// Throws Error if the event is too long.
+    void append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
+    [[nodiscard]] bool is_full() const noexcept {
+        return end_offset_ - begin_offset_ > options().max_bytes;
+    }
+    [[nodiscard]] CallRefusal apply(CallOperation operation, std::string_view consumer,
+                                    EventCursor cursor);
+
+    [[nodiscard]] EventCursor oldest() const noexcept { return oldest_; }
+    [[nodiscard]] EventCursor newest() const noexcept {
+        return events_.empty() ? oldest_ : events_.back().header.cursor;
+    }
+    [[nodiscard]] EventStatus status() const;
+    /// Returns `none`, `trimmed` or `other_history`.
+    [[nodiscard]] CallRefusal check(EventCursor cursor) const noexcept;
+    /// Appends the events after a checked cursor, at least one if there is one, and returns the
+    /// last one's cursor.
+    EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;
+
+    void save(const std::function<void(ConstBytes)>& write) const;
+    /// Takes the records of save() in order, and returns true for the last. Throws Error.
+    bool load(ConstBytes record);
+
+  private:
+    struct Event {
+        EventHeader header;
+        std::uint64_t end_offset;
+        std::string data;
+    };
+
+    [[nodiscard]] const EventOptions& options() const noexcept { return options_[used_ - 1]; }
+    void use_next_options();
+    void push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
+    void on_consumers_changed();
+    void trim();
+
+    std::vector<EventOptions> options_;  // in the order of their versions
+    std::size_t used_ = 0;
+    std::deque<Event> events_;
+    EventCursor oldest_;
+    std::uint64_t begin_offset_ = 0;  // These two count bytes.
+    std::uint64_t end_offset_ = 0;
+    std::map<std::string, EventCursor, std::less<>> consumers_;
+    std::uint64_t acknowledged_ = UINT64_MAX;  // by every consumer
+    std::optional<EventCursor> loading_until_;
+};
+
+}  // namespace tern::cluster

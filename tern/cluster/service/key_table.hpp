@@ -1,0 +1,67 @@
+// The idempotency keys that a service has seen, with the results of their commands. It is
+// replicated state and does no I/O. Times are cluster time in nanoseconds. Spec: chapter 54 ONC-8.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tern/cluster/client/extended_call.hpp"
+#include "tern/cluster/service/exactly_once_limits.hpp"
+
+namespace tern::cluster {
+
+class KeyTable {
+  public:
+    struct Result {
+        std::uint64_t digest = 0;  ///< of the command
+        std::uint32_t index = 0;
+        bool has_failed = false;
+        std::string reply{};
+    };
+    /// With neither a refusal nor an earlier result, the command is new.
+    struct Decision {
+        CallRefusal refusal = CallRefusal::none;
+        const Result* earlier = nullptr;
+    };
+
+    /// Throws ConfigurationError.
+    explicit KeyTable(const ExactlyOnceLimits& limits);
+    KeyTable(const KeyTable&) = delete;
+    KeyTable& operator=(const KeyTable&) = delete;
+
+    [[nodiscard]] std::size_t size() const noexcept { return keys_.size(); }
+    void expire(std::int64_t now_ns);
+    [[nodiscard]] Decision decide(std::string_view principal, const ExtendedCall& call,
+                                  std::int64_t now_ns);
+    /// Stores the result of the command that decide() has just found to be new.
+    void store(bool has_failed, ConstBytes reply);
+
+    /// Writes one record for each key. load() takes one back, or throws Error.
+    void save(const std::function<void(ConstBytes)>& write) const;
+    void load(ConstBytes record);
+
+  private:
+    struct Key {
+        std::string name;  // the key as a short text, and the principal
+        std::int64_t used_ns = 0;
+        std::uint64_t sequence = 0;
+        std::vector<Result> results{};  // in the order of their indexes
+    };
+
+    void add(Key key);
+    void clear_results(Key& key);
+
+    std::int64_t timeout_ns_;
+    std::size_t max_bytes_;
+    std::list<Key> keys_;  // the least recently used first
+    std::map<std::string_view, std::list<Key>::iterator> index_;
+    std::size_t bytes_ = 0;
+    std::string name_;  // scratch
+    Result admitted_;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,31 @@
+// Connects a service's queries and events to its container (chapter 55).
+#include "tern/cluster/service/event_table.hpp"
+#include "tern/cluster/service/service_container_impl.hpp"
+
+namespace tern::cluster {
+
+void ServiceContainer::Impl::declare_interfaces() {
+    interfaces_ = context_.service->service_interfaces();
+    const bool has_reads = interfaces_.query || interfaces_.events;
+    if (!interfaces_.has_calls && !has_reads) return;
+    module_->queue_notice(InterfacesNotice{context_.service_id,
+                                           static_cast<std::uint8_t>(interfaces_.has_calls),
+                                           static_cast<std::uint8_t>(has_reads)});
+    if (!interfaces_.query) return;
+    interfaces_.query = [this, query = interfaces_.query](std::string_view caller,
+                                                          ConstBytes request, std::string& reply) {
+        within(Callback::query, [&] { query(caller, request, reply); });
+    };
+}
+
+void ServiceContainer::Impl::tick_reads() {
+    constexpr std::int64_t kEventCountersIntervalNs = 250 * kNanosPerMilli;
+    if (const auto stream = std::exchange(requests_.read_stream, std::nullopt))
+        queries_.emplace(*aeron_, platform_.clock, interfaces_, *stream);
+    if (!interfaces_.events || last_tick_ns_ < event_counters_due_ns_) return;
+    event_counters_due_ns_ = last_tick_ns_ + kEventCountersIntervalNs;
+    if (const EventTable* const events = interfaces_.events())
+        event_counters_.update(*aeron_, events->status());
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,65 @@
+#include "tern/tools/clients/calling_client.hpp"
+
+#include "tern/tools/text.hpp"
+#include "tern/wire/channel_uri_builder.hpp"
+
+namespace tern::tools {
+namespace {
+
+/// The terms must hold the longest event.
+cluster::ClusterClientContext context_for_events(const ClientSetup& setup) {
+    auto context = setup.context();
+    if (!setup.properties().find("aeron.cluster.egress.channel"))
+        context.egress_channel =
+            wire::ChannelUriBuilder(context.egress_channel).term_length(4 << 20).build();
+    return context;
+}
+
+}  // namespace
+
+CallingClient::CallingClient(const ServiceOptions& options, std::function<bool()> goes_on)
+    : goes_on_(std::move(goes_on)),
+      setup_(options, platform::posix::make_platform()),
+      aeron_(client::Aeron::connect(setup_.aeron_context(), setup_.platform())),
+      cluster_(context_for_events(setup_), {.timeout_ns = setup_.context().message_timeout_ns},
+               *aeron_, setup_.platform(), idle()) {}
+
+/// The session gets a moment to close, also after a signal.
+CallingClient::~CallingClient() {
+    auto& clock = setup_.platform().clock;
+    goes_on_ = [&clock, end_ns = clock.nano_time() + kNanosPerSecond] {
+        return clock.nano_time() < end_ns;
+    };
+}
+
+cluster::ClusterClient::Idle CallingClient::idle() {
+    return [this](int work_count) {
+        if (!goes_on_()) throw Error("interrupted");
+        if (aeron_->is_closed())
+            throw Error(
+                "the connection to the media driver has timed out: start this command again");
+        backoff_->idle(work_count);
+    };
+}
+
+void CallingClient::repeat(const std::function<bool()>& step) {
+    const auto try_again = [](const Error& error) {
+        warn("{}; trying again", printable_lines(error.what()));
+        static_cast<void>(platform::posix::ShutdownSignal::of_process().wait(kNanosPerSecond));
+    };
+    while (goes_on_()) {
+        try {
+            if (!step()) return;
+        } catch (const cluster::QueryError& error) {
+            if (error.status() != cluster::QueryStatus::unavailable) throw;
+            try_again(error);
+        } catch (const cluster::CallError& error) {
+            if (error.refusal() != cluster::CallRefusal::none) throw;
+            try_again(error);
+        } catch (const Error&) {
+            if (goes_on_()) throw;
+        }
+    }
+}
+
+}  // namespace tern::tools

@@ -1,0 +1,38 @@
+// The ExactlyOnceClient of a command, which a signal can interrupt.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "tern/cluster/client/exactly_once_client.hpp"
+#include "tern/tools/clients/service_client.hpp"
+
+namespace tern::tools {
+
+class CallingClient {
+  public:
+    /// Every wait throws Error once `goes_on` has returned false.
+    CallingClient(const ServiceOptions& options, std::function<bool()> goes_on);
+    ~CallingClient();
+    CallingClient(const CallingClient&) = delete;
+    CallingClient& operator=(const CallingClient&) = delete;
+
+    [[nodiscard]] cluster::ExactlyOnceClient& cluster() noexcept { return cluster_; }
+    [[nodiscard]] client::Aeron& aeron() noexcept { return *aeron_; }
+    [[nodiscard]] const auto& credentials() const {
+        return setup_.context().credentials.encoded_credentials;
+    }
+    [[nodiscard]] cluster::ClusterClient::Idle idle();
+    /// Repeats `step` until it returns false or a signal arrives. While the cluster is unavailable,
+    /// it logs a warning for each timeout.
+    void repeat(const std::function<bool()>& step);
+
+  private:
+    std::function<bool()> goes_on_;
+    std::unique_ptr<platform::IdleStrategy> backoff_ = platform::make_idle_strategy("backoff");
+    ClientSetup setup_;
+    std::unique_ptr<client::Aeron> aeron_;
+    cluster::ExactlyOnceClient cluster_;
+};
+
+}  // namespace tern::tools

@@ -1,0 +1,103 @@
+// tern relay: an archive that records a service's events.
+
+#include <fmt/format.h>
+
+#include "tern/cluster/event_relay.hpp"
+#include "tern/tools/archive_command.hpp"
+#include "tern/tools/clients/calling_client.hpp"
+#include "tern/tools/command.hpp"
+#include "tern/tools/configuration.hpp"
+#include "tern/tools/text.hpp"
+
+namespace tern::tools {
+namespace {
+
+struct RelayCommandOptions {
+    ConfigurationArguments configuration;
+    ServiceOptions service;
+    cluster::RelayOptions relay;
+    std::string listen = "localhost:8010";
+};
+
+Properties relay_properties(const RelayCommandOptions& options,
+                            const platform::Platform& platform) {
+    Properties properties = read_configuration(options.configuration, platform);
+    const auto set_default = [&](std::string_view name, const std::string& value) {
+        properties.set(name, properties.get(name, value));
+    };
+    set_default("aeron.archive.control.channel", "aeron:udp?endpoint=" + options.listen);
+    set_default("aeron.archive.file.sync.level", "1");
+    set_default("aeron.archive.catalog.file.sync.level",
+                properties.get("aeron.archive.file.sync.level", ""));
+    set_default("tern.archive.frame.checksums", "true");
+    set_default("aeron.dir.delete.on.shutdown", "true");
+    return properties;
+}
+
+void relay_events(RelayCommandOptions options, const archive::ArchiveContext& archive,
+                  const std::function<bool()>& goes_on) {
+    if (archive.file_sync_level == 0 ||
+        archive.threading_mode == archive::ArchiveThreadingMode::invoker) {
+        throw ConfigurationError(
+            "the relay's archive must sync its recording and have a thread: remove "
+            "aeron.archive.file.sync.level and aeron.archive.threading.mode from its settings");
+    }
+    const auto platform = platform::posix::make_platform();
+    options.service.where.directory = archive.aeron_directory;
+    CallingClient client(options.service, goes_on);
+    archive::ArchiveClientContext context;
+    context.control_request_channel = archive.local_control_channel;
+    context.control_request_stream_id = archive.local_control_stream_id;
+    context.credentials.encoded_credentials = client.credentials();
+    const auto recorder = archive::ArchiveClient::connect(context, client.aeron(), platform);
+    std::optional<cluster::EventRelay> relay;
+    client.repeat([&] {
+        if (!relay) {
+            relay.emplace(client.cluster(), *recorder, options.relay, platform.clock,
+                          client.idle());
+            say("relaying events to recording {}, which ends at cursor {}", relay->recording_id(),
+                relay->cursor().to_string());
+        }
+        relay->copy_batch();
+        return true;
+    });
+}
+
+}  // namespace
+
+void add_relay_command(Command& tern) {
+    auto options = std::make_shared<RelayCommandOptions>();
+    Command command = tern.add_command("relay", "Record a service's events in an archive");
+    command.add_option("--data", options->configuration.data_directory, "The relay's own directory")
+        .value_name("DIR")
+        .required();
+    command
+        .add_option("-e,--endpoints", options->service.endpoints,
+                    "Ingress endpoints of the members; default: AERON_CLUSTER_INGRESS_ENDPOINTS, "
+                    "or localhost:9000")
+        .value_name("LIST");
+    command
+        .add_option("--name", options->relay.consumer,
+                    "Its name as a consumer; each relay needs its own")
+        .show_default();
+    command.add_option("--listen", options->listen, "Where the archive serves replays")
+        .value_name("HOST:PORT")
+        .show_default();
+    add_certs_option(command, options->configuration.certs);
+    add_credentials_option(command, options->service.credentials);
+    add_configuration_arguments(command, options->configuration);
+    command.footer(
+        "The recording holds each event once, as a header of 40 bytes and the data. The relay\n"
+        "acknowledges an event when it is on disk. It takes the settings of `tern archive`.\n\n"
+        "Example:\n"
+        "  tern relay --data /var/lib/tern-relay --endpoints alpha:9000,beta:9000,gamma:9000\n\n"
+        "Exit codes: 0 after a clean stop, 1 failure, 2 usage error.");
+    command.run([options] {
+        run_archive(relay_properties(*options, platform::posix::make_platform()), false,
+                    [&](const auto& archive, const auto& goes_on) {
+                        relay_events(*options, archive, goes_on);
+                    });
+    });
+}
+
+}  // namespace tern::tools
