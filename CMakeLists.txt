@@ -66,7 +66,9 @@ if(ZLIB_FOUND AND ISAL_FOUND AND OPENSSL_FOUND)
     tern_room(driver  USES tern_logbuffer OpenSSL::SSL)
     tern_room(archive USES tern_archive_client ZLIB::ZLIB PkgConfig::ISAL WITHOUT ${archive_client})
     tern_room(cluster USES tern_cluster_service tern_archive WITHOUT ${cluster_client} ${cluster_service})
-    tern_room(node    USES tern_cluster tern_driver WITHOUT runtime/.*)
+    file(GLOB node_core CONFIGURE_DEPENDS RELATIVE ${TERN_ROOT}/tern/node tern/node/*.cpp)
+    list(REMOVE_ITEM node_core run_member.cpp)
+    tern_room(node    USES tern_cluster tern_driver WITHOUT ".*/.*" ${node_core})
     include(cmake/member_runtime.cmake)
 endif()
 
@@ -121,10 +123,11 @@ set(tools_demo cluster/cluster_tool.* cluster/module_snapshot_text.cpp cluster/o
     cluster_tool.* configuration.cpp demo/.* demo_command.cpp directory_argument.cpp error_text.cpp health/health.cpp
     metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
-set(tools_load bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/exactly_once_bench.cpp
+set(tools_load bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/exactly_once_bench.cpp bench/http_bench.cpp
     bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)
 tern_part(tools_line OF tools FILES ${tools_line}
-    USES tern_node nlohmann_json::nlohmann_json CLI11::CLI11)
+    USES $<IF:$<BOOL:$<TARGET_PROPERTY:TERN_WITHOUT_GATEWAY>>,tern_node_core,tern_node>
+        nlohmann_json::nlohmann_json CLI11::CLI11)
 tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line)
 tern_part(tools_load OF tools FILES ${tools_load} USES tern_tools)
 tern_room(tools USES tern_tools_demo tern_tools_load WITHOUT ${tools_line} ${tools_demo} ${tools_load} ${runtime_tools})
@@ -177,6 +180,7 @@ add_executable(simulator EXCLUDE_FROM_ALL apps/simulator.cpp sim/command/sim_com
 target_link_libraries(simulator PRIVATE tern_sim tern_tools_line)
 add_executable(tern_demo EXCLUDE_FROM_ALL apps/demo.cpp)
 target_link_libraries(tern_demo PRIVATE tern_tools_demo)
+set_target_properties(tern_demo tern_tools_demo tern_tools_line PROPERTIES TERN_WITHOUT_GATEWAY ON)
 target_compile_definitions(tern_demo PRIVATE TERN_VERSION="${PROJECT_VERSION}")
 
 # The consensus rules, played in every order. It has minutes of work: optimised in every build.
@@ -218,7 +222,9 @@ tern_fuzz_target(checksum_table   USES tern_archive)
 tern_fuzz_target(recording_log    USES tern_cluster)
 tern_fuzz_target(stored_log       USES tern_cluster)
 tern_fuzz_target(member_status    USES tern_cluster)
+tern_fuzz_target(queries          USES tern_cluster)
 tern_fuzz_target(member_file      USES tern_node)
+tern_fuzz_target(http             USES tern_node)
 tern_fuzz_target(restore_point    USES tern_tools)
 tern_fuzz_target(peers_file       USES tern_driver)
 tern_fuzz_target(sealed_socket    USES tern_driver)
@@ -235,6 +241,10 @@ set_source_files_properties(tests/cost/counted_calls.cpp PROPERTIES
 tern_test_suite(integration_tests DIR tests/integration USES tern_test_support tern_tools)
 tern_test_suite(interop_tests     DIR tests/interop     USES tern_test_support tern_tools)
 tern_test_suite(fault_tests       DIR tests/faults      USES tern_sim tern_test_support tern_tools ${XDP_LINK_LIBRARIES})
+add_executable(http_member tests/http/member.cpp)
+target_link_libraries(http_member PRIVATE tern_node)
+tern_for_tests(http_member)
+tern_quick_to_build(http_member)
 include(cmake/tidy.cmake)
 get_property(examples GLOBAL PROPERTY TERN_EXAMPLES)
 add_dependencies(integration_tests tern_demo ${examples})  # it runs them

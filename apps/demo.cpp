@@ -1,7 +1,15 @@
 // `tern demo` with the commands that it runs: what `./dev run` builds for a first look.
 
+#include "tern/node/runtime/own_gateway.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/program.hpp"
+
+std::shared_ptr<void> tern::node::gateway::start_thread(const GatewaySettings&,
+                                                        const platform::SocketAddress&,
+                                                        GatewayCounters&,
+                                                        const platform::Platform&) {
+    throw ConfigurationError("tern_demo is built without the HTTP API; use the program tern");
+}
 
 int main(int argc, char** argv) {
     return tern::tools::run_program(argc, argv, {.version = TERN_VERSION, .commit = ""},

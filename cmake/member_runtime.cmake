@@ -7,6 +7,10 @@ file(STRINGS cmake/runtime_tools.txt runtime_tools)
 list(TRANSFORM runtime_tools APPEND .cpp)
 list(TRANSFORM runtime_tools PREPEND tern/tools/ OUTPUT_VARIABLE runtime_tool_paths)
 
+# The same library without the HTTP gateway, so that tern_demo builds sooner.
+add_library(tern_node_core STATIC EXCLUDE_FROM_ALL)
+target_link_libraries(tern_node_core PUBLIC tern_cluster tern_driver)
+
 function(tern_node_objects name)
     file(GLOB sources CONFIGURE_DEPENDS ${ARGN})
     list(FILTER sources EXCLUDE REGEX "_test\\.cpp$")
@@ -15,7 +19,17 @@ function(tern_node_objects name)
     target_link_libraries(${name} PRIVATE tern_cluster tern_driver)
     target_include_directories(${name} PRIVATE ${XDP_INCLUDE_DIRS})
     target_sources(tern_node PRIVATE $<TARGET_OBJECTS:${name}>)
+    if(NOT name STREQUAL "tern_gateway")
+        target_sources(tern_node_core PRIVATE $<TARGET_OBJECTS:${name}>)
+    endif()
 endfunction()
+
+list(TRANSFORM node_core PREPEND tern/node/)
+tern_node_objects(tern_node_parts ${node_core})
+
+tern_node_objects(tern_gateway tern/node/gateway/*.cpp)
+tern_without_lto(tern_gateway)
+tern_texts(tern_gateway tern/node/gateway/openapi.hpp ${TERN_ROOT}/tern/node/gateway/openapi.json)
 
 tern_node_objects(tern_runtime tern/node/runtime/*.cpp ${runtime_tool_paths})
 tern_quick_to_build(tern_runtime)

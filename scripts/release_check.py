@@ -139,13 +139,49 @@ def rollback(tier: Tier) -> None:
         tier.step(release, "./dev", "rollback", release)
 
 
+def check_application(tier: Tier) -> None:
+    for setup in ["application", "clients"]:
+        subprocess.run(["./dev", setup], cwd=ROOT, check=True)
+    tier.build("release", "tern", "example_order_book_member")
+    arguments = [tier.name, "build/release/bin", "--seed", FIRST_SEED]
+    tier.step(tier.name, "tests/application/check", *arguments)
+
+
+def nat(tier: Tier) -> None:
+    check_application(tier)
+
+
+def linearizable(tier: Tier) -> None:
+    check_application(tier)
+
+
+def bench(tier: Tier) -> None:
+    """Checks only that the benchmark still runs."""
+    tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
+
+
 def soaks(tier: Tier) -> None:
     tier.step("cluster", "./dev", "soak", "cluster", "100", FIRST_SEED)
     tier.step("retention", "./dev", "soak", "retention", "1000", FIRST_SEED)
     tier.step("calls", "./dev", "soak", "calls")
 
 
-PARTS = [scaling, prove, scripts, files, sanitizers, same, packages, rollback, git, seeds, soaks]
+PARTS = [
+    scaling,
+    prove,
+    scripts,
+    files,
+    sanitizers,
+    same,
+    packages,
+    rollback,
+    git,
+    nat,
+    linearizable,
+    bench,
+    seeds,
+    soaks,
+]
 
 if __name__ == "__main__":
     print(f"To repeat this run, set TERN_FIRST_SEED={FIRST_SEED}", flush=True)

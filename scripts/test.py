@@ -73,6 +73,7 @@ def unit(tier: Tier) -> None:
 def integration(tier: Tier) -> None:
     environment = java()
     subprocess.run(["./dev", "browser"], cwd=ROOT, check=True)
+    subprocess.run(["./dev", "application"], cwd=ROOT, check=True)
     tier.build("debug", "cost_tests", "data_path_tests", "integration_tests", "fault_tests")
     tier.run(program("debug", "cost_tests"))
     tier.build_ahead()
@@ -86,6 +87,7 @@ def integration(tier: Tier) -> None:
     )
     tier.step("manual", "python3", "tests/docs/run_pages.py", "build/debug/bin")
     tier.step("console", "tests/metrics/console_test.py", "build/debug/bin/tern")
+    tier.step("application", "tests/application/check", "example", "build/debug/bin")
 
 
 def install(tier: Tier) -> None:
@@ -120,6 +122,17 @@ def bindings(tier: Tier) -> None:
         },
         JOBS,
     )
+
+
+def clients(tier: Tier) -> None:
+    for setup in ["clients", "browser"]:
+        subprocess.run(["./dev", setup], cwd=ROOT, check=True)
+    tier.build("debug", "tern", "http_member")
+    tier.build_ahead()
+    with tier.step_beside("conformance", "clients/check", "test", "build/debug/bin/tern"):
+        tier.step("gateway", "tests/http/http_test.py", "build/debug/bin")
+        tier.step("lint", "clients/check", "lint")
+        tier.step("application lint", "tests/application/check", "lint")
 
 
 def sim(tier: Tier) -> None:
@@ -177,7 +190,7 @@ def interop(tier: Tier) -> None:
     )
 
 
-TIERS = [sim, integration, bindings, install, interop, unit, release, lint]
+TIERS = [sim, integration, bindings, clients, install, interop, unit, release, lint]
 LATE_WORK = {
     "unit": ["asan", *room_tests(), "fuzz_targets"],
     "release": ["release", "tern"],

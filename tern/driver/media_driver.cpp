@@ -378,6 +378,10 @@ std::optional<PeerIdentity> MediaDriver::identity() const {
     return parts_->security ? parts_->security->identity() : std::nullopt;
 }
 
+std::shared_ptr<const SecurityPolicy> MediaDriver::security_policy() const {
+    return parts_->security ? parts_->security->policy() : nullptr;
+}
+
 const std::string& MediaDriver::aeron_directory() const noexcept {
     return parts_->context.aeron_directory;
 }

@@ -24,6 +24,8 @@
 
 namespace tern::driver {
 
+struct SecurityPolicy;
+
 class MediaDriver {
   public:
     /// Takes over the directory, creates its files and starts the agents. Throws
@@ -55,6 +57,8 @@ class MediaDriver {
     [[nodiscard]] const DriverContext& context() const noexcept;
     /// Returns nothing unless the driver has a certificate that its own peers file lists.
     [[nodiscard]] std::optional<PeerIdentity> identity() const;
+    /// The certificates and peers that are in force, or null.
+    [[nodiscard]] std::shared_ptr<const SecurityPolicy> security_policy() const;
     /// With DriverContext::serves_member: other programs have left no room for a default stream.
     [[nodiscard]] bool lacks_shared_memory() const noexcept;
     [[nodiscard]] const std::string& aeron_directory() const noexcept;

@@ -7,8 +7,7 @@
 #include <memory>
 #include <mutex>
 
-#include "tern/client/aeron.hpp"
-#include "tern/driver/media_driver.hpp"
+#include "tern/node/private_driver.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/posix/doorbell.hpp"
 
@@ -18,8 +17,7 @@ class DriverThread final : private Agent {
   public:
     /// A thread polls for this long after its last work, because waking it would take longer.
     static constexpr std::int64_t kPollingNs = 2 * kNanosPerMilli;
-    /// The interval of a publication's heartbeats.
-    static constexpr std::int64_t kLongestSleepNs = 100 * kNanosPerMilli;
+    static constexpr std::int64_t kLongestSleepNs = PrivateDriver::kLongestSleepNs;
 
     DriverThread(driver::DriverContext driver, client::Context client,
                  const platform::Platform& platform);
@@ -27,8 +25,8 @@ class DriverThread final : private Agent {
     DriverThread(const DriverThread&) = delete;
     DriverThread& operator=(const DriverThread&) = delete;
 
-    [[nodiscard]] client::Aeron& aeron() const { return *aeron_; }
-    [[nodiscard]] const platform::Platform& platform() const { return platform_; }
+    [[nodiscard]] client::Aeron& aeron() const { return driver_.aeron(); }
+    [[nodiscard]] const platform::Platform& platform() const { return driver_.platform(); }
     /// Changes whenever the driver has done something that a client may be waiting for.
     [[nodiscard]] std::uint64_t news() const { return news_.load(); }
     void await_news(std::uint64_t seen, std::int64_t timeout_ns);
@@ -38,19 +36,13 @@ class DriverThread final : private Agent {
   private:
     int do_work() override;
     [[nodiscard]] std::string_view role_name() const override { return "aeron-md-shd"; }
-    [[nodiscard]] bool has_received_data();
     void announce_news();
 
-    std::unique_ptr<platform::Storage> storage_;
-    platform::Platform platform_;
     platform::posix::Doorbell doorbell_;
     std::unique_ptr<platform::IdleStrategy> idle_;
     bool may_sleep_;
-    std::unique_ptr<driver::MediaDriver> driver_;
-    std::unique_ptr<client::Aeron> aeron_;
+    PrivateDriver driver_;
     std::int64_t active_ns_ = 0;
-    std::int64_t received_bytes_ = 0;
-
     std::atomic<std::uint64_t> news_{0};
     std::atomic<int> sleepers_{0};
     std::mutex mutex_;

@@ -17,6 +17,7 @@ void add_bench_command(Command& tern) {
     bench::add_checksums_bench(command);
     bench::add_cluster_bench(command);
     bench::add_exactly_once_bench(command);
+    bench::add_http_bench(command);
     bench::add_security_bench(command);
     bench::add_join_bench(command);
     bench::add_languages_bench(command);

@@ -13,6 +13,7 @@
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
+#include "tern/tools/http_options.hpp"
 
 namespace tern::tools {
 namespace {
@@ -23,6 +24,7 @@ struct NodeOptions {
     std::optional<std::string> members;
     bool only_joins = false;
     std::optional<std::string> service;
+    HttpOptions http;
 };
 
 Properties read_node_configuration(const NodeOptions& options, const platform::Platform& platform) {
@@ -30,6 +32,7 @@ Properties read_node_configuration(const NodeOptions& options, const platform::P
     if (options.id) cluster::set_from_flag(properties, node::kIdFlag, *options.id);
     if (options.members) cluster::set_from_flag(properties, node::kMembersFlag, *options.members);
     if (options.only_joins) cluster::set_from_flag(properties, node::kJoinFlag, "true");
+    options.http.apply(properties);
     return properties;
 }
 
@@ -116,6 +119,12 @@ void add_node_command(Command& tern) {
     command
         .add_option("--users", options->configuration.users,
                     "Names, secrets and roles of clients that have no certificate")
+        .value_name("FILE");
+    options->http.add_to(command, "--http",
+                         "Serve the HTTP API on HOST:PORT, or on a port of 127.0.0.1");
+    command
+        .add_option("--credentials", options->configuration.credentials,
+                    "An operator's name:secret, for --http with --users but no --certs")
         .value_name("FILE");
     add_configuration_arguments(command, options->configuration);
     command.footer(node_help());

@@ -146,6 +146,8 @@ def check_alert_rules(promtool: pathlib.Path, directory: pathlib.Path, rules: st
             [leader(busy(), 0), follower(busy(90), None)],
             {"AeronMemberBehind": 1},
         ),
+        one_series("AeronEventBacklog", "aeron_cluster_event_backlog_percent", "49x20", False),
+        one_series("AeronEventBacklog", "aeron_cluster_event_backlog_percent", "50x20", True),
         divergence(2, f"the snapshot of member 2 at position {2**40} differs"),
         divergence(-1, f"the snapshots at position {2**40} differ, and no quorum agrees"),
         retention("2x20", fires=True),

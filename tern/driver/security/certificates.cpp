@@ -8,7 +8,9 @@
 #include <initializer_list>
 #include <utility>
 
+#include "tern/base/peer.hpp"
 #include "tern/driver/security/openssl.hpp"
+#include "tern/platform/socket_address.hpp"
 
 namespace tern::driver {
 namespace {
@@ -37,6 +39,20 @@ std::uint64_t random_serial_number(OSSL_LIB_CTX* library) {
     return number | 1;
 }
 
+std::string alternative_names(const std::vector<std::string>& hosts) {
+    std::string names;
+    for (const std::string& host : hosts) {
+        const bool is_address =
+            !host.contains('%') &&
+            platform::SocketAddress::parse(host.contains(':') ? "[" + host + "]:0" : host + ":0");
+        if (!is_address && (!is_peer_name(host) || host.contains(':')))
+            throw ConfigurationError(
+                fmt::format("'{}' is neither a host name nor an IP address", host));
+        names += fmt::format("{}{}:{}", names.empty() ? "" : ",", is_address ? "IP" : "DNS", host);
+    }
+    return names;
+}
+
 CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer issuer,
                              Extensions extensions, OSSL_LIB_CTX* library) {
     openssl::reseed(library);
@@ -61,6 +77,7 @@ CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer is
     X509V3_CTX context{};
     X509V3_set_ctx(&context, issuer.certificate, certificate, nullptr, nullptr, 0);
     for (const auto& [id, value] : extensions) {
+        if (*value == '\0') continue;
         const openssl::Owned<X509_EXTENSION, X509_EXTENSION_free> extension(
             X509V3_EXT_conf_nid(nullptr, &context, id, value));
         openssl::check(extension && X509_add_ext(certificate, extension.get(), -1) == 1,
@@ -113,7 +130,8 @@ CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library) {
 }
 
 CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
-                               Validity validity, ossl_lib_ctx_st* library) {
+                               Validity validity, ossl_lib_ctx_st* library,
+                               const std::vector<std::string>& hosts) {
     const auto certificates =
         openssl::read_certificates(authority.certificate, "the CA's certificate", library);
     const auto key = openssl::read_key(authority.key, "the CA's key", library);
@@ -123,10 +141,37 @@ CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view n
                                {{NID_basic_constraints, "critical,CA:FALSE"},
                                 {NID_key_usage, "critical,digitalSignature"},
                                 {NID_ext_key_usage, "serverAuth,clientAuth"},
+                                {NID_subject_alt_name, alternative_names(hosts).c_str()},
                                 {NID_authority_key_identifier, "keyid"}},
                                library);
     }
     throw ConfigurationError("the CA's key belongs to none of the certificates in ca.pem");
+}
+
+std::vector<std::string> hosts_of_certificate(std::string_view pem, std::string_view source) {
+    const auto chain = openssl::read_certificates(pem, source, nullptr);
+    const openssl::Owned<GENERAL_NAMES, GENERAL_NAMES_free> names(static_cast<GENERAL_NAMES*>(
+        X509_get_ext_d2i(chain.front().get(), NID_subject_alt_name, nullptr, nullptr)));
+    std::vector<std::string> hosts;
+    for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+        int type = 0;
+        const auto* const value = static_cast<const ASN1_STRING*>(
+            GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type));
+        if (type != GEN_DNS && type != GEN_IPADD) continue;
+        const auto bytes = std::as_bytes(std::span(
+            ASN1_STRING_get0_data(value), static_cast<std::size_t>(ASN1_STRING_length(value))));
+        using platform::SocketAddress;
+        if (type == GEN_DNS) {
+            hosts.emplace_back(as_text(bytes));
+        } else if (bytes.size() == 4) {
+            hosts.push_back(
+                SocketAddress::ipv4(load<std::array<std::uint8_t, 4>>(bytes.data()), 0).host());
+        } else if (bytes.size() == 16) {
+            hosts.push_back(
+                SocketAddress::ipv6(load<std::array<std::uint8_t, 16>>(bytes.data()), 0).host());
+        }
+    }
+    return hosts;
 }
 
 CertificateFiles read_certificate_files(const std::string& directory, platform::Storage& storage) {

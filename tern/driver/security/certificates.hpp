@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "tern/driver/security_options.hpp"
 #include "tern/platform/storage.hpp"
@@ -29,8 +30,12 @@ struct Validity {
 };
 
 [[nodiscard]] CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library = nullptr);
+/// `hosts` are the names and addresses at which HTTPS clients may reach the holder.
 [[nodiscard]] CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
-                                             Validity validity, ossl_lib_ctx_st* library = nullptr);
+                                             Validity validity, ossl_lib_ctx_st* library = nullptr,
+                                             const std::vector<std::string>& hosts = {});
+[[nodiscard]] std::vector<std::string> hosts_of_certificate(std::string_view pem,
+                                                            std::string_view source);
 
 /// These refuse a key that other users have access to.
 [[nodiscard]] std::string read_certificate_file(const std::string& directory, std::string_view name,

@@ -113,14 +113,18 @@ TlsContext::TlsContext(const CertificateFiles& files, const std::string& directo
 }
 
 TlsContext::Verdict TlsContext::verify_own(int purpose, std::optional<std::int64_t> epoch_s) const {
-    const openssl::Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(
-        X509_STORE_CTX_new_ex(library_, nullptr));
     STACK_OF(X509)* intermediates = nullptr;
     SSL_CTX_get0_chain_certs(context_.get(), static_cast<void*>(&intermediates));
-    X509* const own = SSL_CTX_get0_certificate(context_.get());
+    return verify(SSL_CTX_get0_certificate(context_.get()), intermediates, purpose, epoch_s);
+}
+
+TlsContext::Verdict TlsContext::verify(X509* certificate, STACK_OF(X509) * intermediates,
+                                       int purpose, std::optional<std::int64_t> epoch_s) const {
+    const openssl::Owned<X509_STORE_CTX, X509_STORE_CTX_free> check(
+        X509_STORE_CTX_new_ex(library_, nullptr));
     openssl::check(check &&
-                       X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()), own,
-                                           intermediates) == 1 &&
+                       X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context_.get()),
+                                           certificate, intermediates) == 1 &&
                        X509_STORE_CTX_set_purpose(check.get(), purpose) == 1,
                    "verify a certificate");
     if (epoch_s) {
@@ -128,7 +132,7 @@ TlsContext::Verdict TlsContext::verify_own(int purpose, std::optional<std::int64
     } else {
         X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
     }
-    Verdict verdict{.expiry_s = openssl::expiry_of(*own)};
+    Verdict verdict{.expiry_s = openssl::expiry_of(*certificate)};
     if (X509_verify_cert(check.get()) != 1) verdict.error = X509_STORE_CTX_get_error(check.get());
     const auto* const chain = X509_STORE_CTX_get0_chain(check.get());
     for (int i = 0; i < sk_X509_num(chain); ++i) {

@@ -29,11 +29,14 @@ class TlsContext {
 
   private:
     friend class TlsSession;
+    friend class TlsStream;
     struct Verdict {
         int error = X509_V_OK;
         std::int64_t expiry_s = INT64_MAX;
     };
     [[nodiscard]] Verdict verify_own(int purpose, std::optional<std::int64_t> epoch_s) const;
+    [[nodiscard]] Verdict verify(X509* certificate, STACK_OF(X509) * intermediates, int purpose,
+                                 std::optional<std::int64_t> epoch_s) const;
 
     OSSL_LIB_CTX* library_;
     openssl::Owned<SSL_CTX, SSL_CTX_free> context_;

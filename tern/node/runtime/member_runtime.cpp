@@ -17,6 +17,7 @@
 #include "tern/node/runtime/driver_network.hpp"
 #include "tern/node/runtime/member_log.hpp"
 #include "tern/node/runtime/member_plan.hpp"
+#include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/unknown_settings.hpp"
 #include "tern/node/source_ports.hpp"
@@ -81,7 +82,7 @@ bool has_failed_from_pause(const std::string& failure) {
 template <typename Stop>
 std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
                       const platform::Platform& platform,
-                      const std::optional<MemberDirectory>& directory,
+                      const std::optional<MemberDirectory>& directory, OwnGateway& gateway,
                       const std::function<void(const NodeContext&)>& on_start) {
     Stop& stop = process.stop();
     std::atomic<bool> is_restart_needed = false;
@@ -103,6 +104,7 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         if (!node->ended() || !is_curable || ++restarts > kMaxRestarts) {
             process.closing();
             tools::say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
+            gateway.stop();
             node->close();
             return node->failure();
         }
@@ -152,6 +154,7 @@ void run_member_process(Properties properties, const MemberProgram& program,
     NodeContext& context = plan.context;
     tell_of_short_buffers(plan.short_buffers);
     DriverNetwork network(properties);
+    OwnGateway gateway(GatewaySettings::of_member(properties, context, platform));
     tools::metrics::OwnMetrics metrics(properties);
     tools::ErrorLines errors(platform.clock, tools::fallback_logger(properties));
     tools::ErrorLines callback_errors(platform.clock, tools::fallback_logger(properties));
@@ -179,16 +182,19 @@ void run_member_process(Properties properties, const MemberProgram& program,
     hosts.add(context.archive);
     hosts.add(context.module);
     hosts.add_endpoint(metrics.listen());
+    hosts.add_endpoint(gateway.address());
     if (!hosts.await(platform, process.stop())) return;
+    gateway.start(platform);
     if (directory) {
         directory->claim();
         tools::say("{}", directory->describe());
     }
-    metrics.start({context.module.cluster_directory, context.archive.archive_directory}, platform);
+    metrics.start({context.module.cluster_directory, context.archive.archive_directory}, platform,
+                  [&](auto& set) { gateway.add_metrics(set); });
     std::string failure =
         run_nodes(std::move(context), process,
                   {platform.clock, sockets, platform.storage, platform.random, platform.system},
-                  directory, [&](const NodeContext& started) {
+                  directory, gateway, [&](const NodeContext& started) {
                       log_start(started, service, platform.system.process_id());
                       if (!plan.profile.empty()) tools::say("profile: {}", plan.profile);
                   });

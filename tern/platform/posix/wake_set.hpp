@@ -26,6 +26,8 @@ class WakeSet {
     void remove_until_park(int fd) noexcept;
     /// Whether anything but time can end a park.
     [[nodiscard]] bool has_sockets() const noexcept { return epoll_.valid(); }
+    /// With has_sockets(), it is readable while a park would end at once.
+    [[nodiscard]] int descriptor() const noexcept { return epoll_.get(); }
     /// For so long at most; whether a socket has ended it. One that had something before does so
     /// at once.
     bool park(std::int64_t duration_ns) noexcept;

@@ -12,6 +12,7 @@ void add_archive_bench(Command& bench);
 void add_checksums_bench(Command& bench);
 void add_cluster_bench(Command& bench);
 void add_exactly_once_bench(Command& bench);
+void add_http_bench(Command& bench);
 void add_security_bench(Command& bench);
 void add_join_bench(Command& bench);
 void add_languages_bench(Command& bench);

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "tern/cluster/whole_file.hpp"
 
 namespace tern::tools {
@@ -86,8 +88,18 @@ void AuthorityDirectory::create(std::string_view mode, int days) {
     write(kPeersFileName, fmt::format("version 1\nmode {}\n", mode), Visibility::shared);
 }
 
+std::vector<std::string> AuthorityDirectory::previous_hosts(const std::string& name) const {
+    const std::string file = join_path(name, driver::kCertificateFileName);
+    try {
+        return driver::hosts_of_certificate(read(file), file);
+    } catch (const ConfigurationError&) {
+        return {};  // The certificate is missing or damaged, and is about to be replaced.
+    }
+}
+
 std::string AuthorityDirectory::issue(const std::string& name, std::string_view role,
-                                      std::string_view rights, int days) {
+                                      std::string_view rights, int days,
+                                      std::vector<std::string> hosts) {
     require_peer_name(name);
     if (storage_.exists(path_of(name)) && !storage_.is_directory(path_of(name)))
         throw ConfigurationError(fmt::format("{} is a file; choose another name", path_of(name)));
@@ -101,8 +113,19 @@ std::string AuthorityDirectory::issue(const std::string& name, std::string_view 
     auto line = fmt::format("peer {} {}", name, role);
     if (!rights.empty()) line += fmt::format(" {}", rights);
     const auto listed = role.empty() ? read(kPeersFileName) : edited("peer " + name, line);
-    const auto issued = driver::issue_certificate(
-        {read(kAuthorityFileName), read(kAuthorityKeyFileName)}, name, validity(days));
+    // Only those who can run a gateway get host names, so that no client can pose as one.
+    const auto peer = driver::PeersFile::parse(listed, kPeersFileName).find(name, {});
+    if (peer && (peer->role == PeerRole::member || peer->role == PeerRole::operator_)) {
+        if (hosts.empty()) hosts = previous_hosts(name);
+        for (const char* const host : {name.c_str(), "localhost", "127.0.0.1", "::1"}) {
+            if (std::ranges::count(hosts, host) == 0) hosts.emplace_back(host);
+        }
+    } else if (!hosts.empty()) {
+        throw ConfigurationError("--host is only for members and operators, who can serve HTTPS");
+    }
+    const auto issued =
+        driver::issue_certificate({read(kAuthorityFileName), read(kAuthorityKeyFileName)}, name,
+                                  validity(days), nullptr, hosts);
     storage_.create_directories(path_of(name), Visibility::owner_only);
     write(join_path(name, driver::kKeyFileName), issued.key, Visibility::owner_only);
     write(join_path(name, driver::kCertificateFileName), issued.certificate, Visibility::shared);

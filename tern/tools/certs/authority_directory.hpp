@@ -21,8 +21,9 @@ class AuthorityDirectory {
 
     void create(std::string_view mode, int days);
     /// Without a role, it renews the certificate of a listed name. Returns the peer's directory.
+    /// Without hosts, a renewal keeps those of the previous certificate.
     std::string issue(const std::string& name, std::string_view role, std::string_view rights,
-                      int days);
+                      int days, std::vector<std::string> hosts = {});
     void revoke(const std::string& name);
     void set_mode(std::string_view mode);
     /// Copies ca.pem and the peers file into every peer's directory, and returns their names.
@@ -34,6 +35,7 @@ class AuthorityDirectory {
     [[nodiscard]] driver::PeersFile peers() const;
     /// Returns the peers file with one line changed, having checked that it is valid.
     [[nodiscard]] std::string edited(std::string_view prefix, std::string_view line) const;
+    [[nodiscard]] std::vector<std::string> previous_hosts(const std::string& name) const;
     [[nodiscard]] driver::Validity validity(int days) const;
     void write(std::string_view name, std::string_view text, platform::Visibility visibility);
 

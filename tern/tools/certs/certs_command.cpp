@@ -34,6 +34,7 @@ struct CertsOptions {
     std::string name;
     std::string role;
     std::string rights;
+    std::vector<std::string> hosts;
     std::string mode = "require";
     int days = 365;
     bool json = false;
@@ -132,9 +133,10 @@ void add_certs_command(Command& tern) {
 
     CertsCommand issue(certs, "issue", "Issue or renew a certificate",
                        [](AuthorityDirectory& authority, const CertsOptions& options) {
-                           return fmt::format("Issued {}.",
-                                              authority.issue(options.name, options.role,
-                                                              options.rights, options.days));
+                           return fmt::format(
+                               "Issued {}.",
+                               authority.issue(options.name, options.role, options.rights,
+                                               options.days, options.hosts));
                        });
     issue.add_name();
     issue.command.add_option("ROLE", issue.options->role,
@@ -143,6 +145,12 @@ void add_certs_command(Command& tern) {
         .add_option("--archive", issue.options->rights,
                     "A client's rights in archives: read, record, replicate; default: none")
         .value_name("RIGHTS");
+    issue.command
+        .add_option(
+            "--host", issue.options->hosts,
+            "A host name or IP address for HTTPS, besides NAME and localhost; may be repeated")
+        .value_name("HOST")
+        .one_at_a_time();
     issue.add_days(365);
 
     CertsCommand(certs, "revoke", "Revoke every certificate with a name",

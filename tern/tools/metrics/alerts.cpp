@@ -155,6 +155,12 @@ groups:
     annotations:
       summary: "{{ $labels.instance }}: the last snapshot was taken {{ $value | humanizeDuration }} ago"
       description: "A restart replays the whole log since then. Run `tern cluster-tool DIR snapshot` on the leader."
+  - alert: AeronEventBacklog
+    expr: aeron_cluster_event_backlog_percent >= 50
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }}: unacknowledged events take {{ $value }} % of their limit"
+      description: "At the limit, commands are refused or events dropped. Start the consumer that lags, or run `tern events remove NAME`."
   - alert: AeronBackupStopped
     expr: time() - aeron_cluster_backup_next_query_timestamp_seconds > 60 or aeron_cluster_backup_state == 6
     for: 1m

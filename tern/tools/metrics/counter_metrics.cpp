@@ -212,6 +212,12 @@ class CounterMetrics {
                 return live_stream_labels(counter);
             case LabelSource::cluster:
                 return Labels{{"cluster_id", decimal(int_at<std::int32_t>(counter, 0))}};
+            case LabelSource::consumer: {
+                auto labels = labels_of(LabelSource::service, counter);
+                labels->push_back(
+                    {"consumer", std::string(word_after(counter.label, "consumer="))});
+                return labels;
+            }
             case LabelSource::service:
                 return Labels{
                     {"cluster_id", decimal(int_at<std::int32_t>(counter, 0))},

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tern/cluster/impairments.hpp"
+#include "tern/cluster/service/event_counters.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/tools/stat/log_positions.hpp"
 
@@ -518,6 +519,14 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_backup_snapshots", MetricType::counter,
       "Snapshots that the backup has fetched"},
      LabelSource::cluster},
+    {cluster::kEventLagTypeId,
+     {"aeron_cluster_consumer_lag_events", MetricType::gauge,
+      "Events that a consumer has not acknowledged"},
+     LabelSource::consumer},
+    {cluster::kEventBacklogTypeId,
+     {"aeron_cluster_event_backlog_percent", MetricType::gauge,
+      "Unacknowledged events as a percentage of their limit"},
+     LabelSource::service},
     {cluster::kImpairmentsTypeId,
      {"aeron_cluster_impairments", MetricType::gauge,
       "0 for a fit member, or the sum of: 1 snapshots fail, 2 slow disk, 4 no shared memory, 8 "

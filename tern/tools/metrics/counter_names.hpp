@@ -25,6 +25,7 @@ enum class LabelSource : std::uint8_t {
     live_stream,    ///< channel and stream_id at the end of the label
     cluster,        ///< cluster_id
     service,        ///< cluster_id, service_id
+    consumer,       ///< the same, and consumer from the label
 };
 
 enum class Reading : std::uint8_t {

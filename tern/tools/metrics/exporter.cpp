@@ -174,6 +174,7 @@ MetricSet Exporter::read() {
         read_node(metrics, node);
     }
     metrics.set_common_label({});
+    if (options_.add_own) options_.add_own(metrics);
     if (options_.with_insights_names) add_aliases(metrics);
     if (!options_.with_streams) metrics.drop_streams();
     if (metrics.size() > options_.max_series) {

@@ -29,6 +29,7 @@ struct ExporterOptions {
     bool with_insights_names = false;  ///< the names that are known of Aeron Insights as well
     std::string counter_names = {};    ///< file with names for applications' counters
     std::function<void(const std::string&)> warn;  ///< each thing once
+    std::function<void(MetricSet&)> add_own = {};  ///< adds the metrics that are in no file
 };
 
 class Exporter {

@@ -26,7 +26,13 @@ HttpAnswer page_of_metrics(const HttpRequest& request) {
     return {.status = 404, .body = "not found; try /metrics or /healthz\n"};
 }
 
-/// "10040", "127.0.0.1:10040", "[::1]:10040" or "name:10040".
+std::vector<std::string> own_names(std::vector<std::string> names, const std::string& host_name) {
+    names.push_back(host_name);
+    return names;
+}
+
+}  // namespace
+
 platform::SocketAddress listen_address(const std::string& text, platform::Network& network) {
     const bool is_port =
         !text.empty() && std::ranges::all_of(text, [](char c) { return c >= '0' && c <= '9'; });
@@ -36,7 +42,8 @@ platform::SocketAddress listen_address(const std::string& text, platform::Networ
     std::uint16_t port = 0;
     const char* const end = place.data() + place.size();
     if (colon == std::string::npos || colon == 0 ||
-        std::from_chars(place.data() + colon + 1, end, port).ptr != end || place.back() == ':') {
+        std::from_chars(place.data() + colon + 1, end, port) !=
+            std::from_chars_result{end, std::errc{}}) {
         throw ConfigurationError(fmt::format(
             "cannot listen on '{}': expected HOST:PORT, such as {}", text, kDefaultListen));
     }
@@ -46,13 +53,6 @@ platform::SocketAddress listen_address(const std::string& text, platform::Networ
     }
     return *resolved;
 }
-
-std::vector<std::string> own_names(std::vector<std::string> names, const std::string& host_name) {
-    names.push_back(host_name);
-    return names;
-}
-
-}  // namespace
 
 MetricsService::MetricsService(const MetricsServiceOptions& options, ExporterOptions exporter,
                                platform::Platform platform)
@@ -107,10 +107,13 @@ OwnMetrics::OwnMetrics(const Properties& properties) {
 
 OwnMetrics::~OwnMetrics() = default;
 
-void OwnMetrics::start(std::vector<std::string> directories, const platform::Platform& platform) {
+void OwnMetrics::start(std::vector<std::string> directories, const platform::Platform& platform,
+                       std::function<void(MetricSet&)> add_own) {
     if (options_.listen.empty()) return;
-    if (make_own_pages != nullptr) options_.pages = make_own_pages(directories, platform);
+    if (make_own_pages != nullptr && !directories.empty())
+        options_.pages = make_own_pages(directories, platform);
     ExporterOptions exporter;
+    exporter.add_own = std::move(add_own);
     exporter.directories = std::move(directories);
     exporter.warn = [](const std::string& text) { warn("metrics: {}", one_line(text)); };
     server_ = std::make_unique<Server>(options_, std::move(exporter), platform);

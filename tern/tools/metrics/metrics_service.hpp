@@ -22,6 +22,10 @@ namespace tern::tools::metrics {
 
 inline constexpr std::string_view kDefaultListen = "127.0.0.1:10040";
 
+/// Reads "10040", "127.0.0.1:10040", "[::1]:10040" or "name:10040". Throws ConfigurationError.
+[[nodiscard]] platform::SocketAddress listen_address(const std::string& text,
+                                                     platform::Network& network);
+
 struct MetricsServiceOptions {
     std::string listen{kDefaultListen};   ///< HOST:PORT, or a port of 127.0.0.1; 0: any free one
     std::vector<std::string> host_names;  ///< that scrapers may use for this machine
@@ -75,7 +79,8 @@ class OwnMetrics {
 
     /// Before anything else is started: an address that is taken ends the start. Nothing happens
     /// where no setting wants it.
-    void start(std::vector<std::string> directories, const platform::Platform& platform);
+    void start(std::vector<std::string> directories, const platform::Platform& platform,
+               std::function<void(MetricSet&)> add_own = {});
 
   private:
     class Server;

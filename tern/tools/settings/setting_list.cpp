@@ -19,6 +19,7 @@
 #include "tern/node/clustered_node.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/runtime/driver_network.hpp"
+#include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
@@ -156,7 +157,8 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     // What the node itself adds to its parts.
     std::vector<KnownSetting> of_node;
     Properties properties;
-    (void)node::NodeContext::from_properties(properties, platform);
+    (void)node::GatewaySettings::of_member(
+        properties, node::NodeContext::from_properties(properties, platform), platform);
     for (const std::string_view name : {node::kDataFlag.setting, node::kIdFlag.setting,
                                         node::kMembersFlag.setting, node::kSourcePortsSetting}) {
         (void)properties.get(name, "");
@@ -211,6 +213,7 @@ The "Read by" column of the tables below names components. Each command runs the
 | `tern driver` | driver |
 | `tern archive` | driver, archive |
 | `tern node` | driver, archive, module (the consensus module), node; also service with `--service` |
+| `tern gateway` | driver, client, and the settings of the HTTP API |
 | `tern module` | module |
 | `tern service`, or your program that calls `run_service` | service |
 | `tern backup` | driver, archive, backup |

@@ -799,6 +799,18 @@ constexpr SettingMeaning kClients[] = {
      "own timeout."},
 };
 
+constexpr SettingMeaning kHttpApi[] = {
+    {"tern.http.address", "Serves the HTTP API on this HOST:PORT, as --http does.", "no HTTP API"},
+    {"tern.http.insecure", "Serves it without TLS on any address, as --http-insecure does."},
+    {"tern.http.origins", "Lists the origins of web pages that may use it, separated by commas."},
+    {"tern.http.host.names", "Lists further names for the Host header, separated by commas."},
+    {"tern.http.max.connections", "Limits the open connections."},
+    {"tern.http.buffer.length", "Limits the bytes held for requests and responses above 8 KiB."},
+    {"tern.http.timeout", "Sets how long a request waits for the cluster, at least 2s."},
+    {"tern.http.transfer.timeout",
+     "Limits the time for a TLS handshake, for sending a request, and for reading a response."},
+};
+
 constexpr std::array kGroups{SettingGroup{"Directory and process", kWhere},
                              SettingGroup{"Threads", kThreads},
                              SettingGroup{"Driver files", kFiles},
@@ -810,6 +822,7 @@ constexpr std::array kGroups{SettingGroup{"Directory and process", kWhere},
                              SettingGroup{"Archive", kArchive},
                              SettingGroup{"Cluster", kCluster},
                              SettingGroup{"Services", kService},
+                             SettingGroup{"HTTP API", kHttpApi},
                              SettingGroup{"Backup", kBackup},
                              SettingGroup{"Clients and tools", kClients}};
 

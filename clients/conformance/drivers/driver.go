@@ -1,0 +1,142 @@
+// Runs the suite's operations on the Go client. ../driven_client.py describes the protocol.
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"log"
+	"os"
+	"sync"
+	"time"
+
+	"ternhttp"
+)
+
+type operation struct {
+	ID, Client, Target, Count              int
+	Op, Data, Name, CA, Cert, User, Secret string
+	Key                                    *string
+	Cursor                                 ternhttp.Cursor
+	Members                                []string
+	Timeout                                float64
+	AttemptTimeout                         float64 `json:"attempt_timeout"`
+	KeyLifetime                            float64 `json:"key_lifetime"`
+}
+
+var clients, cancels sync.Map
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+func seconds(count float64) time.Duration { return time.Duration(count * float64(time.Second)) }
+
+func open(op operation) error {
+	config := ternhttp.Config{
+		Members: op.Members, User: op.User, Secret: op.Secret, Timeout: seconds(op.Timeout),
+		AttemptTimeout: seconds(op.AttemptTimeout), KeyLifetime: seconds(op.KeyLifetime),
+	}
+	if op.CA != "" {
+		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
+		config.TLS.RootCAs.AppendCertsFromPEM(must(os.ReadFile(op.CA)))
+	}
+	if op.Cert != "" {
+		config.TLS.Certificates = []tls.Certificate{must(tls.LoadX509KeyPair(op.Cert, *op.Key))}
+	}
+	client, err := ternhttp.New(config)
+	clients.Store(op.Client, client)
+	return err
+}
+
+func inHex(reply []byte, err error) (any, error) { return hex.EncodeToString(reply), err }
+
+func describe(events []ternhttp.Event, err error) (any, error) {
+	rows := [][]any{}
+	for _, e := range events {
+		rows = append(rows, []any{e.Cursor, e.Sequence, e.Position, e.Time.UnixMilli(), e.EndsEntry, hex.EncodeToString(e.Data)})
+	}
+	return rows, err
+}
+
+func perform(ctx context.Context, op operation, data []byte) (_ any, err error) {
+	stored, _ := clients.Load(op.Client)
+	client, _ := stored.(*ternhttp.Client)
+	switch op.Op {
+	case "open":
+		err = open(op)
+	case "call":
+		if op.Key != nil {
+			return inHex(client.CallWithKey(ctx, *op.Key, data))
+		}
+		return inHex(client.Call(ctx, data))
+	case "query":
+		return inHex(client.Query(ctx, data))
+	case "read":
+		reply, cursor, err := client.Read(ctx, data)
+		return []any{hex.EncodeToString(reply), cursor}, err
+	case "read_events":
+		return describe(client.ReadEvents(ctx, op.Cursor))
+	case "events":
+		var events []ternhttp.Event
+		client.Events(ctx, op.Cursor)(func(event ternhttp.Event, failure error) bool {
+			events, err = append(events, event), failure
+			return len(events) < op.Count
+		})
+		return describe(events, err)
+	case "event_status":
+		return client.EventStatus(ctx)
+	case "add_consumer":
+		err = client.AddConsumer(ctx, op.Name)
+	case "acknowledge":
+		err = client.Acknowledge(ctx, op.Name, op.Cursor)
+	case "remove_consumer":
+		err = client.RemoveConsumer(ctx, op.Name)
+	case "close":
+		err = client.Close()
+	case "cancel":
+		cancel, _ := cancels.Load(op.Target)
+		cancel.(context.CancelFunc)()
+	}
+	return nil, err
+}
+
+func respond(ctx context.Context, op operation) {
+	if op.Timeout != 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, seconds(op.Timeout))
+		defer cancel()
+	}
+	result := struct {
+		ID    int `json:"id"`
+		Value any `json:"value"`
+		*ternhttp.Error
+	}{ID: op.ID}
+	data := must(hex.DecodeString(op.Data))
+	var err error
+	if result.Value, err = perform(ctx, op, data); err != nil && !errors.As(err, &result.Error) {
+		result.Error = &ternhttp.Error{Code: "usage", Message: err.Error()}
+	}
+	copy(data, "A caller may reuse its buffer.")
+	must(os.Stdout.Write(append(must(json.Marshal(result)), '\n')))
+}
+
+func main() {
+	for input := json.NewDecoder(os.Stdin); input.More(); {
+		var operations []operation
+		if err := input.Decode(&operations); err != nil {
+			log.Fatal(err)
+		}
+		for _, op := range operations {
+			ctx, cancel := context.WithCancel(context.Background())
+			cancels.Store(op.ID, cancel)
+			go respond(ctx, op)
+		}
+	}
+}

@@ -1,0 +1,40 @@
+// Decides who has sent a request, and whether a web page may send it (HTP-6).
+#pragma once
+
+#include <expected>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tern/base/peer.hpp"
+#include "tern/cluster/consensus/access/callers.hpp"
+#include "tern/node/gateway/message.hpp"
+
+namespace tern::node::gateway {
+
+struct Caller {
+    /// It is absent only if the cluster has no security, because the service would otherwise see
+    /// the gateway's own name.
+    std::optional<std::string> principal{};
+    PeerRole role = PeerRole::client;
+};
+
+struct Access {
+    std::vector<std::string> host_names{};
+    std::vector<std::string> origins{};
+    std::optional<cluster::Callers> users{};
+    /// What a caller without credentials counts as, if it is admitted.
+    std::optional<Caller> anonymous{};
+
+    /// Refuses requests that a stranger's web page could have caused.
+    [[nodiscard]] std::optional<Response> check_page(const Request& request, bool is_tls,
+                                                     bool is_host_certified) const;
+    [[nodiscard]] std::string cors_headers(const Request& request) const;
+    /// For a caller without a certificate.
+    [[nodiscard]] std::expected<Caller, Response> identify(const Request& request) const;
+};
+
+/// The response to a browser's OPTIONS request.
+[[nodiscard]] Response preflight_response();
+
+}  // namespace tern::node::gateway

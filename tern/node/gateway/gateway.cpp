@@ -1,0 +1,72 @@
+#include "tern/node/gateway/gateway.hpp"
+
+#include "tern/node/gateway/openapi.hpp"
+#include "tern/node/gateway/results.hpp"
+#include "tern/wire/channel_uri.hpp"
+
+namespace tern::node::gateway {
+namespace {
+
+constexpr std::int64_t kStatusLifetimeNs = 500 * kNanosPerMilli;
+/// How long to wait for all members, and for any member.
+constexpr std::int64_t kStatusGraceNs = 500 * kNanosPerMilli;
+constexpr std::int64_t kStatusPatienceNs = 2 * kNanosPerSecond;
+
+}  // namespace
+
+void Gateway::submit(Operation operation, Respond respond) {
+    const Route route = operation.route;
+    if (route == Route::description) return respond({.body = std::string(text::openapi_json)});
+    if (route == Route::status) {
+        status_readers_.emplace_back(std::move(operation.caller), std::move(respond));
+        return;
+    }
+    auto job = std::make_shared<Job>(std::move(operation), std::move(respond), budget_);
+    Lane& reads = route == Route::events ? events_ : queries_;
+    if (job->admit()) (route == Route::call ? calls_ : reads).add(std::move(job));
+}
+
+int Gateway::poll() {
+    int work = poll_status();
+    for (Lane* const lane : {&calls_, &queries_, &events_}) work += lane->poll();
+    return work;
+}
+
+void Gateway::abandon() {
+    for (Lane* const lane : {&calls_, &queries_, &events_}) lane->abandon();
+    for (const auto& [caller, respond] : std::exchange(status_readers_, {}))
+        respond(busy_response());
+}
+
+int Gateway::poll_status() {
+    if (status_readers_.empty()) return 0;
+    const std::int64_t now_ns = link_.platform.clock.nano_time();
+    std::optional<Response> rejection;
+    try {
+        if (now_ns >= status_expiry_ns_ && !refresh_status(now_ns)) return 0;
+    } catch (const Error& error) {
+        rejection = error_response(503, "unavailable", error.what());
+    }
+    status_poll_.reset();
+    for (const auto& [caller, respond] : std::exchange(status_readers_, {}))
+        respond(rejection ? *rejection : status_response(statuses_, caller));
+    return 1;
+}
+
+bool Gateway::refresh_status(std::int64_t now_ns) {
+    if (!status_poll_) {
+        auto context = link_.context;
+        for (std::string* const channel : {&context.ingress_channel, &context.egress_channel})
+            *channel = wire::ChannelUri::parse(*channel).put("term-length", "64k").to_string();
+        status_poll_.emplace(link_.aeron, std::move(context), link_.consensus_stream_id, now_ns);
+        status_asked_ns_ = now_ns;
+    }
+    const bool is_complete = status_poll_->poll(now_ns);
+    const auto limit_ns = status_poll_->statuses().empty() ? kStatusPatienceNs : kStatusGraceNs;
+    if (!is_complete && now_ns - status_asked_ns_ < limit_ns) return false;
+    statuses_ = status_poll_->statuses();
+    status_expiry_ns_ = now_ns + kStatusLifetimeNs;
+    return true;
+}
+
+}  // namespace tern::node::gateway

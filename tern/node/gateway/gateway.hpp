@@ -1,0 +1,43 @@
+// Carries out the operations of the HTTP API on a cluster. It has no sockets and no thread, so the
+// simulator can run it. Thread safety: none.
+#pragma once
+
+#include <utility>
+#include <vector>
+
+#include "tern/cluster/tool/status_poll.hpp"
+#include "tern/node/gateway/lane.hpp"
+
+namespace tern::node::gateway {
+
+class Gateway {
+  public:
+    Gateway(ClusterLink link, BufferBudget& budget) : link_(std::move(link)), budget_(budget) {}
+
+    /// `respond` is called once, from here, poll() or abandon(). It must not use the gateway.
+    void submit(Operation operation, Respond respond);
+    int poll();
+    /// Whether calls or queries are in progress. Readers of events do not count.
+    [[nodiscard]] bool is_busy() const noexcept { return !calls_.is_idle() || !queries_.is_idle(); }
+    /// Responds to everything that is in progress.
+    void abandon();
+
+  private:
+    int poll_status();
+    /// Returns false while it waits for members. Throws Error if one rejects the request.
+    bool refresh_status(std::int64_t now_ns);
+
+    ClusterLink link_;
+    BufferBudget& budget_;
+    Lane calls_{link_};
+    Lane queries_{link_};
+    Lane events_{link_};  // Its queries wait for events, and would fill the others' window.
+
+    std::vector<std::pair<Caller, Respond>> status_readers_;
+    std::optional<cluster::StatusPoll> status_poll_;
+    std::vector<cluster::MemberStatus> statuses_;
+    std::int64_t status_asked_ns_ = 0;
+    std::int64_t status_expiry_ns_ = INT64_MIN;
+};
+
+}  // namespace tern::node::gateway

@@ -1,0 +1,96 @@
+#include "tern/node/gateway/lane.hpp"
+
+#include <utility>
+
+#include "tern/node/gateway/results.hpp"
+
+namespace tern::node::gateway {
+namespace {
+
+std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, const Job& job) {
+    const Operation& operation = job.operation();
+    const ConstBytes item = as_bytes(job.next_item());
+    if (operation.route == Route::call) {
+        return client.call_async(item,
+                                 {.key = operation.key,
+                                  .key_sequence = operation.sequence,
+                                  .key_index = operation.key.empty() ? 0 : job.next_index(),
+                                  .principal = operation.caller.principal,
+                                  .operation = operation.action,
+                                  .cursor = operation.cursor.value_or(cluster::EventCursor{})});
+    }
+    cluster::ServiceQuery query{.request = item,
+                                .after = operation.cursor,
+                                .max_bytes = operation.max_bytes,
+                                .principal = operation.caller.principal};
+    if (operation.route == Route::events) query.kind = cluster::QueryKind::events;
+    if (operation.route == Route::consumers) query.kind = cluster::QueryKind::event_status;
+    return client.query_async(query);
+}
+
+}  // namespace
+
+void Lane::add(std::shared_ptr<Job> job) {
+    if (!client_) connect();
+    waiting_.push_back({std::move(job), link_.platform.clock.nano_time() + link_.timeout_ns});
+}
+
+void Lane::connect() {
+    const auto finish_with = [this](auto to_response) {
+        return [this, to_response](const auto& result) {
+            if (const auto sent = sent_.extract(result.id)) {
+                const auto& [job, index] = sent.mapped();
+                job->finish(index, to_response(job->operation(), result));
+            }
+        };
+    };
+    client_.emplace(link_.context,
+                    cluster::CallOptions{.on_result = finish_with(call_response),
+                                         .timeout_ns = link_.timeout_ns,
+                                         .on_query_result = finish_with(query_response)},
+                    link_.aeron, link_.platform, link_.idle);
+}
+
+int Lane::poll() {
+    if (!client_) return 0;
+    int work = 0;
+    while (!waiting_.empty()) {
+        const auto& [job, deadline_ns] = waiting_.front();
+        if (link_.platform.clock.nano_time() > deadline_ns) {
+            refuse_first();
+            continue;
+        }
+        while (job->has_unsent() && send_item(job)) ++work;
+        if (job->has_unsent()) break;
+        waiting_.pop_front();
+    }
+    return work + client_->poll();
+}
+
+bool Lane::send_item(const std::shared_ptr<Job>& job) {
+    try {
+        const auto id = offer_item(*client_, *job);
+        if (!id) return false;
+        sent_.emplace(*id, Sent{job, job->advance()});
+    } catch (const Error& too_long) {
+        job->finish(job->advance(), error_response(413, "invalid", too_long.what()));
+    }
+    return true;
+}
+
+void Lane::refuse_first() {
+    const auto job = std::move(waiting_.front().job);
+    waiting_.pop_front();
+    const Response refusal = busy_response(unsent_outcome(job->operation()));
+    while (job->has_unsent()) job->finish(job->advance(), refusal);
+}
+
+void Lane::abandon() {
+    while (!waiting_.empty()) refuse_first();
+    for (const auto& [id, sent] : std::exchange(sent_, {})) {
+        const bool is_call = sent.job->operation().route == Route::call;
+        sent.job->finish(sent.index, busy_response(is_call ? "outcome_unknown" : "not_applied"));
+    }
+}
+
+}  // namespace tern::node::gateway

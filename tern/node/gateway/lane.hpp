@@ -1,0 +1,55 @@
+// A cluster client for either calls or queries, with the jobs that wait for room in its window.
+// Thread safety: none.
+#pragma once
+
+#include <deque>
+#include <memory>
+#include <unordered_map>
+
+#include "tern/cluster/client/exactly_once_client.hpp"
+#include "tern/node/gateway/job.hpp"
+
+namespace tern::node::gateway {
+
+/// How a gateway reaches its cluster.
+struct ClusterLink {
+    cluster::ClusterClientContext context;
+    client::Aeron& aeron;
+    platform::Platform platform;
+    cluster::ClusterClient::Idle idle;  ///< runs while a client closes
+    std::int64_t timeout_ns = 0;
+    std::int32_t consensus_stream_id = cluster::kConsensusStreamId;
+};
+
+class Lane {
+  public:
+    explicit Lane(const ClusterLink& link) : link_(link) {}
+
+    void add(std::shared_ptr<Job> job);
+    int poll();
+    [[nodiscard]] bool is_idle() const noexcept { return waiting_.empty() && sent_.empty(); }
+    /// Ends every job as unavailable.
+    void abandon();
+
+  private:
+    struct Waiting {
+        std::shared_ptr<Job> job;
+        std::int64_t deadline_ns;
+    };
+    struct Sent {
+        std::shared_ptr<Job> job;
+        std::uint32_t index;
+    };
+
+    void connect();
+    /// Returns false if the window is full.
+    bool send_item(const std::shared_ptr<Job>& job);
+    void refuse_first();
+
+    const ClusterLink& link_;
+    std::deque<Waiting> waiting_;
+    std::unordered_map<std::uint64_t, Sent> sent_;
+    std::optional<cluster::ExactlyOnceClient> client_;  // It is made for the first job.
+};
+
+}  // namespace tern::node::gateway

@@ -1,0 +1,43 @@
+// A media driver in private memory, with one Aeron client. Its owner's thread runs both.
+#pragma once
+
+#include <memory>
+
+#include "tern/client/aeron.hpp"
+#include "tern/driver/media_driver.hpp"
+
+namespace tern::node {
+
+class PrivateDriver {
+  public:
+    /// The interval of a publication's heartbeats.
+    static constexpr std::int64_t kLongestSleepNs = 100 * kNanosPerMilli;
+    /// Retransmissions and connection attempts have short timers, so sleeps are short at first.
+    static constexpr std::int64_t kDozingNs = 500 * kNanosPerMilli;
+    static constexpr std::int64_t kShortSleepNs = 5 * kNanosPerMilli;
+
+    [[nodiscard]] static std::int64_t sleep_ns(std::int64_t quiet_ns) {
+        return quiet_ns < kDozingNs ? kShortSleepNs : kLongestSleepNs;
+    }
+
+    PrivateDriver(driver::DriverContext driver, client::Context client,
+                  const platform::Platform& platform);
+
+    [[nodiscard]] const driver::MediaDriver& driver() const { return *driver_; }
+    [[nodiscard]] client::Aeron& aeron() const { return *aeron_; }
+    [[nodiscard]] const platform::Platform& platform() const { return platform_; }
+
+    int invoke() { return driver_->invoke() + aeron_->do_work(); }
+    /// Whether anything but heartbeats has arrived since the last call.
+    [[nodiscard]] bool has_received_data();
+    [[nodiscard]] bool has_publications() const;
+
+  private:
+    std::unique_ptr<platform::Storage> storage_;
+    platform::Platform platform_;
+    std::unique_ptr<driver::MediaDriver> driver_;
+    std::unique_ptr<client::Aeron> aeron_;
+    std::int64_t received_bytes_ = 0;
+};
+
+}  // namespace tern::node

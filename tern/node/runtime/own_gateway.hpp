@@ -1,0 +1,85 @@
+// The HTTP gateway of a process: its settings, its metrics and its lifetime (docs/http.md).
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "tern/cluster/client/cluster_client_context.hpp"
+#include "tern/cluster/service/program_arguments.hpp"
+#include "tern/node/clustered_node.hpp"
+#include "tern/tools/metrics/metric_set.hpp"
+
+namespace tern::node {
+
+inline constexpr cluster::SettingFlag kHttpFlag{"--http", "tern.http.address"};
+inline constexpr cluster::SettingFlag kHttpOriginFlag{"--http-origin", "tern.http.origins"};
+inline constexpr cluster::SettingFlag kHttpInsecureFlag{"--http-insecure", "tern.http.insecure",
+                                                        true};
+
+struct GatewaySettings {
+    std::string address;  ///< empty if there is no gateway
+    std::vector<std::string> host_names;
+    std::vector<std::string> origins;
+    bool is_insecure = false;
+    std::int64_t max_connections = 16'384;
+    std::int64_t max_buffered_bytes = 256 << 20;
+    std::int64_t timeout_ns = 5 * kNanosPerSecond;
+    std::int64_t transfer_timeout_ns = 10 * kNanosPerSecond;
+    std::string users_file;
+
+    bool is_in_member = false;
+    driver::DriverContext driver;
+    cluster::ClusterClientContext client;
+    std::int32_t consensus_stream_id = cluster::kConsensusStreamId;
+
+    // These throw ConfigurationError.
+    [[nodiscard]] static GatewaySettings of_member(const Properties& properties,
+                                                   const NodeContext& member,
+                                                   const platform::Platform& platform);
+    [[nodiscard]] static GatewaySettings standalone(const Properties& properties,
+                                                    const platform::Platform& platform);
+
+    [[nodiscard]] bool uses_tls() const { return driver.security.is_enabled() && !is_insecure; }
+    [[nodiscard]] bool is_cluster_secured() const {
+        return driver.security.is_enabled() || client.credentials.encoded_credentials;
+    }
+};
+
+struct GatewayCounters {
+    std::array<std::atomic<std::int64_t>, 600> responses{};  ///< by HTTP status
+    std::atomic<std::int64_t> connections{0};
+    std::atomic<std::int64_t> dropped_connections{0};
+    std::atomic<std::int64_t> buffered_bytes{0};
+};
+
+class OwnGateway {
+  public:
+    explicit OwnGateway(GatewaySettings settings) : settings_(std::move(settings)) {}
+
+    [[nodiscard]] const std::string& address() const noexcept { return settings_.address; }
+    /// Does nothing without an address. Throws Error.
+    void start(const platform::Platform& platform);
+    void stop() { thread_.reset(); }
+    /// Any thread may call it.
+    void add_metrics(tools::metrics::MetricSet& metrics) const;
+
+  private:
+    const GatewaySettings settings_;
+    GatewayCounters counters_;
+    std::shared_ptr<void> thread_;
+};
+
+namespace gateway {
+
+/// Serves until the result is destroyed. This is the only way into tern/node/gateway, so that
+/// tern_demo can be built without that directory.
+[[nodiscard]] std::shared_ptr<void> start_thread(const GatewaySettings& settings,
+                                                 const platform::SocketAddress& address,
+                                                 GatewayCounters& counters,
+                                                 const platform::Platform& platform);
+
+}  // namespace gateway
+}  // namespace tern::node
