@@ -11,7 +11,7 @@ use std::ptr::NonNull;
 use std::thread::{self, ThreadId};
 
 use crate::ffi::{self, Handle, Zeroed};
-use crate::{sys, CloseReason, Context, Result, Role, Session, StateMachine};
+use crate::{events, sys, CloseReason, Context, Result, Role, Session, StateMachine};
 
 /// `save` hands over about this much of a snapshot at a time.
 const SAVE_PART_BYTES: usize = 64 * 1024;
@@ -35,7 +35,8 @@ impl<S: StateMachine> Hosted<S> {
         let mut table = table::<S>()?;
         let factory = NonNull::from(Box::leak(Box::new(Box::new(factory) as Factory<S>)));
         table.user = factory.as_ptr().cast();
-        match Handle::open(|raw| open(&table, raw)) {
+        let open = |events| Handle::open(|raw| open(&sys::tern_service { events, ..table }, raw));
+        match events::with_options(S::EVENTS, std::ptr::null(), open) {
             Ok(handle) => Ok(Self { handle: ManuallyDrop::new(handle), factory }),
             Err(error) => {
                 // SAFETY: It came from a Box, and without a handle the library does not keep it.
@@ -133,13 +134,14 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         on_new_term: Some(on_new_term::<S>),
         on_version_change: Some(on_version_change::<S>),
         on_role_change: Some(on_role_change::<S>),
+        on_query: S::ANSWERS_QUERIES.then_some(on_query::<S>),
         oldest_version: (*S::VERSIONS.start()).into(),
         newest_version: (*S::VERSIONS.end()).into(),
         canonical_snapshots: S::CANONICAL_SNAPSHOTS.into(),
         continues_after_failure: (!S::STOPS_ON_PANIC).into(),
         ..Zeroed::zeroed()
     };
-    if S::EXACTLY_ONCE {
+    if S::EXACTLY_ONCE || !S::EVENTS.is_empty() {
         let limits = S::EXACTLY_ONCE_LIMITS;
         table.exactly_once = 1;
         table.client_timeout_ns =
@@ -148,6 +150,8 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         table.max_bytes_per_client =
             ffi::positive("max_bytes_per_client", limits.max_bytes_per_client)?;
         table.max_bytes = ffi::positive("max_bytes", limits.max_bytes)?;
+        table.key_timeout_ns = ffi::positive("timeout", ffi::nanos(S::KEY_LIMITS.timeout))?;
+        table.max_key_bytes = ffi::positive("max_bytes", S::KEY_LIMITS.max_bytes)?;
     }
     Ok(table)
 }
@@ -256,6 +260,24 @@ unsafe extern "C" fn on_role_change<S: StateMachine>(
     };
     // SAFETY: The instance is this callback's.
     unsafe { with_service("on_role_change", instance, body) }
+}
+
+unsafe extern "C" fn on_query<S: StateMachine>(
+    instance: *mut c_void,
+    context: sys::tern_context,
+    caller: *const c_char,
+    caller_length: usize,
+    request: *const c_char,
+    length: usize,
+) -> i32 {
+    // SAFETY: The instance and the bytes are this callback's, and the library copies the reply.
+    unsafe {
+        let (caller, request) = (ffi::slice(caller, caller_length), ffi::slice(request, length));
+        with_service("on_query", instance, |service: &mut S| {
+            let reply = service.on_query(&Context::new(context, NOBODY), caller, request)?;
+            Ok(ffi::check(sys::tern_reply(context, reply.as_ptr().cast(), reply.len()))?)
+        })
+    }
 }
 
 unsafe extern "C" fn create<S>(user: *mut c_void, instance: *mut *mut c_void) -> i32 {

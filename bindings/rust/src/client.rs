@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use crate::ffi::{self, Handle, Zeroed};
-use crate::{sys, Error, ErrorKind, Result};
+use crate::ffi::{self, Handle};
+use crate::request::{outcome, request_methods};
+use crate::{sys, Cursor, Error, ErrorKind, EventStatus, Request, Response, Result, ServiceEvent};
 
 /// The options of both kinds of client.
 #[derive(Clone, Debug, Eq, PartialEq)]
@@ -68,16 +69,21 @@ impl Client {
 
     /// Like [`call`](Self::call), for threads that share the client. Their calls are in flight together.
     pub fn call_shared(&self, command: impl AsRef<[u8]>) -> Result<Vec<u8>> {
-        let (command, mut event) = (command.as_ref(), sys::tern_event::zeroed());
-        // SAFETY: The library copies the command, and the output is writable.
-        let status = unsafe {
-            sys::tern_client_call(self.0.raw(), command.as_ptr().cast(), command.len(), &mut event)
-        };
-        if event.status == sys::TERN_CALL_OK as i32 {
-            ffi::check(status)?;
-        }
-        // SAFETY: The bytes are valid until this thread uses the client again.
-        outcome(event.status, unsafe { event.bytes.as_slice() }).map(<[u8]>::to_vec)
+        Ok(self.request(Request::command(&command))?.reply)
+    }
+
+    /// Makes any call or query, and waits for its response.
+    pub fn request(&self, request: Request) -> Result<Response> {
+        // SAFETY: The response is valid until this thread uses the client again.
+        unsafe { request.run(|raw, out| sys::tern_client_request(self.0.raw(), raw, out)) }
+    }
+
+    request_methods!(&Self);
+
+    /// Iterates over the events after the cursor, or from the oldest retained one, and waits for
+    /// more. It never skips an event, and ends after its first error. Resume from the last cursor.
+    pub fn follow_events(&self, after: Option<Cursor>) -> FollowEvents<'_> {
+        FollowEvents { client: Some(self), after, batch: Default::default() }
     }
 
     /// How often the client has got a new session or a new leader. It may have missed an
@@ -93,41 +99,73 @@ impl Client {
     /// `None` means that too many calls are unfinished and this one has not begun: poll and repeat it.
     #[must_use = "the call has not begun unless this is Ok(Some(_))"]
     pub fn try_call(&mut self, command: impl AsRef<[u8]>) -> Result<Option<CallId>> {
-        let (command, mut id) = (command.as_ref(), 0);
-        // SAFETY: The library copies the command, and the output is writable.
-        let status = unsafe {
-            sys::tern_client_begin_call(
-                self.0.raw(),
-                command.as_ptr().cast(),
-                command.len(),
-                0,
-                &mut id,
-            )
-        };
+        self.try_request(Request::command(&command))
+    }
+
+    /// Like [`try_call`](Self::try_call), for any call or query. Queries finish in any order.
+    #[must_use = "the request has not begun unless this is Ok(Some(_))"]
+    pub fn try_request(&mut self, request: Request) -> Result<Option<CallId>> {
+        let (client, mut id) = (self.0.raw(), 0);
+        // SAFETY: The library copies the request, and the output is writable.
+        let begin = |raw: &_| unsafe { sys::tern_client_begin_request(client, raw, 0, &mut id) };
+        let status = request.with_raw(begin);
         Ok(ffi::ready(status)?.then_some(CallId(id)))
     }
 
     /// Sends queued commands and returns the next event, or `None` if there is none within `timeout`.
     /// With `Duration::ZERO` it does not wait.
     pub fn poll(&mut self, timeout: Duration) -> Result<Option<Event<'_>>> {
-        Ok(self.0.poll(timeout)?.map(|(event, bytes)| match event.kind as sys::tern_event_kind {
-            sys::TERN_EVENT_RESULT => {
-                Event::Finished(CallId(event.id), outcome(event.status, bytes))
+        let client = self.0.raw();
+        let Some((event, bytes)) = self.0.poll(timeout)? else { return Ok(None) };
+        let id = CallId(event.id);
+        Ok(Some(match event.kind as sys::tern_event_kind {
+            sys::TERN_EVENT_MESSAGE => Event::Message(bytes),
+            _ if event.status == sys::TERN_CALL_OK as i32 => Event::Finished(id, Ok(bytes)),
+            kind => {
+                let is_query = kind == sys::TERN_EVENT_QUERY_RESULT;
+                Event::Finished(id, outcome(&last_response(client)?, bytes, is_query))
             }
-            _ => Event::Message(bytes),
         }))
+    }
+
+    /// Returns the whole response, with its cursor and events, after [`poll`](Self::poll) has returned
+    /// a success on this thread. After a failure it returns `None`.
+    pub fn last_response(&self) -> Option<Response> {
+        // SAFETY: The response is valid until this thread uses the client again.
+        unsafe { Response::copy(&last_response(self.0.raw()).ok()?, false) }.ok()
     }
 }
 
-fn outcome(status: i32, bytes: &[u8]) -> Result<&[u8]> {
-    let kind = match status as sys::tern_call_status {
-        sys::TERN_CALL_OK => return Ok(bytes),
-        sys::TERN_CALL_FAILED => ErrorKind::CommandFailed,
-        sys::TERN_CALL_REPLY_LOST => ErrorKind::ReplyLost,
-        sys::TERN_CALL_NOT_APPLIED => ErrorKind::NotApplied,
-        _ => ErrorKind::OutcomeUnknown,
-    };
-    Err(Error::new(kind, String::from_utf8_lossy(bytes)))
+fn last_response(client: sys::tern_client) -> Result<sys::tern_response> {
+    // SAFETY: The output is writable, and the last event's bytes stay valid.
+    ffi::get(|out| unsafe { sys::tern_client_last_response(client, out) })
+}
+
+/// The iterator of [`Client::follow_events`].
+#[derive(Debug)]
+#[must_use]
+pub struct FollowEvents<'a> {
+    /// It is `None` after an error.
+    client: Option<&'a Client>,
+    after: Option<Cursor>,
+    batch: std::vec::IntoIter<ServiceEvent>,
+}
+
+impl Iterator for FollowEvents<'_> {
+    type Item = Result<ServiceEvent>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        while self.batch.len() == 0 {
+            match self.client?.request(Request::events(self.after)) {
+                Ok(read) => (self.after, self.batch) = (read.cursor, read.events.into_iter()),
+                Err(error) => {
+                    self.client = None;
+                    return Some(Err(error));
+                }
+            }
+        }
+        self.batch.next().map(Ok)
+    }
 }
 
 /// What [`PlainClient::poll`] received. It borrows the client's buffer.

@@ -73,6 +73,24 @@ impl Context {
         self.note(unsafe { sys::tern_offer(self.raw, bytes.as_ptr().cast(), bytes.len()) });
     }
 
+    /// Appends an event to the service's stream. It needs [`EVENTS`](crate::StateMachine::EVENTS).
+    /// An event above 64 KiB panics, so check the length of what a client has sent.
+    #[track_caller]
+    pub fn emit(&mut self, event: impl AsRef<[u8]>) {
+        let bytes = event.as_ref();
+        // SAFETY: The library validates the context and copies the bytes.
+        let status = unsafe { sys::tern_emit(self.raw, bytes.as_ptr().cast(), bytes.len()) };
+        ffi::check(status).expect("cannot emit the event");
+    }
+
+    /// Returns whether the consumers of events are so far behind that calls are refused.
+    pub fn events_full(&self) -> bool {
+        let mut is_full = 0;
+        // SAFETY: The library validates the context, and the output is writable.
+        ffi::check(unsafe { sys::tern_events_full(self.raw, &mut is_full) }).expect(CURRENT);
+        is_full != 0
+    }
+
     /// Calls `on_timer` once, at or after `deadline`, which is a value of [`time`](Self::time). It
     /// moves an existing timer with that id. The id must not be `i64::MAX`.
     pub fn schedule_timer(&mut self, timer: i64, deadline: Duration) {
@@ -118,7 +136,8 @@ impl Context {
         (0..count).map(|index| Session(unsafe { *ids.add(index) })).collect()
     }
 
-    /// Returns who the session authenticated as, or `None` if it is not open.
+    /// Returns who the session authenticated as, or `None` if it is not open. A gateway's session
+    /// has another principal in each call, so do not keep it.
     pub fn principal(&self, session: Session) -> Option<Vec<u8>> {
         // SAFETY: The library validates the context, and the output is writable.
         let name = ffi::try_get(|out| unsafe { sys::tern_get_principal(self.raw, session.0, out) });

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::Cursor;
+
 /// The result of an operation that can fail.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
@@ -23,12 +25,44 @@ pub enum ErrorKind {
     ReplyLost,
     /// The command was applied once, and the service threw an exception or panicked.
     CommandFailed,
-    /// A callback panicked or failed, or a simulation found a fault in the service.
+    /// A callback panicked or failed, or the test kit found a fault in the service.
     Service,
     /// A simulation's command generator panicked, or the run exceeded a limit of the test kit.
     Test,
     /// Any other failure, including a fault that a simulation found in Tern itself.
     Other,
+    /// The service returned an error or panicked in this query.
+    QueryFailed,
+    /// A query was refused, or no member answered it in time.
+    NotAnswered,
+}
+
+/// Why a call or a query was refused.
+#[derive(Clone, Copy, Debug, Eq, Hash, PartialEq)]
+#[non_exhaustive]
+pub enum Refusal {
+    /// The service has not enabled this, or a member's release lacks it.
+    Unsupported,
+    /// The request is malformed, or the reply to a query is too long.
+    Invalid,
+    /// The client's role does not allow this.
+    Forbidden,
+    /// The idempotency key was used for another command.
+    KeyReused,
+    /// The key has a higher sequence by now, so the outcome is unknown.
+    StaleSequence,
+    /// The service holds as many keys as it allows.
+    KeysFull,
+    /// The service holds as many unacknowledged events as it allows.
+    EventsFull,
+    /// No consumer has this name.
+    UnknownConsumer,
+    /// The service has 64 consumers already.
+    TooManyConsumers,
+    /// Events after the cursor have been dropped. See [`Error::oldest_cursor`].
+    Trimmed,
+    /// The cursor does not belong to this stream of events.
+    OtherHistory,
 }
 
 /// A failure, with a message for people.
@@ -36,11 +70,13 @@ pub enum ErrorKind {
 pub struct Error {
     kind: ErrorKind,
     message: String,
+    pub(crate) refusal: Option<Refusal>,
+    pub(crate) oldest: Option<Cursor>,
 }
 
 impl Error {
     pub(crate) fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into() }
+        Self { kind, message: message.into(), refusal: None, oldest: None }
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
@@ -50,6 +86,16 @@ impl Error {
     /// Returns the category of the error.
     pub fn kind(&self) -> ErrorKind {
         self.kind
+    }
+
+    /// Returns why the request was refused, if it was.
+    pub fn refusal(&self) -> Option<Refusal> {
+        self.refusal
+    }
+
+    /// Returns the oldest cursor that works, after a read has failed with [`Refusal::Trimmed`].
+    pub fn oldest_cursor(&self) -> Option<Cursor> {
+        self.oldest
     }
 }
 

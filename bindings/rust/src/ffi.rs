@@ -55,7 +55,7 @@ fn last_error(status: i32) -> Error {
         sys::TERN_ERROR_ARGUMENT | sys::TERN_ERROR_CONFIGURATION => ErrorKind::InvalidInput,
         sys::TERN_ERROR_TIMEOUT => ErrorKind::Timeout,
         sys::TERN_ERROR_DISCONNECTED => ErrorKind::Disconnected,
-        sys::TERN_ERROR_CALLBACK => ErrorKind::Service,
+        sys::TERN_ERROR_CALLBACK | sys::TERN_ERROR_DIVERGED => ErrorKind::Service,
         _ => ErrorKind::Other,
     };
     // SAFETY: The text is terminated, and valid until this thread's next call into the library.
@@ -81,6 +81,7 @@ macro_rules! zeroed {
 }
 zeroed!(tern_bytes tern_service tern_cluster_info tern_client_options tern_event);
 zeroed!(tern_simulation_result tern_run tern_client_event tern_entry tern_output);
+zeroed!(tern_cursor tern_request tern_response tern_service_event tern_answered_query);
 
 /// Runs a function that fills in a structure and returns a status.
 pub fn get<T: Zeroed>(fill: impl FnOnce(&mut T) -> i32) -> Result<T> {
@@ -107,6 +108,10 @@ pub unsafe fn slice<'a>(data: *const c_char, length: usize) -> &'a [u8] {
 }
 
 impl sys::tern_bytes {
+    pub fn new(bytes: &[u8]) -> Self {
+        Self { data: bytes.as_ptr().cast(), length: bytes.len() }
+    }
+
     /// # Safety
     /// As for [`slice`].
     pub unsafe fn as_slice<'a>(self) -> &'a [u8] {

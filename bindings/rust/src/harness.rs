@@ -7,7 +7,11 @@ use std::time::Duration;
 
 use crate::callbacks::{Hosted, Instance};
 use crate::ffi::{self, Handle};
-use crate::{sys, CloseReason, Error, ErrorKind, Result, Session, StateMachine};
+use crate::request::request_methods;
+use crate::{
+    sys, CloseReason, Cursor, Error, ErrorKind, EventStatus, Request, Response, Result,
+    ServiceEvent, Session, StateMachine,
+};
 
 /// Runs one service on this thread, with no cluster, threads or files.
 ///
@@ -78,6 +82,27 @@ impl<S: StateMachine> Harness<S> {
         self.take_replies(session)
     }
 
+    /// Makes an exactly-once call in a session of its own, and returns the reply.
+    pub fn call(&mut self, command: impl AsRef<[u8]>) -> Result<Vec<u8>> {
+        Ok(self.request(Request::command(&command))?.reply)
+    }
+
+    /// Makes any call or query, without waiting. A query that changes what the service saves gives
+    /// an error of the kind [`Service`](ErrorKind::Service).
+    pub fn request(&mut self, request: Request) -> Result<Response> {
+        let (harness, session) = (self.0.raw(), sys::TERN_NO_SESSION.into());
+        // SAFETY: The response is valid until the harness is used again.
+        unsafe { request.run(|raw, out| sys::tern_harness_request(harness, session, raw, out)) }
+    }
+
+    request_methods!(&mut Self);
+
+    /// Replays the entries since the last restart on a new instance, which must emit the same events.
+    pub fn verify_events(&mut self) -> Result<()> {
+        // SAFETY: The library validates the handle.
+        ffi::check(unsafe { sys::tern_harness_verify_events(self.0.raw()) })
+    }
+
     /// Returns the session's unread replies, such as those that a timer caused.
     pub fn take_replies(&mut self, session: Session) -> Result<Vec<Vec<u8>>> {
         // SAFETY: The output is writable.
@@ -146,7 +171,7 @@ impl<S> fmt::Debug for Harness<S> {
 pub struct Snapshot(Handle, PhantomData<Cell<()>>);
 
 impl Snapshot {
-    /// Returns the records that `save` wrote.
+    /// Returns the records that `save` wrote, after any tables of keys and events.
     pub fn records(&self) -> Result<Vec<Vec<u8>>> {
         // SAFETY: The output is writable.
         copy_all(|index, out| unsafe { sys::tern_snapshot_record(self.0.raw(), index, out) })

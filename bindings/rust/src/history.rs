@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::callbacks::{Hosted, Instance};
-use crate::{ffi, sys, Error, ErrorKind, Result, Session};
+use crate::{ffi, sys, Error, ErrorKind, Result, ServiceEvent, Session};
 
 /// The run of one seed.
 #[derive(Debug)]
@@ -20,6 +20,22 @@ pub struct Run<S> {
     pub log: Vec<Entry>,
     /// How often a member started from a snapshot.
     pub restarts_from_snapshot: u32,
+    /// What the service emitted.
+    pub events: Vec<ServiceEvent>,
+    /// The queries of [`simulate_with_queries`](crate::simulate_with_queries).
+    pub queries: Vec<AnsweredQuery>,
+}
+
+/// A query that the replicas answered after a log entry.
+#[derive(Clone, Debug, Eq, PartialEq)]
+#[non_exhaustive]
+pub struct AnsweredQuery {
+    /// The position of that entry.
+    pub log_position: i64,
+    /// The query.
+    pub request: Vec<u8>,
+    /// The reply, or the text of the error.
+    pub reply: Result<Vec<u8>, String>,
 }
 
 impl<S> Run<S> {
@@ -111,7 +127,29 @@ pub(crate) fn take_run<S>(simulation: &Hosted<S>, run: usize) -> Result<Run<S>> 
             .collect::<Result<_>>()?,
         log: (0..info.entries).map(|i| entry(raw, run, i)).collect::<Result<_>>()?,
         restarts_from_snapshot: info.restarts_from_snapshot as u32,
+        events: (0..).map_while(|i| event(raw, run, i).transpose()).collect::<Result<_>>()?,
+        queries: (0..).map_while(|i| query(raw, run, i).transpose()).collect::<Result<_>>()?,
     })
+}
+
+fn event(raw: sys::tern_simulation, run: usize, index: usize) -> Result<Option<ServiceEvent>> {
+    // SAFETY: The library validates the indexes, and the output is writable.
+    let found = ffi::try_get(|out| unsafe { sys::tern_simulation_get_event(raw, run, index, out) });
+    // SAFETY: The bytes are valid until the simulation is closed.
+    Ok(found?.map(|event| unsafe { ServiceEvent::copy(&event) }))
+}
+
+fn query(raw: sys::tern_simulation, run: usize, index: usize) -> Result<Option<AnsweredQuery>> {
+    // SAFETY: The library validates the indexes, and the output is writable.
+    let found = ffi::try_get(|out| unsafe { sys::tern_simulation_get_query(raw, run, index, out) });
+    let Some(query) = found? else { return Ok(None) };
+    // SAFETY: The bytes are valid until the simulation is closed.
+    let (request, reply) = unsafe { (query.request.as_slice().to_vec(), query.reply.as_slice()) };
+    let reply = match query.has_failed {
+        0 => Ok(reply.to_vec()),
+        _ => Err(String::from_utf8_lossy(reply).into()),
+    };
+    Ok(Some(AnsweredQuery { log_position: query.log_position, request, reply }))
 }
 
 fn client_event(raw: sys::tern_simulation, run: usize, index: usize) -> Result<ClientEvent> {

@@ -10,21 +10,27 @@ mod callbacks;
 mod client;
 mod context;
 mod error;
+mod events;
 mod ffi;
 mod harness;
 mod history;
 mod member;
+mod request;
 mod signals;
 mod simulation;
 mod state_machine;
 #[allow(dead_code, non_camel_case_types)]
 mod sys;
 
-pub use client::{CallId, Client, ClientOptions, Event, PlainClient, PlainEvent};
+pub use client::{CallId, Client, ClientOptions, Event, FollowEvents, PlainClient, PlainEvent};
 pub use context::{Context, Session};
-pub use error::{Error, ErrorKind, Result};
+pub use error::{Error, ErrorKind, Refusal, Result};
+pub use events::{Cursor, EventOptions, EventStatus, ServiceEvent};
 pub use harness::{Harness, Snapshot};
-pub use history::{ClientEvent, Entry, EntryKind, Output, Run};
+pub use history::{AnsweredQuery, ClientEvent, Entry, EntryKind, Output, Run};
 pub use member::{run_service, Member};
-pub use simulation::{simulate, CommandRequest, SimulationOptions};
-pub use state_machine::{CloseReason, ExactlyOnceLimits, LoadResult, Role, StateMachine};
+pub use request::{Request, Response};
+pub use simulation::{simulate, simulate_with_queries, CommandRequest, SimulationOptions};
+pub use state_machine::{
+    CloseReason, ExactlyOnceLimits, KeyLimits, LoadResult, QueryResult, Role, StateMachine,
+};

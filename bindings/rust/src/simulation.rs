@@ -79,19 +79,45 @@ impl CommandRequest {
 pub fn simulate<S: StateMachine, C: AsRef<[u8]>>(
     factory: impl Fn() -> S + 'static,
     options: &SimulationOptions,
-    mut command: impl FnMut(&mut CommandRequest) -> C,
+    command: impl FnMut(&mut CommandRequest) -> C,
 ) -> Result<Vec<Run<S>>> {
-    let mut generator: Generator = &mut |mut request| {
+    run(factory, options, &mut [&mut generator(command)])
+}
+
+/// Like [`simulate`]. After each log entry, replicas also answer what `query` returns. Their replies
+/// must be equal, and the query must change nothing.
+pub fn simulate_with_queries<S: StateMachine, C: AsRef<[u8]>, Q: AsRef<[u8]>>(
+    factory: impl Fn() -> S + 'static,
+    options: &SimulationOptions,
+    command: impl FnMut(&mut CommandRequest) -> C,
+    query: impl FnMut(&mut CommandRequest) -> Q,
+) -> Result<Vec<Run<S>>> {
+    run(factory, options, &mut [&mut generator(command), &mut generator(query)])
+}
+
+fn generator<C: AsRef<[u8]>>(
+    mut command: impl FnMut(&mut CommandRequest) -> C,
+) -> impl FnMut(CommandRequest) -> Result<()> {
+    move |mut request| {
         let context = request.context;
         let command = command(&mut request);
         let bytes = command.as_ref();
         // SAFETY: The library validates the context and copies the bytes.
         ffi::check(unsafe { sys::tern_set_command(context, bytes.as_ptr().cast(), bytes.len()) })
-    };
+    }
+}
+
+/// The first generator makes commands, and the second, if there is one, queries.
+fn run<S: StateMachine>(
+    factory: impl Fn() -> S + 'static,
+    options: &SimulationOptions,
+    generators: &mut [Generator],
+) -> Result<Vec<Run<S>>> {
     let options = sys::tern_simulation_options {
         size: size_of::<sys::tern_simulation_options>(),
-        user: (&raw mut generator).cast(),
-        command: Some(on_command),
+        query: (generators.len() > 1).then_some(generate::<1>),
+        user: generators.as_mut_ptr().cast(),
+        command: Some(generate::<0>),
         trace: options.trace.then_some(on_trace),
         members: ffi::positive("members", options.members)?,
         clients: ffi::positive("clients", options.clients)?,
@@ -120,17 +146,17 @@ pub fn simulate<S: StateMachine, C: AsRef<[u8]>>(
 
 type Generator<'a> = &'a mut dyn FnMut(CommandRequest) -> Result<()>;
 
-unsafe extern "C" fn on_command(
+unsafe extern "C" fn generate<const INDEX: usize>(
     user: *mut c_void,
     context: sys::tern_context,
     client: i32,
     number: i64,
 ) -> i32 {
-    // SAFETY: `user` points to the generator in `simulate`, and calls of it do not overlap.
-    let generator = unsafe { &mut *user.cast::<Generator>() };
+    // SAFETY: `user` points to the generators of `run`, and calls of them do not overlap.
+    let generator = unsafe { &mut *user.cast::<Generator>().add(INDEX) };
     let (client, number) = (client as u32, number as u64);
     guard(
-        || "the command generator".into(),
+        || format!("the {} generator", ["command", "query"][INDEX]),
         || {
             generator(CommandRequest { client, number, context, on_one_thread: PhantomData })?;
             Ok(sys::TERN_OK)

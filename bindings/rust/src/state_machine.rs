@@ -3,10 +3,13 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use crate::{Context, Session};
+use crate::{Context, EventOptions, Session};
 
 /// The result of [`StateMachine::load`], in which `?` works on any error.
 pub type LoadResult = Result<(), Box<dyn std::error::Error>>;
+
+/// The result of [`StateMachine::on_query`], in which `?` works on any error.
+pub type QueryResult = Result<Vec<u8>, Box<dyn std::error::Error>>;
 
 /// A deterministic state machine. Every member applies the same entries in the same order, so the
 /// state must follow from them alone: no clocks, random numbers, I/O or `HashMap` iteration.
@@ -25,6 +28,16 @@ pub trait StateMachine: 'static {
 
     /// The limits for exactly-once clients. Every member must have the same value.
     const EXACTLY_ONCE_LIMITS: ExactlyOnceLimits = ExactlyOnceLimits::DEFAULT;
+
+    /// The limits for idempotency keys. Every member must have the same value.
+    const KEY_LIMITS: KeyLimits = KeyLimits::DEFAULT;
+
+    /// Whether clients may call [`on_query`](Self::on_query).
+    const ANSWERS_QUERIES: bool = false;
+
+    /// The options for [`Context::emit`], once for each version that changes them. They imply
+    /// `EXACTLY_ONCE`. Every member must have the same value.
+    const EVENTS: &'static [EventOptions] = &[];
 
     /// Whether equal states always give byte-identical snapshots. A member whose snapshot differs
     /// from a quorum's then restarts from theirs.
@@ -45,6 +58,12 @@ pub trait StateMachine: 'static {
     /// Takes back one record, in the order of `save`, before the first message. `version` is the
     /// one that `save` was given.
     fn load(&mut self, record: &[u8], version: u8) -> LoadResult;
+
+    /// Answers a query on this member alone, between two log entries. `caller` is the client's
+    /// principal. An error or a panic fails only this query.
+    fn on_query(&self, cx: &Context, caller: &[u8], request: &[u8]) -> QueryResult {
+        Err("the service sets ANSWERS_QUERIES, but does not implement on_query".into())
+    }
 
     /// Is called when a timer from [`Context::schedule_timer`] fires.
     fn on_timer(&mut self, cx: &mut Context, timer: i64) {}
@@ -87,6 +106,20 @@ impl ExactlyOnceLimits {
         max_bytes_per_client: 8 << 20,
         max_bytes: 256 << 20,
     };
+}
+
+/// Bounds the table in which a service keeps idempotency keys and their replies.
+#[derive(Clone, Copy, Debug, Eq, PartialEq)]
+pub struct KeyLimits {
+    /// A key is kept for this much cluster time after its last use.
+    pub timeout: Duration,
+    /// While the table is this large, new keys are refused.
+    pub max_bytes: u64,
+}
+
+impl KeyLimits {
+    /// Ten minutes and 256 MiB.
+    pub const DEFAULT: Self = Self { timeout: Duration::from_secs(600), max_bytes: 256 << 20 };
 }
 
 /// A member's role in the cluster.

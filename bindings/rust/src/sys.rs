@@ -15,6 +15,7 @@ pub const TERN_ERROR_CONFIGURATION: tern_status = -6;
 pub const TERN_ERROR_TIMEOUT: tern_status = -7;
 pub const TERN_ERROR_DISCONNECTED: tern_status = -8;
 pub const TERN_ERROR_CALLBACK: tern_status = -9;
+pub const TERN_ERROR_DIVERGED: tern_status = -10;
 pub type tern_status = ::std::os::raw::c_int;
 pub type tern_handle = u64;
 pub type tern_context = tern_handle;
@@ -56,6 +57,17 @@ pub const TERN_SAVE_FIRST: tern_save_step = 0;
 pub const TERN_SAVE_NEXT: tern_save_step = 1;
 pub const TERN_SAVE_CANCEL: tern_save_step = 2;
 pub type tern_save_step = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_event_options {
+    pub size: usize,
+    pub max_bytes: u64,
+    pub consumers: *const *const ::std::os::raw::c_char,
+    pub consumer_count: usize,
+    pub drops_when_full: i32,
+    pub since_version: i32,
+    pub next: *const tern_event_options,
+}
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]
 pub struct tern_service {
@@ -151,6 +163,19 @@ pub struct tern_service {
         ) -> i32,
     >,
     pub continues_after_failure: i64,
+    pub on_query: ::std::option::Option<
+        unsafe extern "C" fn(
+            instance: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            caller: *const ::std::os::raw::c_char,
+            caller_length: usize,
+            request: *const ::std::os::raw::c_char,
+            length: usize,
+        ) -> i32,
+    >,
+    pub events: *const tern_event_options,
+    pub key_timeout_ns: i64,
+    pub max_key_bytes: u64,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]
@@ -203,6 +228,23 @@ extern "C" {
     pub fn tern_close_session(context: tern_context, session: i64) -> i32;
 }
 extern "C" {
+    pub fn tern_emit(
+        context: tern_context,
+        event: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_events_full(context: tern_context, is_full: *mut i32) -> i32;
+}
+extern "C" {
+    pub fn tern_reply(
+        context: tern_context,
+        reply: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
     pub fn tern_write_record(
         context: tern_context,
         record: *const ::std::os::raw::c_void,
@@ -238,6 +280,7 @@ pub const TERN_EVENT_MESSAGE: tern_event_kind = 0;
 pub const TERN_EVENT_RESULT: tern_event_kind = 1;
 pub const TERN_EVENT_NEW_LEADER: tern_event_kind = 2;
 pub const TERN_EVENT_REJECTED: tern_event_kind = 3;
+pub const TERN_EVENT_QUERY_RESULT: tern_event_kind = 4;
 pub type tern_event_kind = ::std::os::raw::c_uint;
 pub const TERN_CALL_OK: tern_call_status = 0;
 pub const TERN_CALL_FAILED: tern_call_status = 1;
@@ -298,6 +341,118 @@ extern "C" {
         result: *mut tern_event,
     ) -> i32;
 }
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_cursor {
+    pub sequence: u64,
+    pub checksum: u64,
+}
+pub const TERN_CURSOR_TEXT_SIZE: tern_limit = 38;
+pub const TERN_MAX_KEY_LENGTH: tern_limit = 255;
+pub const TERN_MAX_QUERY_LENGTH: tern_limit = 65536;
+pub type tern_limit = ::std::os::raw::c_uint;
+extern "C" {
+    pub fn tern_cursor_format(
+        cursor: *const tern_cursor,
+        text: *mut ::std::os::raw::c_char,
+        size: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_cursor_parse(
+        text: *const ::std::os::raw::c_char,
+        length: usize,
+        cursor: *mut tern_cursor,
+    ) -> i32;
+}
+pub const TERN_REQUEST_COMMAND: tern_request_kind = 0;
+pub const TERN_REQUEST_ADD_CONSUMER: tern_request_kind = 1;
+pub const TERN_REQUEST_REMOVE_CONSUMER: tern_request_kind = 2;
+pub const TERN_REQUEST_ACKNOWLEDGE: tern_request_kind = 3;
+pub const TERN_REQUEST_QUERY: tern_request_kind = 4;
+pub const TERN_REQUEST_EVENTS: tern_request_kind = 5;
+pub const TERN_REQUEST_EVENT_STATUS: tern_request_kind = 6;
+pub type tern_request_kind = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_request {
+    pub size: usize,
+    pub kind: i32,
+    pub max_bytes: u32,
+    pub bytes: tern_bytes,
+    pub cursor: *const tern_cursor,
+    pub key: tern_bytes,
+    pub key_sequence: u64,
+    pub principal: tern_bytes,
+}
+pub const TERN_REFUSAL_NONE: tern_refusal = 0;
+pub const TERN_REFUSAL_UNSUPPORTED: tern_refusal = 1;
+pub const TERN_REFUSAL_INVALID: tern_refusal = 2;
+pub const TERN_REFUSAL_FORBIDDEN: tern_refusal = 3;
+pub const TERN_REFUSAL_KEY_REUSED: tern_refusal = 4;
+pub const TERN_REFUSAL_STALE_SEQUENCE: tern_refusal = 5;
+pub const TERN_REFUSAL_KEYS_FULL: tern_refusal = 6;
+pub const TERN_REFUSAL_EVENTS_FULL: tern_refusal = 7;
+pub const TERN_REFUSAL_UNKNOWN_CONSUMER: tern_refusal = 8;
+pub const TERN_REFUSAL_TOO_MANY_CONSUMERS: tern_refusal = 9;
+pub const TERN_REFUSAL_TRIMMED: tern_refusal = 10;
+pub const TERN_REFUSAL_OTHER_HISTORY: tern_refusal = 11;
+pub type tern_refusal = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_service_event {
+    pub cursor: tern_cursor,
+    pub log_position: i64,
+    pub time_ns: i64,
+    pub ends_entry: i32,
+    pub data: tern_bytes,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_consumer {
+    pub name: tern_bytes,
+    pub cursor: tern_cursor,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_event_status {
+    pub oldest: tern_cursor,
+    pub newest: tern_cursor,
+    pub bytes: u64,
+    pub max_bytes: u64,
+    pub consumers: *const tern_consumer,
+    pub consumer_count: usize,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_response {
+    pub status: i32,
+    pub refusal: i32,
+    pub bytes: tern_bytes,
+    pub cursor: tern_cursor,
+    pub has_cursor: i32,
+    pub events: *const tern_service_event,
+    pub event_count: usize,
+    pub event_status: *const tern_event_status,
+}
+extern "C" {
+    pub fn tern_client_request(
+        client: tern_client,
+        request: *const tern_request,
+        response: *mut tern_response,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_client_begin_request(
+        client: tern_client,
+        request: *const tern_request,
+        timeout_ns: i64,
+        id: *mut u64,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_client_last_response(client: tern_client, response: *mut tern_response) -> i32;
+}
 extern "C" {
     pub fn tern_harness_open(
         service: *const tern_service,
@@ -330,6 +485,17 @@ extern "C" {
         message: *const ::std::os::raw::c_void,
         length: usize,
     ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_request(
+        harness: tern_harness,
+        session: i64,
+        request: *const tern_request,
+        response: *mut tern_response,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_harness_verify_events(harness: tern_harness) -> i32;
 }
 extern "C" {
     pub fn tern_harness_take_reply(
@@ -392,6 +558,14 @@ pub struct tern_simulation_options {
     pub seeds: i32,
     pub seconds: i32,
     pub ignore_snapshot_bytes: i32,
+    pub query: ::std::option::Option<
+        unsafe extern "C" fn(
+            user: *mut ::std::os::raw::c_void,
+            context: tern_context,
+            client: i32,
+            number: i64,
+        ) -> i32,
+    >,
 }
 extern "C" {
     pub fn tern_random(context: tern_context, min: i64, max: i64, number: *mut i64) -> i32;
@@ -476,6 +650,14 @@ pub struct tern_output {
     pub deadline_ns: i64,
     pub message: tern_bytes,
 }
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_answered_query {
+    pub log_position: i64,
+    pub request: tern_bytes,
+    pub has_failed: i32,
+    pub reply: tern_bytes,
+}
 extern "C" {
     pub fn tern_simulation_get_result(
         simulation: tern_simulation,
@@ -512,5 +694,21 @@ extern "C" {
         entry: usize,
         index: usize,
         result: *mut tern_output,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulation_get_event(
+        simulation: tern_simulation,
+        run: usize,
+        index: usize,
+        result: *mut tern_service_event,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_simulation_get_query(
+        simulation: tern_simulation,
+        run: usize,
+        index: usize,
+        result: *mut tern_answered_query,
     ) -> i32;
 }

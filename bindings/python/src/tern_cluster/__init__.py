@@ -10,15 +10,20 @@ from .errors import (
     ConfigurationError,
     ConnectTimeoutError,
     DisconnectedError,
+    DivergenceError,
     Error,
     NotAppliedError,
     OutcomeUnknownError,
+    QueryError,
+    QueryFailedError,
+    Refusal,
     RejectedError,
     ReplyLostError,
     StateError,
 )
+from .events import Cursor, EventOptions, EventStatus, QueryReply, ServiceEvent
 from .harness import Harness, Snapshot
-from .history import ClientEvent, EntryKind, LogEntry, Output, OutputKind, Run
+from .history import AnsweredQuery, ClientEvent, EntryKind, LogEntry, Output, OutputKind, Run
 from .member import Member, run_service
 from .service import CloseReason, Cluster, ExactlyOnceLimits, Role, StateMachine
 from .simulation import CommandRequest, Culprit, SimulationError, simulate
@@ -26,6 +31,7 @@ from .simulation import CommandRequest, Culprit, SimulationError, simulate
 __version__ = library_version()
 
 __all__ = [
+    "AnsweredQuery",
     "AsyncClient",
     "CallError",
     "CallFailedError",
@@ -38,10 +44,14 @@ __all__ = [
     "ConfigurationError",
     "ConnectTimeoutError",
     "Culprit",
+    "Cursor",
     "Data",
     "DisconnectedError",
+    "DivergenceError",
     "EntryKind",
     "Error",
+    "EventOptions",
+    "EventStatus",
     "ExactlyOnceLimits",
     "Harness",
     "LogEntry",
@@ -51,10 +61,15 @@ __all__ = [
     "Output",
     "OutputKind",
     "PlainClient",
+    "QueryError",
+    "QueryFailedError",
+    "QueryReply",
+    "Refusal",
     "RejectedError",
     "ReplyLostError",
     "Role",
     "Run",
+    "ServiceEvent",
     "SimulationError",
     "Snapshot",
     "StateError",

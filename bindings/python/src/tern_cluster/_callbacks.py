@@ -4,11 +4,12 @@ import dataclasses
 import inspect
 import threading
 import weakref
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ._abi import CData, Data, check, to_bytes, to_integer, to_positive_nanos
-from ._failures import callback, void_callback
+from ._abi import CData, Data, check, to_bytes, to_c_string, to_integer, to_positive_nanos
+from ._failures import callback, query_callback, void_callback
 from ._native import ffi, lib
+from .events import EventOptions
 from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine, running
 
 # The library holds one part of a snapshot in memory. A part ends at either of these limits.
@@ -37,6 +38,7 @@ _EVENTS = (
 class _Instance:
     machine: StateMachine
     unsaved: Iterator[Data] | None = None  # the rest of the snapshot that is being written
+    referents: Sequence[CData] = ()  # what the table from py_configure points to
 
 
 # The pointers to the instances that the library has created and not yet destroyed.
@@ -77,7 +79,7 @@ class Service:
             return self._call_factory()
         try:
             machine = self._call_factory()
-            _set_options(self.table, machine)
+            self._referents = _set_options(self.table, machine)
         except Exception as error:
             self.failure = error
             raise
@@ -101,7 +103,8 @@ def machine_at(instance: CData) -> StateMachine:
     return machine
 
 
-def _set_options(table: CData, machine: StateMachine) -> None:
+def _set_options(table: CData, machine: StateMachine) -> list[CData]:
+    """Returns what the table points to, which the caller must keep."""
     for name in _EVENTS:
         _require_plain_function(getattr(machine, name), name)
 
@@ -118,8 +121,33 @@ def _set_options(table: CData, machine: StateMachine) -> None:
     table.exactly_once = bool(limits)
     if isinstance(limits, ExactlyOnceLimits):
         table.client_timeout_ns = to_positive_nanos(limits.client_timeout, "client_timeout")
-        for name in ("max_clients", "max_bytes_per_client", "max_bytes"):
+        table.key_timeout_ns = to_positive_nanos(limits.key_timeout, "key_timeout")
+        for name in ("max_clients", "max_bytes_per_client", "max_bytes", "max_key_bytes"):
             setattr(table, name, to_integer(getattr(limits, name), name, low=1))
+
+    if machine.answers_queries:
+        _require_plain_function(machine.on_query, "on_query")
+        table.on_query = lib.py_on_query
+    return _set_event_options(table, machine.event_options)
+
+
+def _set_event_options(table: CData, given: object) -> list[CData]:
+    referents = []
+    for options in given if isinstance(given, Sequence) else [given]:
+        if not isinstance(options, EventOptions):
+            raise TypeError(f"event_options must be EventOptions, not {type(options).__name__}")
+        if isinstance(options.consumers, str):
+            raise TypeError(f"consumers must be a list, such as [{options.consumers!r}]")
+        names = [to_c_string(to_bytes(name, "a name"), "a name") for name in options.consumers]
+        raw = ffi.new("tern_event_options*", {"size": ffi.sizeof("tern_event_options")})
+        raw.max_bytes = to_integer(options.max_bytes, "max_bytes", low=1)
+        raw.consumers = array = ffi.new("char*[]", names)
+        raw.consumer_count = len(names)
+        raw.drops_when_full = bool(options.drops_when_full)
+        raw.since_version = to_integer(options.since_version, "since_version", 0, _MAX_VERSION)
+        raw.next, table.events = table.events, raw
+        referents += [raw, array, *names]
+    return referents
 
 
 def _require_plain_function(method: object, name: str) -> None:
@@ -141,7 +169,7 @@ def _run(context: int, method: Callable[..., None], *arguments: object) -> int:
 
 @callback
 def py_configure(instance: CData, table: CData) -> int:
-    _set_options(table, machine_at(instance))
+    _from_handle(instance).referents = _set_options(table, machine_at(instance))
     return _OK
 
 
@@ -236,3 +264,21 @@ def py_on_version_change(instance: CData, context: int, previous: int) -> int:
 @callback
 def py_on_role_change(instance: CData, context: int, role: int) -> int:
     return _run(context, machine_at(instance).on_role_change, Role(role))
+
+
+@query_callback
+def py_on_query(
+    instance: CData, context: int, caller: CData, caller_length: int, request: CData, length: int
+) -> int:
+    return _run(
+        context,
+        _reply,
+        machine_at(instance),
+        _unpack(caller, caller_length),
+        _unpack(request, length),
+    )
+
+
+def _reply(machine: StateMachine, caller: bytes, request: bytes) -> None:
+    reply = to_bytes(machine.on_query(caller, request), "the result of on_query()")
+    check(lib.tern_reply(running.context, reply, len(reply)))

@@ -4,31 +4,19 @@ import collections
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from . import errors
-from ._abi import Data, Handle, check, copy_bytes, decode, to_bytes, to_c_string
+from ._abi import Data, Handle, check, copy_bytes, to_bytes, to_c_string
 from ._native import ffi, lib
+from ._requests import Request, Response, copy_response
 
 # Beyond this, an exactly-once client drops its oldest unread plain messages.
 MAX_UNREAD_BYTES = 64 << 20
 _BYTES_PER_MESSAGE = 64  # an estimate of Python's overhead, so that empty messages count too
 
-_CALL_ERRORS: dict[int, type[errors.CallError]] = {
-    lib.TERN_CALL_FAILED: errors.CallFailedError,
-    lib.TERN_CALL_REPLY_LOST: errors.ReplyLostError,
-    lib.TERN_CALL_NOT_APPLIED: errors.NotAppliedError,
-}
-
 
 class Event(NamedTuple):
     kind: int
-    status: int
     id: int
-    data: bytes
-
-    def call_error(self) -> errors.CallError | None:
-        if self.status == lib.TERN_CALL_OK:
-            return None
-        return _CALL_ERRORS.get(self.status, errors.OutcomeUnknownError)(decode(self.data))
+    response: Response
 
 
 class Inbox:
@@ -81,6 +69,7 @@ class Connection:
         check(lib.tern_client_open(options, handle))
         self._handle = Handle(handle[0], "client")
         self._event = ffi.new("tern_event*")
+        self._response = ffi.new("tern_response*")
         self._call = ffi.new("uint64_t*")
         self._reconnects = ffi.new("uint64_t*")
 
@@ -90,18 +79,26 @@ class Connection:
     def send(self, message: bytes, timeout_ns: int) -> bool:
         return check(lib.tern_client_send(self._handle.value, message, len(message), timeout_ns))
 
-    def begin_call(self, command: bytes, timeout_ns: int) -> int | None:
+    def begin_call(self, request: Request | bytes, timeout_ns: int) -> int | None:
         """Returns the call's id, or None if too many calls are unfinished."""
-        status = lib.tern_client_begin_call(
-            self._handle.value, command, len(command), timeout_ns, self._call
-        )
+        handle = self._handle.value
+        if isinstance(request, Request):
+            status = lib.tern_client_begin_request(handle, request.raw, timeout_ns, self._call)
+        else:
+            status = lib.tern_client_begin_call(
+                handle, request, len(request), timeout_ns, self._call
+            )
         return self._call[0] if check(status) else None
 
     def poll(self, timeout_ns: int) -> Event | None:
         event = self._event
         if not check(lib.tern_client_poll(self._handle.value, timeout_ns, event)):
             return None
-        return Event(event.kind, event.status, event.id, copy_bytes(event.bytes))
+        is_query = event.kind == lib.TERN_EVENT_QUERY_RESULT
+        if not is_query and event.status == lib.TERN_CALL_OK:
+            return Event(event.kind, event.id, Response(copy_bytes(event.bytes)))
+        check(lib.tern_client_last_response(self._handle.value, self._response))
+        return Event(event.kind, event.id, copy_response(self._response, is_query))
 
     def has_reconnected(self) -> bool:
         """Whether it has got a new session or a new leader since the last time that it said so."""

@@ -19,6 +19,7 @@ _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
 class _Collector(threading.local):
     # None on a member's threads, where no Python caller is waiting for the exception.
     exceptions: list[BaseException] | None = None
+    includes_queries = False
 
 
 _collector = _Collector()
@@ -30,20 +31,26 @@ def callback(function: _Function) -> _Function:
     return function
 
 
+def query_callback(function: _Function) -> _Function:
+    """An exception goes to the client and is not printed, or any client could flood the log."""
+    ffi.def_extern(error=lib.TERN_ERROR_CALLBACK, onerror=_on_query_exception)(function)
+    return function
+
+
 def void_callback(function: _Function) -> _Function:
     ffi.def_extern(onerror=_on_exception)(function)
     return function
 
 
 @contextlib.contextmanager
-def collecting() -> Iterator[list[BaseException]]:
+def collecting(*, includes_queries: bool = False) -> Iterator[list[BaseException]]:
     """Collects what callbacks raise on this thread, so that the caller can raise it again."""
-    outer = _collector.exceptions
-    _collector.exceptions = []
+    outer = _collector.exceptions, _collector.includes_queries
+    _collector.exceptions, _collector.includes_queries = [], includes_queries
     try:
         yield _collector.exceptions
     finally:
-        _collector.exceptions = outer
+        _collector.exceptions, _collector.includes_queries = outer
 
 
 def _failure_status(kind: object, error: BaseException, frames: TracebackType | None) -> int:
@@ -73,8 +80,19 @@ def _on_exception(_: object, error: BaseException, frames: TracebackType | None)
             sys.stderr.write(_escape("".join(traceback.format_exception(error))))
             sys.stderr.flush()
     finally:
-        summary = _escape("".join(traceback.format_exception_only(error)).strip())
-        lib.tern_fail(summary.encode(errors="backslashreplace"))
+        _set_last_error(error)
+
+
+def _on_query_exception(_: object, error: BaseException, frames: TracebackType | None) -> None:
+    is_wanted = _collector.includes_queries or isinstance(error, KeyboardInterrupt)
+    if is_wanted and _collector.exceptions is not None:
+        _collector.exceptions.append(error.with_traceback(frames))
+    _set_last_error(error)
+
+
+def _set_last_error(error: BaseException) -> None:
+    summary = _escape("".join(traceback.format_exception_only(error)).strip())
+    lib.tern_fail(summary.encode(errors="backslashreplace"))
 
 
 def _escape(text: str) -> str:

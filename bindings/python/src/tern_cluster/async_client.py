@@ -2,13 +2,24 @@
 
 import asyncio
 import collections
-from collections.abc import Callable, Mapping
-from typing import Self
+from collections.abc import AsyncIterator, Callable, Mapping
+from typing import Self, cast
 
-from ._abi import Data, to_bytes, to_positive_nanos
+from ._abi import Data, to_positive_nanos
 from ._connection import Connection, Event, Inbox
 from ._native import lib
+from ._requests import (
+    BATCH_BYTES,
+    Request,
+    Response,
+    call_request,
+    consumer_request,
+    events_request,
+    query_request,
+    unfinished_error,
+)
 from .errors import ClosedError, NotAppliedError, OutcomeUnknownError, StateError
+from .events import Cursor, EventStatus, QueryReply, ServiceEvent
 
 # The library has no file descriptor to wait on, so the event loop polls it: continuously for a
 # moment after any progress, then on a timer.
@@ -16,6 +27,8 @@ _SPIN_SECONDS = 0.0005
 _WAITING_POLL_SECONDS = 0.001
 _IDLE_POLL_SECONDS = 0.1  # often enough to keep the session alive
 _MAX_EVENTS_PER_POLL = 1024  # so that other tasks get to run
+
+_Pending = tuple[Request | bytes, asyncio.Future[Response]]
 
 
 class AsyncClient:
@@ -37,8 +50,8 @@ class AsyncClient:
         self._on_reconnect = on_reconnect
         timeout_ns = to_positive_nanos(timeout, "timeout")
         self._connection = Connection(endpoints, settings, credentials, timeout_ns)
-        self._queued = collections.deque[tuple[bytes, asyncio.Future[bytes]]]()
-        self._in_flight: dict[int, asyncio.Future[bytes]] = {}
+        self._queued = collections.deque[_Pending]()
+        self._in_flight: dict[int, _Pending] = {}
         self._inbox = Inbox()
         self._inbox_changed = asyncio.Event()
         self._receivers = 0
@@ -47,15 +60,54 @@ class AsyncClient:
         self._spin_until = 0.0
         self._closed_because: str | None = None
 
-    async def call(self, command: Data) -> bytes:
+    async def call(self, command: Data, *, key: Data | None = None, sequence: int = 0) -> bytes:
         """Returns the reply, which is empty if the service gave none, or raises a CallError.
 
-        The command of a cancelled call may still be applied, once.
+        The command of a cancelled call may still be applied, once. Client.call explains the key.
         """
-        command = to_bytes(command, "command")
-        reply: asyncio.Future[bytes] = self._wake().create_future()
-        self._queued.append((command, reply))
-        return await reply
+        return (await self._request(call_request(command, key, sequence))).data
+
+    async def query(self, request: Data) -> bytes:
+        """Returns a reply that reflects everything acknowledged or read before. It logs nothing."""
+        return (await self.read(request)).reply
+
+    async def read(self, request: Data) -> QueryReply:
+        """Like query(), with the cursor from which events continue the reply without a gap."""
+        response = await self._request(query_request(request))
+        return QueryReply(response.data, response.cursor)
+
+    async def read_events(
+        self, after: Cursor | None = None, *, max_bytes: int = BATCH_BYTES
+    ) -> list[ServiceEvent]:
+        """Returns a batch, by default from the oldest event. A member waits a second for one."""
+        response = await self._request(events_request(after, max_bytes))
+        return list(response.events)
+
+    async def event_status(self) -> EventStatus:
+        response = await self._request(Request(lib.TERN_REQUEST_EVENT_STATUS))
+        return cast(EventStatus, response.event_status)
+
+    async def add_consumer(self, name: str) -> None:
+        """The service keeps events until every consumer has acknowledged them."""
+        await self._request(consumer_request(lib.TERN_REQUEST_ADD_CONSUMER, name))
+
+    async def remove_consumer(self, name: str) -> None:
+        await self._request(consumer_request(lib.TERN_REQUEST_REMOVE_CONSUMER, name))
+
+    async def acknowledge(self, name: str, cursor: Cursor) -> None:
+        """Records that the consumer no longer needs the events up to the cursor."""
+        await self._request(consumer_request(lib.TERN_REQUEST_ACKNOWLEDGE, name, cursor))
+
+    async def follow_events(self, after: Cursor | None = None) -> AsyncIterator[ServiceEvent]:
+        """Yields the events after the cursor, and waits for more. It never skips one.
+
+        It raises QueryError if no member answers within the timeout. Resume from the last cursor.
+        """
+        while True:
+            response = await self._request(events_request(after))
+            for event in response.events:
+                yield event
+            after = response.cursor
 
     async def receive(self) -> bytes:
         """Returns the next message that is not a reply. Such messages arrive at most once."""
@@ -81,6 +133,11 @@ class AsyncClient:
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+    def _request(self, request: Request | bytes) -> asyncio.Future[Response]:
+        reply: asyncio.Future[Response] = self._wake().create_future()
+        self._queued.append((request, reply))
+        return reply
 
     def _wake(self) -> asyncio.AbstractEventLoop:
         """Makes the next iteration of the event loop poll."""
@@ -121,12 +178,15 @@ class AsyncClient:
     def _begin_calls(self) -> int:
         count = 0
         while self._queued:
-            command, reply = self._queued[0]
+            request, reply = self._queued[0]
             if not reply.cancelled():
-                call = self._connection.begin_call(command, 0)
-                if call is None:
-                    break
-                self._in_flight[call] = reply
+                try:
+                    call = self._connection.begin_call(request, 0)
+                    if call is None:
+                        break
+                    self._in_flight[call] = request, reply
+                except ValueError as error:
+                    reply.set_exception(error)
             self._queued.popleft()
             count += 1
         return count
@@ -141,27 +201,29 @@ class AsyncClient:
 
     def _deliver(self, event: Event) -> None:
         if event.kind == lib.TERN_EVENT_MESSAGE:
-            self._inbox.put(event.data)
+            self._inbox.put(event.response.data)
             self._inbox_changed.set()
             return
-        reply = self._in_flight[event.id]
+        _, reply = self._in_flight[event.id]
         if not reply.cancelled():
-            if failure := event.call_error():
+            if failure := event.response.error:
                 reply.set_exception(failure)
             else:
-                reply.set_result(event.data)
+                reply.set_result(event.response)
         del self._in_flight[event.id]
 
     def _shut_down(self, reason: str) -> None:
         self._closed_because = reason
         if self._next_poll is not None:
             self._next_poll.cancel()
-        for reply in self._in_flight.values():
+        for request, reply in self._in_flight.values():
             if not reply.done():
-                reply.set_exception(OutcomeUnknownError(f"the call was abandoned: {reason}"))
-        for _, reply in self._queued:
+                unknown = OutcomeUnknownError(f"the call was abandoned: {reason}")
+                reply.set_exception(unfinished_error(request, unknown))
+        for request, reply in self._queued:
             if not reply.done():
-                reply.set_exception(NotAppliedError(f"the command was not sent: {reason}"))
+                unsent = NotAppliedError(f"the command was not sent: {reason}")
+                reply.set_exception(unfinished_error(request, unsent))
         self._in_flight.clear()
         self._queued.clear()
         self._inbox_changed.set()

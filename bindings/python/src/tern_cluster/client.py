@@ -9,7 +9,9 @@ from typing import Self, TypeVar
 from ._abi import Data, decode, to_bytes, to_positive_nanos, wait_slices
 from ._connection import Connection, Event, Inbox
 from ._native import lib
+from ._requests import Reader, Request, Response, call_request, events_request, unfinished_error
 from .errors import ClosedError, Error, NotAppliedError, OutcomeUnknownError, RejectedError
+from .events import Cursor, ServiceEvent
 
 _T = TypeVar("_T")
 
@@ -80,7 +82,7 @@ class _BlockingClient(abc.ABC):
     def _deliver(self, event: Event) -> None: ...
 
 
-class Client(_BlockingClient):
+class Client(_BlockingClient, Reader):
     """A client whose commands are applied exactly once, through failovers and lost sessions.
 
     The service must opt in to this. `endpoints` lists the members, as "alpha:9000,beta:9000".
@@ -107,27 +109,46 @@ class Client(_BlockingClient):
         self._inbox = Inbox()
         self._results: dict[int, Event | None] = {}  # for the calls that a thread is waiting for
 
-    def call(self, command: Data) -> bytes:
+    def call(self, command: Data, *, key: Data | None = None, sequence: int = 0) -> bytes:
         """Returns the reply, which is empty if the service gave none, or raises a CallError.
+
+        Of all the calls that one principal makes with an idempotency `key`, from any process, only
+        one is applied, and the others get its result. A rising `sequence` lets commands share a key.
 
         After a KeyboardInterrupt the command may still be applied, once.
         """
-        command = to_bytes(command, "command")
-        call = self._await(lambda: self._begin(command), self._timeout)
+        return self._request(call_request(command, key, sequence)).data
+
+    def follow_events(self, after: Cursor | None = None) -> Iterator[ServiceEvent]:
+        """Yields the events after the cursor, and waits for more. It never skips one.
+
+        It raises QueryError if no member answers within the timeout. Resume from the last cursor.
+        """
+        while True:
+            response = self._request(events_request(after))
+            yield from response.events
+            after = response.cursor
+
+    def _request(self, request: Request | bytes) -> Response:
+        call = self._await(lambda: self._begin(request), self._timeout)
         if call is None:
-            raise NotAppliedError("the call timed out behind too many unfinished calls")
+            raise unfinished_error(
+                request, NotAppliedError("the call timed out behind too many unfinished calls")
+            )
         try:
             # The library ends each call at its timeout.
             while (result := self._await(lambda: self._results[call], None)) is None:
                 pass
         except Error as error:
-            raise OutcomeUnknownError(f"the call was abandoned: {error}") from error
+            raise unfinished_error(
+                request, OutcomeUnknownError(f"the call was abandoned: {error}")
+            ) from error
         finally:
             with self._changed:
                 del self._results[call]
-        if failure := result.call_error():
+        if failure := result.response.error:
             raise failure
-        return result.data
+        return result.response
 
     def receive(self, timeout: float | None = None) -> bytes:
         """Returns the next message that is not a reply, such as an answer from a timer.
@@ -139,15 +160,15 @@ class Client(_BlockingClient):
             raise TimeoutError(f"no message arrived within {timeout} s")
         return message
 
-    def _begin(self, command: bytes) -> int | None:
-        call = self._connection.begin_call(command, 0)
+    def _begin(self, request: Request | bytes) -> int | None:
+        call = self._connection.begin_call(request, 0)
         if call is not None:
             self._results[call] = None
         return call
 
     def _deliver(self, event: Event) -> None:
         if event.kind == lib.TERN_EVENT_MESSAGE:
-            self._inbox.put(event.data)
+            self._inbox.put(event.response.data)
         elif event.id in self._results:  # Otherwise the call was interrupted.
             self._results[event.id] = event
 
@@ -186,8 +207,8 @@ class PlainClient(_BlockingClient):
         if event is None:
             raise TimeoutError(f"no message arrived within {timeout} s")
         if event.kind == lib.TERN_EVENT_REJECTED:
-            raise RejectedError(decode(event.data))
-        return event.data
+            raise RejectedError(decode(event.response.data))
+        return event.response.data
 
     def _deliver(self, event: Event) -> None:
         if event.kind != lib.TERN_EVENT_NEW_LEADER:

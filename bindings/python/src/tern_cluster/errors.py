@@ -1,5 +1,29 @@
 """The package's exceptions. A wrong argument raises TypeError or ValueError instead."""
 
+import enum
+from typing import TYPE_CHECKING
+
+from ._native import lib
+
+if TYPE_CHECKING:
+    from .events import Cursor
+
+
+class Refusal(enum.Enum):
+    """Why a call or a query was refused. These are the error codes of the HTTP API."""
+
+    UNSUPPORTED = lib.TERN_REFUSAL_UNSUPPORTED
+    INVALID = lib.TERN_REFUSAL_INVALID
+    FORBIDDEN = lib.TERN_REFUSAL_FORBIDDEN
+    KEY_REUSED = lib.TERN_REFUSAL_KEY_REUSED
+    STALE_SEQUENCE = lib.TERN_REFUSAL_STALE_SEQUENCE
+    KEYS_FULL = lib.TERN_REFUSAL_KEYS_FULL
+    EVENTS_FULL = lib.TERN_REFUSAL_EVENTS_FULL
+    UNKNOWN_CONSUMER = lib.TERN_REFUSAL_UNKNOWN_CONSUMER
+    TOO_MANY_CONSUMERS = lib.TERN_REFUSAL_TOO_MANY_CONSUMERS
+    TRIMMED = lib.TERN_REFUSAL_TRIMMED
+    OTHER_HISTORY = lib.TERN_REFUSAL_OTHER_HISTORY
+
 
 class Error(Exception):
     """The base class of Tern's errors."""
@@ -32,6 +56,8 @@ class RejectedError(Error):
 class CallError(Error):
     """A call ended without a reply. The subclass says whether the command was applied."""
 
+    refusal: Refusal | None = None
+
 
 class NotAppliedError(CallError):
     """The command was not applied, so it is safe to repeat."""
@@ -47,3 +73,18 @@ class ReplyLostError(CallError):
 
 class CallFailedError(CallError):
     """The command was applied once, and a service written in C++ threw an exception."""
+
+
+class QueryError(Error):
+    """A query or a read of events was refused, failed or timed out. It has changed nothing."""
+
+    refusal: Refusal | None = None
+    oldest: "Cursor | None" = None  # after Refusal.TRIMMED, the oldest cursor that works
+
+
+class QueryFailedError(QueryError):
+    """The service raised an exception in this query."""
+
+
+class DivergenceError(Error, AssertionError):
+    """A harness has found a query that changes the state, or a replay with other events."""

@@ -3,10 +3,12 @@
 from collections.abc import Callable
 from typing import Generic, Self, TypeVar, cast
 
-from ._abi import INT32_MAX, Data, Handle, check, copy_bytes, to_bytes, to_integer, to_nanos
+from ._abi import INT32_MAX, Data, Handle, check, copy_bytes, decode, to_bytes, to_integer, to_nanos
 from ._callbacks import Service, machine_at
 from ._failures import collecting
 from ._native import ffi, lib
+from ._requests import Reader, Request, Response, command_request, copy_response, query_request
+from .errors import DivergenceError
 from .service import CloseReason, StateMachine
 
 S = TypeVar("S", bound=StateMachine)
@@ -22,7 +24,7 @@ class Snapshot:
 
     @property
     def records(self) -> list[bytes]:
-        """What `save` wrote."""
+        """What `save` wrote, after the tables of keys and events if the service has those."""
         records: list[bytes] = []
         view = ffi.new("tern_bytes*")
         while check(lib.tern_snapshot_record(self._handle.value, len(records), view)):
@@ -30,7 +32,7 @@ class Snapshot:
         return records
 
 
-class Harness(Generic[S]):
+class Harness(Reader, Generic[S]):
     """Starts the service as the leader of a new cluster, by default at its newest version.
 
     Cluster time starts at 2024-01-01 00:00 UTC. Before a method returns, the harness delivers the
@@ -80,6 +82,25 @@ class Harness(Generic[S]):
         self._call(lib.tern_harness_send, to_integer(session, "session"), message, len(message))
         return self.take_replies(session)
 
+    def call(
+        self, command: Data, *, key: Data | None = None, sequence: int = 0, caller: Data = b""
+    ) -> bytes:
+        """Works like Client.call, in a session of its own. `caller` is the principal."""
+        return self._request(
+            command_request(command, key, sequence, principal=to_bytes(caller, "caller"))
+        ).data
+
+    def query(self, request: Data, *, caller: Data = b"") -> bytes:
+        """Works like Client.query, but raises DivergenceError if it changes the saved state."""
+        return self._request(query_request(request, principal=to_bytes(caller, "caller"))).data
+
+    def verify_events(self) -> None:
+        """Replays the entries since the last restart. Raises DivergenceError for other events."""
+        with collecting() as exceptions:
+            status = lib.tern_harness_verify_events(self._handle.value)
+        _raise_interrupt(exceptions)
+        _check_divergence(status)
+
     def take_replies(self, session: int) -> list[bytes]:
         """Returns the session's unread replies, such as those that a timer caused."""
         replies = []
@@ -116,6 +137,21 @@ class Harness(Generic[S]):
     def __exit__(self, *_: object) -> None:
         self.close()
 
+    def _request(self, request: Request) -> Response:
+        raw = ffi.new("tern_response*")
+        with collecting(includes_queries=True) as exceptions:
+            status = lib.tern_harness_request(
+                self._handle.value, lib.TERN_NO_SESSION, request.raw, raw
+            )
+        _raise_interrupt(exceptions)
+        cause = exceptions[0] if exceptions else None
+        if raw.status == lib.TERN_CALL_OK:
+            _check_divergence(status, cause)
+        response = copy_response(raw, request.is_query)
+        if response.error is not None:
+            raise response.error from cause
+        return response
+
     def _call(self, function: Callable[..., int], *arguments: object) -> bool:
         return _call(function, self._handle.value, *arguments)
 
@@ -126,6 +162,20 @@ def _call(function: Callable[..., int], *arguments: object) -> bool:
     if exceptions:
         raise exceptions[0]
     return check(status)
+
+
+def _raise_interrupt(exceptions: list[BaseException]) -> None:
+    for exception in exceptions:
+        if isinstance(exception, KeyboardInterrupt):
+            raise exception
+
+
+def _check_divergence(status: int, cause: BaseException | None = None) -> None:
+    if status == lib.TERN_ERROR_DIVERGED:
+        raise DivergenceError(decode(ffi.string(lib.tern_last_error()))) from cause
+    if status < 0 and cause is not None:
+        raise cause
+    check(status)
 
 
 def _to_version(version: int) -> int:

@@ -2,12 +2,14 @@
 
 import dataclasses
 import enum
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Generic, TypeVar
 
 from ._abi import CData, check, copy_bytes
 from ._callbacks import machine_at
 from ._native import ffi, lib
+from ._requests import copy_event
+from .events import ServiceEvent
 from .service import StateMachine
 
 S = TypeVar("S", bound=StateMachine)
@@ -62,12 +64,24 @@ class ClientEvent:
 
 
 @dataclasses.dataclass(frozen=True)
+class AnsweredQuery:
+    """A query that the replicas answered after the log entry at this position."""
+
+    log_position: int
+    request: bytes
+    has_failed: bool
+    reply: bytes  # the error, if it has failed
+
+
+@dataclasses.dataclass(frozen=True)
 class Run(Generic[S]):
     seed: int
     service: S  # an instance that has applied the whole log
     restarts_from_snapshot: int
     client_events: list[ClientEvent] = dataclasses.field(repr=False)  # in order of time
     log: list[LogEntry] = dataclasses.field(repr=False)
+    events: list[ServiceEvent] = dataclasses.field(repr=False, default_factory=list)
+    queries: list[AnsweredQuery] = dataclasses.field(repr=False, default_factory=list)
 
     @property
     def commands(self) -> list[bytes]:
@@ -87,6 +101,20 @@ def read_run(simulation: int) -> Run[StateMachine]:
         result = ffi.new(f"{result_type}*")
         check(function(simulation, 0, *indexes, result))
         return result
+
+    def get_all(function: Callable[..., int], result_type: str) -> Iterator[CData]:
+        result, index = ffi.new(f"{result_type}*"), 0
+        while check(function(simulation, 0, index, result)):
+            yield result
+            index += 1
+
+    def query(item: CData) -> AnsweredQuery:
+        return AnsweredQuery(
+            item.log_position,
+            copy_bytes(item.request),
+            bool(item.has_failed),
+            copy_bytes(item.reply),
+        )
 
     def client_event(index: int) -> ClientEvent:
         event = get(lib.tern_simulation_get_client_event, "tern_client_event", index)
@@ -117,4 +145,6 @@ def read_run(simulation: int) -> Run[StateMachine]:
         run.restarts_from_snapshot,
         [client_event(index) for index in range(run.client_events)],
         [log_entry(index) for index in range(run.entries)],
+        list(map(copy_event, get_all(lib.tern_simulation_get_event, "tern_service_event"))),
+        list(map(query, get_all(lib.tern_simulation_get_query, "tern_answered_query"))),
     )

@@ -4,12 +4,13 @@ import abc
 import dataclasses
 import enum
 import threading
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from typing import ClassVar
 
 from ._abi import CData, Data, check, copy_bytes, to_bytes, to_integer
 from ._native import ffi, lib
 from .errors import StateError
+from .events import EventOptions
 
 _NO_SESSION: int = lib.TERN_NO_SESSION
 _answer = lib.tern_answer
@@ -43,13 +44,15 @@ class ExactlyOnceLimits:
     max_clients: int = 65_536
     max_bytes_per_client: int = 8 << 20  # of replies that the client has not acknowledged
     max_bytes: int = 256 << 20
+    key_timeout: float = 600  # seconds of cluster time for which an unused idempotency key is kept
+    max_key_bytes: int = 256 << 20
 
 
 class Cluster:
     """The cluster during one callback. Get it from `self.cluster` each time, and do not keep it.
 
-    Requests take effect when the callback returns. In `save`, `load` and `on_role_change` they
-    raise StateError.
+    Requests take effect when the callback returns. In `save`, `load`, `on_query` and
+    `on_role_change` they raise StateError.
     """
 
     def __init__(self, context: int) -> None:
@@ -79,6 +82,13 @@ class Cluster:
         """This member's role. The state must not depend on it."""
         return Role(self._info().role)
 
+    @property
+    def events_full(self) -> bool:
+        """Whether the consumers of events are so far behind that calls are refused."""
+        is_full = ffi.new("int32_t*")
+        check(lib.tern_events_full(self._current(), is_full))
+        return bool(is_full[0])
+
     def sessions(self) -> list[int]:
         """Returns the ids of the open sessions in ascending order."""
         ids, count = ffi.new("const int64_t**"), ffi.new("size_t*")
@@ -86,7 +96,10 @@ class Cluster:
         return [ids[0][index] for index in range(count[0])]
 
     def principal(self, session: int) -> bytes | None:
-        """Returns who the session authenticated as, or None if it is not open."""
+        """Returns who the session authenticated as, or None if it is not open.
+
+        A gateway's session has another principal in each call, so do not keep it.
+        """
         view = ffi.new("tern_bytes*")
         found = check(lib.tern_get_principal(self._current(), to_integer(session, "session"), view))
         return copy_bytes(view) if found else None
@@ -134,6 +147,12 @@ class StateMachine(abc.ABC):
     It must be the same on every member. PlainClient works either way.
     """
 
+    answers_queries: ClassVar[bool] = False
+    """Whether clients may call `on_query`."""
+
+    event_options: ClassVar[EventOptions | Sequence[EventOptions]] = ()
+    """They allow emit(), and imply `exactly_once`. List several if versions differ in them."""
+
     canonical_snapshots: ClassVar[bool] = False
     """Whether equal states always give byte-identical snapshots.
 
@@ -162,6 +181,13 @@ class StateMachine(abc.ABC):
     def load(self, record: bytes, /) -> None:
         """Takes back one record, in the order of `save`, before the first message."""
 
+    def on_query(self, caller: bytes, request: bytes, /) -> Data:
+        """Returns the reply to a query. It runs on one member, so it must change nothing.
+
+        `caller` is the client's principal. An exception fails only this query.
+        """
+        raise NotImplementedError("the service sets answers_queries, but has no on_query()")
+
     def on_timer(self, timer: int, /) -> None:
         """Is called when a timer fires."""
 
@@ -186,6 +212,13 @@ class StateMachine(abc.ABC):
         if not running.context:
             raise _outside_callback("self.cluster")
         return Cluster(running.context)
+
+    def emit(self, event: Data) -> None:
+        """Appends an event of up to 64 KiB to the service's stream. It needs `event_options`."""
+        if not running.context:
+            raise _outside_callback("emit()")
+        event = to_bytes(event, "event")
+        check(lib.tern_emit(running.context, event, len(event)))
 
     def answer(self, session: int | None, message: Data) -> None:
         """Sends a message to a client, unless `session` is None or closed.

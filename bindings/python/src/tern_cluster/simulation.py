@@ -56,12 +56,14 @@ class SimulationError(Error, AssertionError):
 class _Test:
     command: Callable[[CommandRequest], Data]
     trace: Callable[[str], object] | None
+    query: Callable[[CommandRequest], Data] | None
 
 
 def simulate(
     service: Callable[[], S],
     command: Callable[[CommandRequest], Data],
     *,
+    query: Callable[[CommandRequest], Data] | None = None,
     seeds: int = 20,
     first_seed: int = 1,
     seconds: int = 8,
@@ -74,7 +76,9 @@ def simulate(
 
     In each run, clients send what `command` returns during `seconds` of virtual time with random
     faults. The kit checks that all replicas send the same messages and save the same state after
-    every log entry, and that the state survives a snapshot.
+    every log entry, and that the state survives a snapshot. They must also emit the same events.
+    After each entry they answer what `query` returns, which must give equal replies and change
+    nothing.
 
     `members` is 3 or 5. Switch `compare_snapshots` off if equal states may be saved as different
     bytes. `trace`, such as `print`, receives a line for each fault, start, election and log entry.
@@ -83,8 +87,9 @@ def simulate(
     if not callable(command):
         raise TypeError(f"command must be a function, not {type(command).__name__}")
     options = ffi.new("tern_simulation_options*", {"size": ffi.sizeof("tern_simulation_options")})
-    options.user = _keep_alive = ffi.new_handle(_Test(command, trace))
+    options.user = _keep_alive = ffi.new_handle(_Test(command, trace, query))
     options.command = lib.py_command
+    options.query = ffi.NULL if query is None else lib.py_query
     options.trace = ffi.NULL if trace is None else lib.py_trace
     options.members = to_integer(members, "members", 1, INT32_MAX)
     options.clients = to_integer(clients, "clients", 1, INT32_MAX)
@@ -132,10 +137,19 @@ def _make_error(result: CData) -> SimulationError:
 
 @callback
 def py_command(user: CData, context: int, client: int, number: int) -> int:
+    return _generate("command", user, context, client, number)
+
+
+@callback
+def py_query(user: CData, context: int, client: int, number: int) -> int:
+    return _generate("query", user, context, client, number)
+
+
+def _generate(name: str, user: CData, context: int, client: int, number: int) -> int:
     seed = ffi.new("int64_t*")
     check(lib.tern_random(context, 1, INT64_MAX, seed))
     request = CommandRequest(client, number, random.Random(seed[0]))
-    command = to_bytes(ffi.from_handle(user).command(request), "the result of command()")
+    command = to_bytes(getattr(ffi.from_handle(user), name)(request), f"the result of {name}()")
     check(lib.tern_set_command(context, command, len(command)))
     return int(lib.TERN_OK)
 

@@ -7,6 +7,7 @@ mod failures;
 mod guide;
 mod harness;
 mod processes;
+mod reads;
 mod simulation;
 mod support;
 mod threads;

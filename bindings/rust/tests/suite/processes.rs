@@ -16,13 +16,13 @@ fn example(name: &str) -> Command {
     command
 }
 
-struct Process {
+pub struct Process {
     child: Child,
     log: PathBuf,
 }
 
 impl Process {
-    fn start(name: &str, site: &Site, id: usize) -> Self {
+    pub fn start(name: &str, site: &Site, id: usize) -> Self {
         let log = site.directory.join(format!("{id}.log"));
         let file = File::create(&log).unwrap();
         let mut command = example(name);
