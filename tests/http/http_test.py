@@ -17,7 +17,10 @@ import sys
 import tempfile
 import unittest
 
+from events_test import EventsTest
 from http_rig import BATCH, OPENAPI, Caller, Server, until
+
+__all__ = ["EventsTest", "HttpTest"]
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 POST = b"POST /v1/call HTTP/1.1\r\nHost: localhost\r\n"
