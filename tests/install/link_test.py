@@ -244,8 +244,23 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
     exported = set(run("nm", "-D", "--defined-only", "-j", library).split()) - {
         "TERN_1",
         "TERN_1.1",
+        "TERN_1.2",
     }
-    added = {"tern_client_reconnects": "TERN_1.1"}
+    added = {
+        "tern_client_reconnects": "TERN_1.1",
+        "tern_client_begin_request": "TERN_1.2",
+        "tern_client_last_response": "TERN_1.2",
+        "tern_client_request": "TERN_1.2",
+        "tern_cursor_format": "TERN_1.2",
+        "tern_cursor_parse": "TERN_1.2",
+        "tern_emit": "TERN_1.2",
+        "tern_events_full": "TERN_1.2",
+        "tern_harness_request": "TERN_1.2",
+        "tern_harness_verify_events": "TERN_1.2",
+        "tern_reply": "TERN_1.2",
+        "tern_simulation_get_event": "TERN_1.2",
+        "tern_simulation_get_query": "TERN_1.2",
+    }
     assert exported == {f"{name}@@{added.get(name, 'TERN_1')}" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))
     assert needed <= {"libc", "libm", "libgcc_s", "libz", "libssl", "libcrypto"}, needed
