@@ -9,6 +9,7 @@
 #include <string>
 #include <string_view>
 
+#include "sim/command/worker_processes.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -49,10 +50,18 @@ TEST_P(ElectionsPlantedFaults, AreFoundSoon) {
     ASSERT_NE(story, stories.end());
     const auto first = static_cast<std::uint64_t>(story - stories.begin());
     const PlantedFault planted(GetParam().fault);
-    std::uint64_t weather = 0;
-    while (kElectionsRuns.play(first + weather * kStorySeedStep).is_good()) {
-        ASSERT_LT(++weather, kWeathers);
-    }
+    // One of the product's assertions may find the fault first, and end the process.
+    bool is_found = false;
+    run_in_processes(
+        kWeathers, 1,
+        [&](std::uint64_t weather) -> std::string {
+            return kElectionsRuns.play(first + weather * kStorySeedStep).is_good() ? "good" : "bad";
+        },
+        [&](const TaskResult& result) {
+            is_found |= result.text != "good";
+            return !is_found;
+        });
+    EXPECT_TRUE(is_found);
 }
 
 INSTANTIATE_TEST_SUITE_P(

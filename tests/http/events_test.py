@@ -21,7 +21,9 @@ RELAY_KILLS = int(os.environ.get("TERN_RELAY_KILLS", "2"))
 
 def run(words: str, exit_code: int = 0) -> str:
     program, *arguments = words.split()
-    done = subprocess.run([BIN / program, *arguments], capture_output=True, text=True, timeout=PATIENCE, check=False)
+    done = subprocess.run(
+        [BIN / program, *arguments], capture_output=True, text=True, timeout=PATIENCE, check=False
+    )
     assert done.returncode == exit_code, done.stderr
     return done.stderr if exit_code else done.stdout
 

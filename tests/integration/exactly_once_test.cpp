@@ -10,6 +10,7 @@
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 #include "tern/node/embedded_client.hpp"
+#include "tern/platform/idle_strategy.hpp"
 #include "tests/support/tern_process.hpp"
 #include "tests/support/test_node.hpp"
 
@@ -108,12 +109,13 @@ TEST_F(ExactlyOnceInNode, AMillionQueriesLeaveTheLogUnchanged) {
                                       replies += as_text(result.reply) == "q" ? 1 : 0;
                                   }});
     EXPECT_EQ(client->query("first"), "first");
-    const auto position = node_.node().module()->status().append_position;
-    for (int sent = 0; sent < kQueries || client->pending() > 0; client->poll()) {
+    const auto idle = platform::make_idle_strategy("backoff");
+    const auto position = node_.counter(memory::counter_type::kClusterCommitPosition);
+    for (int sent = 0; sent < kQueries || client->pending() > 0; idle->idle(client->poll())) {
         while (sent < kQueries && client->query_async({.request = as_bytes("q")})) ++sent;
     }
     EXPECT_EQ(replies, kQueries);
-    EXPECT_EQ(node_.node().module()->status().append_position, position);
+    EXPECT_EQ(node_.counter(memory::counter_type::kClusterCommitPosition), position);
 }
 
 TEST_F(ExactlyOnceInNode, EveryKindOfAnswerEndsTheCall) {

@@ -28,8 +28,8 @@ struct Weakened {
 
 constexpr std::array kWeakened{
     Weakened{"read-ignores-configuration",
-             {4, 1, 3, 2, false, Weakening::read_ignores_configuration, true}},
-    Weakened{"learner-confirms-read", {4, 3, 3, 0, false, Weakening::learner_confirms_read, true}},
+             {4, 1, 2, 2, false, Weakening::read_ignores_configuration, true}},
+    Weakened{"learner-confirms-read", {4, 3, 2, 0, false, Weakening::learner_confirms_read, true}},
     Weakened{"vote-ignores-configuration",
              {3, 3, 2, 2, false, Weakening::vote_ignores_configuration}},
     Weakened{"report-ignores-configuration",
@@ -50,7 +50,7 @@ constexpr std::array kWeakened{
 };
 constexpr std::array kExhaustive{Bounds{3, 1, 3, 3, false}, Bounds{3, 3, 2, 2, true},
                                  Bounds{4, 4, 2, 2, false},
-                                 Bounds{3, 2, 3, 1, false, Weakening::none, true}};
+                                 Bounds{4, 1, 2, 2, false, Weakening::none, true}};
 
 /// Worlds that differ only in the numbering of their members mostly get the same fingerprint.
 std::size_t fingerprint(const World& world, std::size_t member_count) {

@@ -188,7 +188,8 @@ class Steps {
         const auto term = world_.members.at(id).promised.value();
         if (has(world_.members.at(id).log, term)) {
             if (has_quorum_for_log(id)) take({"commits", id}, commit_log);
-        } else if (term < bounds_.terms) {  // No later leader could lose the last term's entry.
+        } else if (term < bounds_.terms ||
+                   bounds_.has_reads) {  // Only a read can miss the last term's.
             take({"appends an entry", id},
                  [&](World&, Member& leader) { leader.log |= only(term); });
         }

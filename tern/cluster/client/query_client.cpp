@@ -27,7 +27,7 @@ std::optional<QueryId> QueryClient::add(const ServiceQuery& query) {
     if (size() >= options_.max_calls || bytes_ >= options_.max_bytes) return std::nullopt;
     Pending pending{{}, query.kind == QueryKind::events};
     bytes_ += encode_into(pending.request, ReadRequest::of(++last_id_, query)).size();
-    event_queries_ += pending.waits_for_events ? 1 : 0;
+    event_queries_ += pending.waits_for_events ? 1U : 0U;
     queries_.emplace_hint(queries_.end(), last_id_, std::move(pending));
     return last_id_;
 }
@@ -79,7 +79,7 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
     const std::int64_t hold_ns = was_open && event_queries_ == size() ? kEventWaitNs : 0;
     if (!end && !queries_.empty() &&
         now_ns - progress_ns_ > hold_ns + (kFirstTimeoutNs << doublings)) {
-        timeouts_ += was_open ? 1 : 0;
+        timeouts_ += was_open ? 1U : 0U;
         end = {QueryStatus::unavailable,
                was_open ? "it has not replied, so its service is busy or it cannot reach a quorum"
                         : "it is down, in an election, or runs a release without queries"};
@@ -155,7 +155,7 @@ void QueryClient::finish(const QueryResult& result) {
     const auto query = is_oldest ? queries_.begin() : queries_.find(result.id);
     if (query == queries_.end()) return;
     bytes_ -= query->second.request.size();
-    event_queries_ -= query->second.waits_for_events ? 1 : 0;
+    event_queries_ -= query->second.waits_for_events ? 1U : 0U;
     queries_.erase(query);
     options_.on_query_result(result);
 }
