@@ -98,6 +98,9 @@ class Program:
 
         wait_for(f"{self.log.stem} to {what}", holds)
 
+    def await_answer(self, url: str, query: bytes) -> None:
+        self.await_that("answer", lambda: fetch(f"{url}/v1/query", query))
+
     def await_output(self, text: str) -> None:
         self.await_that(f"print {text!r}", lambda: text in self.output())
 
@@ -198,13 +201,10 @@ class NetworkCluster:
         wait_for("a leader", has_one)
         return leaders[0]
 
-    def await_answer(self, n: int, query: bytes) -> None:
-        self.members[n].await_that("answer", lambda: fetch(f"{self.urls[n]}/v1/query", query))
-
-    def cut(self, source: int, target: int) -> None:
+    def cut(self, source: int, target: int, ports: str = "0-65535") -> None:
         """Drops the packets from one member to another. Callers still reach both."""
         rules = f"""add table ip cuts; add chain ip cuts in {{ type filter hook input priority 0; }}
-            add rule ip cuts in ip saddr {self.hosts[source]} drop"""
+            add rule ip cuts in ip saddr {self.hosts[source]} udp dport {ports} drop"""
         subprocess.run([*on(f"member-{target}"), "nft", rules], check=True)
 
     def heal(self) -> None:

@@ -3,7 +3,7 @@
 import process from "node:process";
 import { createInterface } from "node:readline";
 
-import { Client, text } from "../../clients/typescript/dist/node.js";
+import { Client, text } from "../../build/application/typescript/node.js";
 
 const client = new Client(process.argv.slice(2), { timeoutMs: 120_000 });
 createInterface({ input: process.stdin }).on("line", async (line) => {

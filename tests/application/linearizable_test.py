@@ -1,6 +1,7 @@
 """Checks with Porcupine that calls and queries on all members of `kv` are linearizable.
 
-Each client stays with one member, so it keeps asking a deposed leader or a lagging follower.
+A gateway sends its queries elsewhere when a member fails. Each member therefore also has a gateway
+that can reach no other, and so keeps asking a deposed leader or a lagging follower.
 """
 
 import argparse
@@ -20,15 +21,22 @@ import time
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 
-from application_rig import HELPERS, NetworkCluster, running_rig, wait_for
+from application_rig import HELPERS, NetworkCluster, Rig, add_host, on, running_rig, shell, wait_for
 from nodes import run_on_own_machine, say
 
 PUT, GET = 1, 2
 NOT_FOUND = b"\1"
 NEVER = 2**62
-FAULTS = ["kill", "pause", "isolate", "deafen", "cut one link"]
+COMMON_FAULTS = ["kill", "pause", "isolate", "deafen", "cut one link"]
+# A follower without the log still hears the leader, so its reads are confirmed while it is behind.
+FAULTS = [
+    ("withhold the log", "follower"),
+    *itertools.product(COMMON_FAULTS, ["leader", "follower", "leader"]),
+]
+LOG_PORT = "9002"
+UNUSED_MAC_ADDRESS = "02:00:00:00:00:01"
 # A client that only queries is never held up by a call that its member cannot commit.
-CLIENT_KINDS = [["query"], ["query"], ["put", "query"], ["put", "put", "get", "query"]]
+CLIENT_KINDS = [["query"], ["put", "query"], ["put", "put", "get", "query"]]
 # A short timeout leaves recent queries waiting at a paused member when it resumes.
 ATTEMPT_SECONDS = 0.5
 # A member exits after a stall of ten seconds.
@@ -69,7 +77,7 @@ class Workload:
             value = f"{client}-{number}"
             body = command(PUT, key, value) if kind == "put" else command(GET, key)
             begin = time.monotonic_ns()
-            status, reply = post(server, "/v1/query" if kind == "query" else "/v1/call", body)
+            status, reply = post(server, "/v1/query" if "query" in kind else "/v1/call", body)
             end = time.monotonic_ns() if status == "ok" else NEVER
             if status == "ok":
                 assert reply[0] == 0 or (kind != "put" and reply == NOT_FOUND), reply
@@ -114,6 +122,11 @@ def inflict(fault: str, victim: int, cluster: NetworkCluster, workload: Workload
         member.process.send_signal(signal.SIGSTOP)
         workload.await_puts(seconds, MAX_PAUSE_SECONDS)
         member.process.send_signal(signal.SIGCONT)
+    elif fault == "withhold the log":
+        for other in others:
+            cluster.cut(other, victim, LOG_PORT)
+        workload.await_puts(seconds)
+        cluster.heal()
     else:
         for other in [random.choice(others)] if fault == "cut one link" else others:
             cluster.cut(other, victim)
@@ -123,9 +136,25 @@ def inflict(fault: str, victim: int, cluster: NetworkCluster, workload: Workload
         cluster.heal()
 
 
-def record(cluster: NetworkCluster, faults: int) -> list[Operation]:
+def start_pinned_gateway(rig: Rig, tern: pathlib.Path, cluster: NetworkCluster, n: int) -> str:
+    name, host = f"gateway-{n}", f"10.77.0.{10 + n}"
+    add_host(name, host)
+    for other in set(cluster.hosts) - {cluster.hosts[n]}:
+        shell(f"ip -n {name} neighbour add {other} dev eth0 lladdr {UNUSED_MAC_ADDRESS}")
+    flags = ["--endpoints", cluster.endpoints, "--listen", f"{host}:8080", "--http-insecure"]
+    rig.start(name, *on(name), tern, "gateway", *flags).await_output("HTTP API at")
+    return f"http://{host}:8080"
+
+
+def await_members(cluster: NetworkCluster, pinned: Sequence[str]) -> None:
+    for member, url in zip(cluster.members, pinned):
+        member.await_answer(url, command(GET, "0"))
+
+
+def record(cluster: NetworkCluster, pinned: Sequence[str], faults: int) -> list[Operation]:
     workload = Workload()
     places = list(itertools.product(enumerate(cluster.urls), CLIENT_KINDS))
+    places += itertools.product(enumerate(pinned), [["pinned query"]])
     with ThreadPoolExecutor(len(places)) as pool:
         clients = [
             pool.submit(workload.run_client, client, member, url, kinds, random.random())
@@ -134,14 +163,14 @@ def record(cluster: NetworkCluster, faults: int) -> list[Operation]:
         for future in clients:
             future.add_done_callback(lambda _: workload.stopping.set())
         try:
+            await_members(cluster, pinned)
             workload.await_puts()
             for number in range(faults):
-                fault, hits_leader = FAULTS[number % len(FAULTS)], number % 3 != 2
-                victim = (cluster.leader() + (0 if hits_leader else random.choice([1, 2]))) % 3
-                say(f"{number + 1}: {fault}, {'leader' if hits_leader else 'follower'} {victim}")
+                fault, role = FAULTS[number % len(FAULTS)]
+                victim = (cluster.leader() + (0 if role == "leader" else random.choice([1, 2]))) % 3
+                say(f"{number + 1}: {fault}, {role} {victim}")
                 inflict(fault, victim, cluster, workload)
-                for n in range(len(cluster.members)):
-                    cluster.await_answer(n, command(GET, "0"))
+                await_members(cluster, pinned)
                 workload.await_puts()
                 workload.first_key += 1
         finally:
@@ -174,7 +203,7 @@ def verdict(history: Sequence[Operation], *picture: pathlib.Path) -> str:
 def main(arguments: Sequence[str]) -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", type=pathlib.Path)
-    parser.add_argument("--faults", type=int, default=45)
+    parser.add_argument("--faults", type=int, default=3 * len(FAULTS))
     parser.add_argument("--seed", type=int, default=1)
     options = parser.parse_args(arguments)
     random.seed(options.seed)
@@ -182,12 +211,13 @@ def main(arguments: Sequence[str]) -> None:
     with running_rig() as rig:
         service = ["--service", "kv", "-Dtern.cluster.builtin.exactly.once=true"]
         cluster = NetworkCluster(rig, tern, tern, "node", *service)
-        history = record(cluster, options.faults)
+        pinned = [start_pinned_gateway(rig, tern, cluster, n) for n in range(len(cluster.hosts))]
+        history = record(cluster, pinned, options.faults)
         for n, member in enumerate(cluster.members):
             member.kill()
             counts = collections.Counter(op.kind for op in history if op.member == n)
             say(f"Member {n} served {dict(counts)}.")
-            assert counts.keys() == {"put", "get", "query"}
+            assert counts.keys() == {"put", "get", "query", "pinned query"}
         picture = rig.directory / "history.html"
         result = verdict(history, picture)
         assert result == "Ok", f"Porcupine's verdict is {result}; see {picture}"

@@ -222,8 +222,8 @@ def run_kills(
         callers.run_until((number + 1) * share)
         for server in servers:
             server.start()
-        cluster.await_answer(member, b"book")
-        gateway.await_that("answer", lambda: fetch(f"{GATEWAY}/v1/query", b"book"))
+        cluster.members[member].await_answer(cluster.urls[member], b"book")
+        gateway.await_answer(GATEWAY, b"book")
         for consumer in consumers.values():
             consumer.resume()
         await_consumers(consumers)  # The next round finds them at work, and not still starting.
