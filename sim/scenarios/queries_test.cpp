@@ -6,6 +6,7 @@
 #include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/consensus/reads/round_messages.hpp"
+#include "tern/cluster/service/state_machine.hpp"
 
 namespace tern::sim {
 namespace {
@@ -83,6 +84,40 @@ TEST(Queries, IgnoreTheConfirmationOfAnEarlierRound) {
     for (const auto fault :
          {Fault::read_round_reused, Fault::late_query_joins_round, Fault::query_answered_early})
         expect_to_depend_on(fault, story);
+}
+
+class NamesItsMember final : public cluster::StateMachine {
+  public:
+    NamesItsMember() { enable_queries(); }
+    void on_query(std::string_view /*caller*/, ConstBytes /*request*/,
+                  std::string& reply) const override {
+        reply = std::to_string(cluster().member_id());
+    }
+    void on_message(cluster::ClientSession* /*sender*/, ConstBytes /*message*/) override {}
+    void save(cluster::SnapshotWriter& /*snapshot*/) override {}
+    void load(ConstBytes /*record*/) override {}
+};
+
+TEST(Queries, ReturnToTheFirstMemberInTheList) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, {.clients = 0, .wrap_service = [](auto, const auto&) {
+                            return std::make_shared<NamesItsMember>();
+                        }});
+        const std::string own = std::to_string(trio.first->id);
+        std::string replier;
+        CallingActor reader(run, trio.client_driver().host(), "reader",
+                            trio.first->node->layout().ingress_endpoint,
+                            [&](auto& self, auto& client) {
+                                for (;; self.poll_for(client, 100 * kNanosPerMilli))
+                                    replier = client.query("");
+                            });
+        reader.start();
+        run.await("the first member", kStoryPatienceNs, [&] { return replier == own; });
+        trio.stop(*trio.first);
+        run.await("another member", kStoryPatienceNs, [&] { return replier != own; });
+        trio.await_all_active();
+        run.await("the first member again", kStoryPatienceNs, [&] { return replier == own; });
+    });
 }
 
 #ifdef TERN_PLANTED_FAULTS

@@ -90,6 +90,7 @@ class Client final : public HandleObject {
 
     std::int32_t connect(std::int64_t timeout_ns) {
         auto lock = turns_.lock();
+        if (calls_) calls_->want_session();
         return until(lock, timeout_ns,
                      [&] { return calls_ ? calls_->is_connected() : session_->is_connected(); });
     }

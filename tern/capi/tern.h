@@ -292,7 +292,6 @@ typedef struct tern_event {
 int32_t tern_client_open(const tern_client_options* options, tern_client* client);
 /// Waits for a session with the leader, or returns TERN_AGAIN. A plain client gives up with
 /// TERN_ERROR_TIMEOUT after aeron.cluster.message.timeout (5 s). An exactly-once client goes on.
-/// A client that has begun with queries opens no session until its first call.
 int32_t tern_client_connect(tern_client client, int64_t timeout_ns);
 /// How often the client has got a new session or a new leader. It may have missed plain messages
 /// each time, and a service that pushes messages to a session may need a new subscription.

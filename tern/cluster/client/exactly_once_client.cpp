@@ -53,6 +53,7 @@ class ExactlyOnceClient::Impl {
         return session_ && session_->is_connected();
     }
     void close(PollingTurns::Lock& lock);
+    void want_session() noexcept { wants_session_ = true; }
     void abandon_calls() noexcept {
         on_result_ = nullptr;
         on_query_result_ = nullptr;
@@ -120,7 +121,7 @@ class ExactlyOnceClient::Impl {
     RetryDelay refusal_delay_{500 * kNanosPerMilli, 4 * kNanosPerSecond};
     bool was_connected_ = false;
     bool is_reconnecting_ = false;
-    bool has_called_ = false;
+    bool wants_session_ = false;
     bool is_session_inherited_ = false;  // Another leader has opened it.
     bool needs_own_role_ = false;
     std::optional<AsyncClusterClient> session_;
@@ -182,7 +183,7 @@ void ExactlyOnceClient::Impl::refuse_callback() const {
 std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command,
                                                    const CallAttributes* attributes) {
     if (is_closed_) throw CallError("the client is closed", CallStatus::not_applied);
-    has_called_ = true;
+    wants_session_ = true;
     if (attributes != nullptr && attributes->needs_trust() &&
         context_.credentials.encoded_credentials)
         needs_own_role_ = true;
@@ -288,7 +289,7 @@ int ExactlyOnceClient::Impl::poll() {
 int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     if (!session_) {
         if (now_ns < connect_ns_ || (is_refused_ && window_.size() == 0)) return 0;
-        if (queries_ && !has_called_ && !was_connected_) return 0;
+        if (queries_ && !wants_session_ && !was_connected_) return 0;
         is_session_inherited_ = false;
         session_.emplace(context_, aeron_, platform_);
     }
@@ -417,6 +418,11 @@ std::size_t ExactlyOnceClient::pending() const noexcept {
     const auto lock = impl_->lock();
     return impl_->pending();
 }
+void ExactlyOnceClient::want_session() {
+    const auto lock = impl_->lock();
+    impl_->want_session();
+}
+
 bool ExactlyOnceClient::is_connected() const noexcept {
     const auto lock = impl_->lock();
     return impl_->is_connected();

@@ -101,6 +101,8 @@ class ExactlyOnceClient {
     int poll();
     /// The number of unfinished calls and queries.
     [[nodiscard]] std::size_t pending() const noexcept;
+    /// Makes poll() open a session, even if the client has made only queries.
+    void want_session();
     /// Whether it has a session with the leader now.
     [[nodiscard]] bool is_connected() const noexcept;
 

@@ -85,7 +85,8 @@ void ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted) noe
 std::string_view describe_refusal(CallRefusal refusal) noexcept {
     switch (refusal) {
         case CallRefusal::unsupported:
-            return "the service has no events: it must call enable_events(), and that service "
+            return "the service has no events: it must enable them (docs/events.md), and that "
+                   "service "
                    "version must be in force";
         case CallRefusal::invalid:
             return "the request is malformed. A consumer's name has 1 to 64 letters, digits, '_', "

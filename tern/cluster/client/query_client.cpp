@@ -37,14 +37,9 @@ int QueryClient::poll(std::int64_t now_ns) {
     if (std::exchange(was_idle_, queries_.empty()) && !queries_.empty()) progress_ns_ = now_ns;
     if (!connection_ && !queries_.empty() && now_ns >= connect_ns_) {
         member_ %= endpoints_.size();
-        connection_.emplace(context_, aeron_,
-                            listed_count_ == 0 ? context_.ingress_channel
-                                               : member_ingress_channel(context_.ingress_channel,
-                                                                        endpoints_[member_]),
-                            static_cast<std::int64_t>(random_.next_u64()));
-        last_sent_id_ = 0;
-        progress_ns_ = now_ns;
+        use(connect(member_), now_ns);
     }
+    if (trial_ || (connection_ && member_ != 0 && now_ns >= trial_ns_)) try_first_member(now_ns);
     int work = poll_connection(now_ns);
     while (delivered_ < responses_.size())
         finish(wire::decode<ReadResponse>(responses_[delivered_++])->result());
@@ -53,6 +48,42 @@ int QueryClient::poll(std::int64_t now_ns) {
     expire(now_ns);
     was_idle_ = queries_.empty();
     return work;
+}
+
+std::unique_ptr<ReaderConnection> QueryClient::connect(std::size_t member) {
+    return std::make_unique<ReaderConnection>(
+        context_, aeron_,
+        listed_count_ == 0 ? context_.ingress_channel
+                           : member_ingress_channel(context_.ingress_channel, endpoints_[member]),
+        static_cast<std::int64_t>(random_.next_u64()));
+}
+
+void QueryClient::use(std::unique_ptr<ReaderConnection> connection, std::int64_t now_ns) {
+    connection_ = std::move(connection);
+    last_sent_id_ = 0;
+    progress_ns_ = now_ns;
+    trial_.reset();
+    trial_ns_ = now_ns + kReturnIntervalNs;
+}
+
+void QueryClient::try_first_member(std::int64_t now_ns) {
+    if (!trial_) {
+        trial_ = connect(0);
+        trial_ns_ = now_ns;
+    }
+    bool has_failed = now_ns - trial_ns_ > 2 * kFirstTimeoutNs;
+    try {
+        trial_->poll(responses_);
+    } catch (const Error&) {
+        has_failed = true;
+    }
+    if (trial_->is_open()) {
+        member_ = 0;
+        use(std::move(trial_), now_ns);
+    } else if (has_failed) {
+        trial_.reset();
+        trial_ns_ = now_ns + kReturnIntervalNs;
+    }
 }
 
 int QueryClient::poll_connection(std::int64_t now_ns) {
@@ -167,6 +198,7 @@ void QueryClient::fail_all(QueryStatus status, const std::string& reason) {
 }
 
 void QueryClient::close() {
+    trial_.reset();
     connection_.reset();
     fail_all(QueryStatus::unavailable, "the client was closed");
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <map>
+#include <memory>
 
 #include "tern/cluster/client/call_options.hpp"
 #include "tern/cluster/client/reader_connection.hpp"
@@ -19,6 +20,8 @@ class QueryClient {
     /// after failures, so that slow queries and slow links work too.
     static constexpr std::int64_t kFirstTimeoutNs = 500 * kNanosPerMilli;
     static constexpr std::size_t kMaxDoublings = 5;
+    /// While it uses another member, it tries the first one this often, beside that connection.
+    static constexpr std::int64_t kReturnIntervalNs = 30 * kNanosPerSecond;
 
     /// `context` outlives it. `options.on_query_result` must be set.
     QueryClient(const ClusterClientContext& context, CallOptions options, client::Aeron& aeron,
@@ -38,6 +41,9 @@ class QueryClient {
         std::optional<std::int64_t> begin_ns{};
     };
 
+    [[nodiscard]] std::unique_ptr<ReaderConnection> connect(std::size_t member);
+    void use(std::unique_ptr<ReaderConnection> connection, std::int64_t now_ns);
+    void try_first_member(std::int64_t now_ns);
     int poll_connection(std::int64_t now_ns);
     void try_next_member(const ReaderConnection::End& end, std::int64_t now_ns);
     int send(ReaderConnection& connection);
@@ -53,7 +59,9 @@ class QueryClient {
     std::vector<std::string> endpoints_;  // the user's, and then the others that a member has named
     std::size_t listed_count_ = 0;
     std::size_t member_ = 0;
-    std::optional<ReaderConnection> connection_;
+    std::unique_ptr<ReaderConnection> connection_;
+    std::unique_ptr<ReaderConnection> trial_;  // to the first member
+    std::int64_t trial_ns_ = 0;
     MessageQueue responses_;
     std::size_t delivered_ = 0;
 

@@ -15,7 +15,7 @@ inline constexpr std::int64_t kEventWaitNs = kNanosPerSecond;
 inline constexpr std::int64_t kReaderTimeoutNs = 60 * kNanosPerSecond;
 
 inline constexpr std::string_view kNoQueriesText =
-    "the service does not answer such queries: it must call enable_queries() or enable_events()";
+    "the service does not answer such queries: it must enable queries or events (docs/events.md)";
 inline constexpr std::string_view kLongQueryText =
     "a query may have at most 64 KiB, and its principal 255 bytes";
 

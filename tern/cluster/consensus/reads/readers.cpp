@@ -72,7 +72,7 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     return true;
 }
 
-bool Readers::on_request(std::int64_t id, ConstBytes request) {
+[[gnu::noinline]] bool Readers::on_request(std::int64_t id, ConstBytes request) {
     const auto reader = readers_.find(id);
     if (reader == readers_.end()) return true;
     if (request.size() > ReadRequest::kMaxLength) {
