@@ -99,7 +99,7 @@ func latencyBesideIdle(ctx context.Context, member string, do request) (float64,
 	reader := bufio.NewReader(nil)
 	use := func(connection net.Conn) error {
 		_ = connection.SetDeadline(time.Now().Add(10 * time.Second))
-		fmt.Fprintf(connection, "GET /v1/status HTTP/1.1\r\nHost: %s\r\n\r\n", member)
+		fmt.Fprintf(connection, "POST /v1/query HTTP/1.1\r\nHost: %s\r\n\r\n", member)
 		reader.Reset(connection)
 		response, err := http.ReadResponse(reader, nil)
 		if err != nil {

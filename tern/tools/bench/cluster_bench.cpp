@@ -16,9 +16,11 @@
 #include "tern/tools/bench/bare_syncs.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
+#include "tern/tools/bench/calls_client.hpp"
 #include "tern/tools/bench/client_driver.hpp"
 #include "tern/tools/bench/cluster_processes.hpp"
 #include "tern/tools/bench/cluster_report.hpp"
+#include "tern/tools/bench/default_cluster.hpp"
 #include "tern/tools/bench/echo.hpp"
 #include "tern/tools/bench/etcd_client.hpp"
 #include "tern/tools/bench/etcd_processes.hpp"
@@ -42,6 +44,7 @@ struct ClusterBenchOptions {
     std::string etcd;
     std::string baseline;
     std::string chart;
+    std::vector<std::string> columns;
     std::vector<std::string> settings;
     bool syncs = false;
     bool is_alone = false;
@@ -75,8 +78,11 @@ ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& 
     return setup;
 }
 
-void measure_under_load(LoadRound& load, const ClusterBenchOptions& options) {
-    if (options.has("throughput")) load.measure_throughput();
+double in_mib(std::int64_t bytes) { return static_cast<double>(bytes) / (1 << 20); }
+
+void measure_under_load(LoadRound& load, const ClusterBenchOptions& options,
+                        const ScratchProcess* leader = nullptr) {
+    if (options.has("throughput")) load.measure_throughput(leader);
     if (options.has("rate")) load.measure_rate(options.rate);
     if (!options.chart.empty()) load.measure_curve();
 }
@@ -99,14 +105,11 @@ class ClusterRound {
     void measure(ClusterFigures& figures) {
         LoadRound load(
             client_, [this] { return cluster_.cpu_time_ns(); }, options_.duration_ns(), figures);
-        if (options_.has("echo")) {  // first: the memory should be that of few messages
-            load.measure_round_trips(options_.echo);
-            figures.resident_mib.push_back(static_cast<double>(cluster_.resident_bytes()) /
-                                           (1024 * 1024));
-        }
-        if (options_.has("idle")) measure_idle(figures);
+        if (options_.has("echo")) load.measure_round_trips(options_.echo);
+        if (options_.has("idle")) load.measure_idle();
         if (options_.has("recovery")) figures.recovery_ms.push_back(recover());
         measure_under_load(load, options_);
+        figures.resident_mib.push_back(in_mib(cluster_.resident_bytes()));
         if (options_.has("close")) figures.close_ms.push_back(close_leader());
         if (options_.has("kill")) {
             figures.kill_ms.push_back(
@@ -137,25 +140,6 @@ class ClusterRound {
             sum += *count;
         }
         return sum;
-    }
-
-    void pause(std::int64_t duration_ns) {
-        const auto end_ns = clock_.nano_time() + duration_ns;
-        while (clock_.nano_time() < end_ns) client_.poll();
-    }
-
-    void measure_idle(ClusterFigures& figures) {
-        const auto cpu_ns = cluster_.cpu_time_ns();
-        pause(options_.duration_ns());
-        figures.idle_cpu_percent.push_back(
-            100 * static_cast<double>(cluster_.cpu_time_ns() - cpu_ns) /
-            static_cast<double>(ClusterProcesses::kSize * options_.duration_ns()));
-        std::vector<double> round_trips(21);
-        for (double& us : round_trips) {
-            pause(options_.duration_ns() / std::ssize(round_trips));
-            us = percentile_us(client_.round_trips({.warm_up_messages = 0, .messages = 1}), 0.5);
-        }
-        figures.after_pause_us.push_back(median(round_trips));
     }
 
     /// Of a follower that has its whole log, and no snapshot.
@@ -208,13 +192,30 @@ class ClusterRound {
 void measure_etcd(const ClusterBenchOptions& options, const platform::Platform& platform,
                   ClusterFigures& figures) {
     const BenchDirectory directory(options.directory, platform);
-    const EtcdProcesses cluster(options.etcd, directory.path(), platform);
+    EtcdProcesses cluster(options.etcd, directory.path(), platform);
     const auto client = connect_to_etcd(cluster.leader_endpoint(), platform.clock);
     client->set_bytes_in_flight(options.bytes_in_flight);
     LoadRound load(
         *client, [&] { return cluster.cpu_time_ns(); }, options.duration_ns(), figures);
     if (options.has("echo")) load.measure_round_trips(options.echo);
     measure_under_load(load, options);
+    figures.resident_mib.push_back(in_mib(cluster.resident_bytes()));
+}
+
+/// What users run: a member program with --data, and calls from a default client.
+void measure_calls(const std::string& threading, const ClusterBenchOptions& options,
+                   const platform::Platform& platform, ClusterFigures& figures) {
+    auto settings = options.settings;
+    settings.push_back("tern.node.threading=" + threading);
+    DefaultCluster cluster({"bench", "echo-member"}, options.directory, settings);
+    CallsClient client(cluster.context(), platform.clock);
+    client.set_bytes_in_flight(INT32_MAX);  // The client's own window is the limit.
+    LoadRound load(
+        client, [&] { return cluster.cpu_time_ns(); }, options.duration_ns(), figures);
+    if (options.has("echo")) load.measure_round_trips(options.echo);
+    if (options.has("idle")) load.measure_idle();
+    measure_under_load(load, options, &cluster.leader());
+    figures.resident_mib.push_back(in_mib(cluster.resident_bytes()));
 }
 
 /// Throughput is that of appending as much as the client keeps in flight, with one sync each.
@@ -251,6 +252,8 @@ void measure_bare_quorum(const ClusterBenchOptions& options, const platform::Pla
         *client, [] { return 0; }, options.duration_ns(), figures);
     if (options.has("echo")) load.measure_round_trips(options.echo);
     if (options.has("rate")) load.measure_rate(options.rate);
+    if (options.has("idle")) load.measure_idle();
+    figures.idle_cpu_percent.clear();
     figures.cpu_us.clear();  // The members are threads of this process, so it was not measured.
 }
 
@@ -262,9 +265,17 @@ std::vector<Contender> contenders(const ClusterBenchOptions& options) {
     if (!options.baseline.empty()) all.push_back(Contender::baseline);
     if (options.syncs) {
         all.insert(all.end(),
-                   {Contender::bare_quorum, Contender::bare_disk, Contender::tern_unsynced});
+                   {Contender::calls_single, Contender::calls_shared, Contender::bare_quorum,
+                    Contender::bare_disk, Contender::tern_unsynced});
     }
     if (!options.etcd.empty()) all.push_back(Contender::etcd);
+    const auto is_wanted = [&](Contender each) {
+        return std::ranges::count(options.columns, to_string(each)) > 0;
+    };
+    if (std::ranges::count_if(all, is_wanted) != std::ssize(options.columns))
+        throw ConfigurationError(
+            "each --column must name another column of this run, such as 'calls single'");
+    if (!options.columns.empty()) std::erase_if(all, std::not_fn(is_wanted));
     return all;
 }
 
@@ -286,6 +297,9 @@ void measure_clusters(const ClusterBenchOptions& options) {
                        to_string(contender));
             if (contender == Contender::etcd) {
                 measure_etcd(options, platform, report[contender]);
+            } else if (contender >= Contender::calls_single) {
+                measure_calls(contender == Contender::calls_single ? "single" : "shared", options,
+                              platform, report[contender]);
             } else if (contender == Contender::bare_disk) {
                 measure_bare_disk(options, platform, report[contender]);
             } else if (contender == Contender::bare_quorum) {
@@ -310,10 +324,7 @@ void add_cluster_bench(Command& bench) {
     command.add_option("--rounds", options->rounds, "Number of rounds; each restarts every member")
         .positive()
         .show_default();
-    command
-        .add_option(
-            "--only", options->only,
-            "Run only this part; echo also measures memory, and overload runs only when named")
+    command.add_option("--only", options->only, "Run only this part; overload runs only when named")
         .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill", "overload"});
     command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
@@ -359,6 +370,8 @@ void add_cluster_bench(Command& bench) {
         .add_option("-D", options->settings,
                     "Set one property in all members of Aeron and Tern; may be repeated")
         .value_name("NAME=VALUE")
+        .one_at_a_time();
+    command.add_option("--column", options->columns, "Measure only this column; may be repeated")
         .one_at_a_time();
     command.add_flag("--alone", options->is_alone,
                      "Measure only Tern, which does not need Aeron's jar");

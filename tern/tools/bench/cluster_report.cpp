@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <nlohmann/json.hpp>
 
@@ -28,6 +29,7 @@ constexpr std::array kClusterRows{
     ClusterRow{"start with a log, ms", &ClusterFigures::recovery_ms, "<= 0.33"},
     ClusterRow{"32 B, messages/s", &ClusterFigures::small_per_second, ">= 5", ">= 5"},
     ClusterRow{"32 B, CPU time of a message, us", &ClusterFigures::small_cpu_us, ""},
+    ClusterRow{"32 B, estimate with a core each", &ClusterFigures::estimated_ceiling, ""},
     ClusterRow{"1 KiB, messages/s", &ClusterFigures::large_per_second, ">= 4", ">= 5"},
     ClusterRow{"1 KiB, CPU time of a message, us", &ClusterFigures::large_cpu_us, ""},
     ClusterRow{"fixed rate 288 B p50, us", &ClusterFigures::rate_p50_us, ""},
@@ -44,8 +46,9 @@ std::string median_cell(const std::vector<double>& values) {
 }  // namespace
 
 std::string_view to_string(Contender contender) noexcept {
-    constexpr std::array kNames{"upstream",  "tern",        "tern unsynced", "etcd",
-                                "bare disk", "bare quorum", "baseline"};
+    constexpr std::array kNames{"upstream", "tern",         "tern unsynced",
+                                "etcd",     "bare disk",    "bare quorum",
+                                "baseline", "calls single", "calls shared"};
     return kNames[static_cast<std::size_t>(contender)];
 }
 
@@ -56,14 +59,24 @@ void print_cluster_table(const ClusterReport& report, bool syncs) {
     for (const ClusterRow& row : kClusterRows) {
         const auto& upstream = report.at(Contender::upstream).*row.values;
         const auto& own = report.at(Contender::tern).*row.values;
-        if (own.empty()) continue;
+        if (std::ranges::all_of(
+                report, [&](const auto& each) { return (each.second.*row.values).empty(); }))
+            continue;
         fmt::print("{:<34}", row.name);
         for (const auto& [contender, figures] : report) {
             fmt::print("{:>14}", median_cell(figures.*row.values));
         }
-        if (!upstream.empty()) {
+        if (!upstream.empty() && !own.empty()) {
             fmt::print("{:>15.2f}  {}", median(own) / median(upstream),
                        syncs ? row.wanted_with_sync : row.wanted);
+        }
+        fmt::print("\n");
+    }
+    for (const auto& [contender, figures] : report) {
+        if (figures.thread_ns.empty()) continue;
+        fmt::print("{}, CPU time of the leader's threads per 32 B call:", to_string(contender));
+        for (const auto& [name, values] : figures.thread_ns) {
+            if (median(values) >= 1) fmt::print("  {} {:.0f} ns", name, median(values));
         }
         fmt::print("\n");
     }
@@ -74,6 +87,8 @@ void print_cluster_json(const ClusterReport& report) {
     for (const auto& [contender, figures] : report) {
         auto& entry = json[std::string(to_string(contender))];
         for (const ClusterRow& row : kClusterRows) entry[row.name] = figures.*row.values;
+        for (const auto& [name, values] : figures.thread_ns)
+            entry[fmt::format("32 B, CPU time of {}, ns", name)] = values;
         for (const auto& [rate, latency] : figures.by_rate) {
             entry[fmt::format("{} messages/s p50, us", rate)] = latency.p50_us;
             entry[fmt::format("{} messages/s p99, us", rate)] = latency.p99_us;
@@ -83,8 +98,9 @@ void print_cluster_json(const ClusterReport& report) {
 }
 
 std::string draw_cluster_chart(const ClusterReport& report) {
-    constexpr std::array kLabels{"Aeron",     "Tern",        "Tern, unsynced", "etcd",
-                                 "Bare disk", "Bare quorum", "Baseline"};
+    constexpr std::array kLabels{"Aeron",    "Tern",          "Tern, unsynced",
+                                 "etcd",     "Bare disk",     "Bare quorum",
+                                 "Baseline", "Calls, single", "Calls, shared"};
     std::vector<LatencyCurve> curves;
     for (const auto& [contender, figures] : report) {
         curves.push_back({.name = kLabels[static_cast<std::size_t>(contender)], .points = {}});

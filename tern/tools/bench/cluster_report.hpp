@@ -16,7 +16,9 @@ enum class Contender : std::uint8_t {
     etcd,
     bare_disk,
     bare_quorum,
-    baseline
+    baseline,
+    calls_single,
+    calls_shared
 };
 [[nodiscard]] std::string_view to_string(Contender contender) noexcept;
 
@@ -44,6 +46,8 @@ struct ClusterFigures {
     std::vector<double> kill_ms;
     std::vector<double> overload_elections;
     std::map<int, RateFigures> by_rate;
+    std::vector<double> estimated_ceiling;
+    std::map<std::string, std::vector<double>> thread_ns;
 };
 
 /// It always contains Aeron and Tern, although Aeron's figures may be empty.

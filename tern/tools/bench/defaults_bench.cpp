@@ -4,8 +4,6 @@
 
 #include <algorithm>
 #include <ctime>
-#include <deque>
-#include <list>
 #include <map>
 #include <string>
 #include <vector>
@@ -16,7 +14,7 @@
 #include "tern/platform/posix/thread.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
-#include "tern/tools/bench/member_ports.hpp"
+#include "tern/tools/bench/default_cluster.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
 
@@ -45,22 +43,7 @@ class DefaultsRound {
   public:
     DefaultsRound(const std::vector<std::string>& program, const DefaultsOptions& options,
                   DefaultsFigures& figures)
-        : options_(options), figures_(figures), files_(options.directory, platform_) {
-        context_.ingress_endpoints = free_member_list(platform_.network, 3);
-        context_.listener.on_message = [](const cluster::EgressMessage&) {};
-        for (const std::string id : {"0", "1", "2"}) {
-            ScratchProcess& member = members_.emplace_back("member " + id, platform_);
-            std::vector<std::string> command{
-                "env", "AERON_DIR=" + member.directory() + "/aeron", "TERN_NODE_ID=" + id,
-                fmt::format("/proc/{}/exe", platform_.system.process_id())};
-            command.insert(command.end(), program.begin(), program.end());
-            command.insert(command.end(),
-                           {"--data", files_.file(id), "--members", context_.ingress_endpoints});
-            member.start(std::move(command));
-        }
-        for (auto& member : members_)
-            member.await([&] { return member.has_logged(": ready"); }, "an election");
-    }
+        : options_(options), figures_(figures), cluster_(program, options.directory) {}
 
     void measure_member(const std::string& name) {
         std::int64_t finished = 0;
@@ -83,10 +66,10 @@ class DefaultsRound {
         figures_["32-byte calls/s: " + name].push_back(static_cast<double>(finished) / seconds);
         client->call(command_);
         rest(*client);
-        const std::int64_t cpu_ns = members_cpu_ns();
+        const std::int64_t cpu_ns = cluster_.cpu_time_ns();
         const double idle_ns = rest(*client) * 1e9;
-        figures_["idle CPU, %: " + name].push_back(static_cast<double>(members_cpu_ns() - cpu_ns) /
-                                                   idle_ns / 3 * 100);
+        figures_["idle CPU, %: " + name].push_back(
+            static_cast<double>(cluster_.cpu_time_ns() - cpu_ns) / idle_ns / 3 * 100);
     }
 
     /// The client has first sent and received more than its log buffers hold.
@@ -103,13 +86,12 @@ class DefaultsRound {
     }
 
     void measure_idle_sessions() {
-        ScratchProcess& leader = *std::ranges::max_element(
-            members_, {}, [](auto& each) { return each.has_logged("LEADER in"); });
+        ScratchProcess& leader = cluster_.leader();
         const std::int64_t before = leader.resident_bytes();
         const std::int64_t free_before = platform_.storage.free_space(leader.directory());
         const node::ClientDriver driver({}, platform_);
-        auto crowd = connect(driver, options_.sessions);
-        repeat([&] { poll(crowd); });
+        auto crowd = cluster_.connect(driver, options_.sessions);
+        repeat([&] { DefaultCluster::poll(crowd); });
         figures_["idle sessions: leader's added memory, MiB"].push_back(
             static_cast<double>(leader.resident_bytes() - before) / kBytesPerMib);
         figures_["idle sessions: added to /dev/shm, MiB"].push_back(
@@ -117,12 +99,24 @@ class DefaultsRound {
             kBytesPerMib);
     }
 
+    void measure_beside_idle_sessions() {
+        const auto client = node::exactly_once_client(context_);
+        DefaultCluster::Crowd none;
+        figures_["one client alone: p50, us"].push_back(median_call(*client, none));
+        // Another setting gives the crowd its own driver, which leaves the CPUs to the others.
+        Properties properties;
+        properties.set("aeron.shared.idle.strategy", "sleep-ms");
+        const node::ClientDriver driver(properties, platform_);
+        auto crowd = cluster_.connect(driver, options_.sessions - 1);
+        figures_["one client beside idle sessions: p50, us"].push_back(median_call(*client, crowd));
+    }
+
     /// Each of the others asks for a MiB of echoes, and reads none.
     void measure_stopped_readers() {
         const node::ClientDriver driver({}, platform_);
         const auto client = node::exactly_once_client(context_);
         client->call(command_);
-        auto crowd = connect(driver, std::min(100, options_.sessions));
+        auto crowd = cluster_.connect(driver, std::min(100, options_.sessions));
         const std::string message(std::size_t{32} << 10, 'x');
         double longest_us = 0;
         const auto call = [&] { longest_us = std::max(longest_us, timed_call(*client)); };
@@ -137,7 +131,14 @@ class DefaultsRound {
     }
 
   private:
-    using Crowd = std::list<cluster::AsyncClusterClient>;
+    double median_call(cluster::ExactlyOnceClient& client, DefaultCluster::Crowd& crowd) const {
+        std::vector<double> latencies;
+        repeat([&] {
+            DefaultCluster::poll(crowd);
+            for (int i = 0; i < 100; ++i) latencies.push_back(timed_call(client));
+        });
+        return quantile_of(latencies, 0.5);
+    }
 
     /// Returns the seconds that it took.
     double repeat(const std::function<void()>& action) const {
@@ -162,30 +163,7 @@ class DefaultsRound {
         client.call(command_);
         return static_cast<double>(platform_.clock.nano_time() - begin_ns) / 1e3;
     }
-    /// Returns whether all are connected.
-    static bool poll(Crowd& crowd) {
-        for (auto& client : crowd) {
-            client.do_work();
-            if (client.is_closed()) throw Error(client.error());
-        }
-        platform::posix::park_thread(kNanosPerMilli);
-        return std::ranges::all_of(crowd, &cluster::AsyncClusterClient::is_connected);
-    }
-    [[nodiscard]] Crowd connect(const node::ClientDriver& driver, int count) const {
-        constexpr int kAtOnce = 25;
-        auto context = context_;
-        node::choose_default_channels(context, platform_.network);
-        Crowd crowd;
-        for (int left = count - 1; left >= 0; --left) {
-            crowd.emplace_back(context, driver.aeron(), platform_);
-            while (left % kAtOnce == 0 && !poll(crowd)) {
-            }
-        }
-        return crowd;
-    }
-    [[nodiscard]] std::int64_t members_cpu_ns() const {
-        return members_[0].cpu_time_ns() + members_[1].cpu_time_ns() + members_[2].cpu_time_ns();
-    }
+
     [[nodiscard]] double own_resident_mib() const {
         return static_cast<double>(
                    resident_bytes_of(platform_.system.process_id(), platform_.storage)) /
@@ -195,9 +173,8 @@ class DefaultsRound {
     const DefaultsOptions& options_;
     DefaultsFigures& figures_;
     platform::Platform platform_ = platform::posix::make_platform();
-    BenchDirectory files_;
-    std::deque<ScratchProcess> members_;
-    cluster::ClusterClientContext context_;
+    DefaultCluster cluster_;
+    const cluster::ClusterClientContext& context_ = cluster_.context();
     std::string command_ = std::string(32, 'x');
 };
 
@@ -215,6 +192,7 @@ void measure_defaults(const DefaultsOptions& options) {
         DefaultsRound(built_in, options, figures).measure_member("tern node");
         DefaultsRound(own, options, figures).measure_member("run_member");
         DefaultsRound(own, options, figures).measure_stopped_readers();
+        DefaultsRound(own, options, figures).measure_beside_idle_sessions();
     }
     if (options.as_json) return fmt::print("{}\n", to_line(nlohmann::ordered_json(figures)));
     fmt::print("{:<44}{:>12}{:>12}{:>12}\n", "figure", "median", "lowest", "highest");

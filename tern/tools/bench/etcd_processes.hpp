@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <memory>
 #include <string>
 #include <vector>
@@ -47,6 +48,12 @@ class EtcdProcesses {
         std::int64_t sum = 0;
         for (const auto& member : members_) sum += member->cpu_time_ns();
         return sum;
+    }
+
+    [[nodiscard]] std::int64_t resident_bytes() {
+        std::int64_t most = 0;
+        for (const auto& member : members_) most = std::max(most, member->resident_bytes());
+        return most;
     }
 
   private:

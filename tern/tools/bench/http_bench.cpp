@@ -4,8 +4,8 @@
 #include <fmt/format.h>
 
 #include <functional>
-#include <map>
 #include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "tern/cluster/service/state_machine.hpp"
@@ -45,7 +45,7 @@ class TallyMachine final : public cluster::StateMachine {
         const std::string_view query = as_text(request);
         if (query == "throw") throw Error("the caller asked for an exception");
         if (query.starts_with("get ")) {
-            const auto found = counts_.find(query.substr(4));
+            const auto found = counts_.find(std::string(query.substr(4)));
             reply = line(query.substr(4), found == counts_.end() ? 0 : found->second);
         } else {
             reply = query == "who" ? caller : query;
@@ -65,7 +65,7 @@ class TallyMachine final : public cluster::StateMachine {
         return fmt::format("{}={}", name, count);
     }
 
-    std::map<std::string, std::int64_t, std::less<>> counts_;
+    std::unordered_map<std::string, std::int64_t> counts_;
 };
 
 struct TallyLoadOptions {

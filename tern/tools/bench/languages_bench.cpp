@@ -125,9 +125,13 @@ void add_echo_member(Command& bench) {
     command.add_option("--data", flags->at(0), "Directory for the member's data").required();
     command.add_option("--members", flags->at(1), "The member's endpoint").required();
     command.footer("Example: tern bench echo-member --data echo --members localhost:9000");
-    command.run([flags] {
-        const std::array argv{"tern", "--data", flags->at(0).c_str(), "--members",
-                              flags->at(1).c_str()};
+    auto settings = std::make_shared<std::vector<std::string>>();
+    command.add_option("-D", *settings, "Set one property; may be repeated")
+        .value_name("NAME=VALUE")
+        .one_at_a_time();
+    command.run([flags, settings] {
+        std::vector argv{"tern", "--data", flags->at(0).c_str(), "--members", flags->at(1).c_str()};
+        for (std::string& setting : *settings) argv.push_back(setting.insert(0, "-D").c_str());
         if (node::run_member<EchoMachine>(static_cast<int>(argv.size()), argv.data()) != 0) {
             throw Error("the echo member failed");
         }

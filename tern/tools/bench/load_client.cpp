@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/base/duration.hpp"
+#include "tern/platform/posix/thread.hpp"
 
 namespace tern::tools::bench {
 
@@ -11,14 +12,33 @@ std::vector<std::int64_t> LoadClient::round_trips(const EchoOptions& options) {
     round_trips.reserve(static_cast<std::size_t>(options.messages));
     for (std::int64_t i = 0; i < options.warm_up_messages + options.messages; ++i) {
         const auto sent_ns = clock_.nano_time();
-        poll_until([&] { return offer(options.message_length); }, "the message to be accepted");
-        poll_until([&] { return answered() == sent(); }, "the echo");
+        round_trip(options.message_length);
         if (i >= options.warm_up_messages) {
             round_trips.push_back(clock_.nano_time() - sent_ns);
         }
     }
     std::ranges::sort(round_trips);
     return round_trips;
+}
+
+void LoadClient::round_trip(std::size_t length) {
+    poll_until([&] { return offer(length); }, "the message to be accepted");
+    poll_until([&] { return answered() == sent(); }, "the echo");
+}
+
+std::vector<std::int64_t> LoadClient::round_trips_after_pauses(std::int64_t pause_ns) {
+    std::vector<std::int64_t> latencies(21);
+    for (auto& latency_ns : latencies) {
+        pause(pause_ns);
+        latency_ns = round_trips({.warm_up_messages = 0, .messages = 1}).front();
+    }
+    std::ranges::sort(latencies);
+    return latencies;
+}
+
+void LoadClient::pause(std::int64_t duration_ns) {
+    for (const auto end_ns = clock_.nano_time() + duration_ns; clock_.nano_time() < end_ns; poll())
+        platform::posix::park_thread(5 * kNanosPerMilli);
 }
 
 double LoadClient::messages_per_second(std::size_t length, std::int64_t duration_ns,

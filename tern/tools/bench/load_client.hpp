@@ -36,6 +36,11 @@ class LoadClient {
 
     /// Sends one message at a time. Returns the round trips after the warm-up in ns, ascending.
     [[nodiscard]] std::vector<std::int64_t> round_trips(const EchoOptions& options);
+    /// The same, with a pause before each of 21 messages.
+    [[nodiscard]] std::vector<std::int64_t> round_trips_after_pauses(std::int64_t pause_ns);
+    /// Sleeps, but keeps the connection alive.
+    void pause(std::int64_t duration_ns);
+
     /// Sets the most that a throughput measurement keeps in flight, including headers.
     void set_bytes_in_flight(std::int64_t bytes) noexcept { bytes_in_flight_ = bytes; }
     /// Keeps that much in flight for `duration_ns`, or until `count` messages are answered.
@@ -48,6 +53,7 @@ class LoadClient {
                                                               std::int64_t duration_ns);
 
   private:
+    virtual void round_trip(std::size_t length);
     /// Returns false under back pressure.
     [[nodiscard]] virtual bool offer(std::size_t length) = 0;
     /// Polls until the condition holds. Throws Error, which names `what`, after a timeout.

@@ -2,12 +2,14 @@
 // The measurements of `tern bench cluster` that apply to every system: round trips, throughput and
 // latency at fixed rates.
 
+#include <algorithm>
 #include <functional>
 #include <type_traits>
 #include <utility>
 
 #include "tern/tools/bench/cluster_report.hpp"
 #include "tern/tools/bench/echo.hpp"
+#include "tern/tools/bench/scratch_process.hpp"
 
 namespace tern::tools::bench {
 
@@ -37,9 +39,35 @@ class LoadRound {
         figures_.p99_us.push_back(percentile_us(round_trips, 0.99));
     }
 
-    void measure_throughput() {
+    void measure_idle() {
+        constexpr int kMembers = 3;
+        const auto idle_ns = std::min(duration_ns_, 2 * kNanosPerSecond);
+        const auto cpu_ns = cpu_time_ns_();
+        client_.pause(idle_ns);
+        figures_.idle_cpu_percent.push_back(100 * static_cast<double>(cpu_time_ns_() - cpu_ns) /
+                                            static_cast<double>(kMembers * idle_ns));
+        figures_.after_pause_us.push_back(
+            percentile_us(client_.round_trips_after_pauses(idle_ns / 20), 0.5));
+    }
+
+    /// With `leader`, it also reports what each of its threads spends on a small message.
+    void measure_throughput(const ScratchProcess* leader = nullptr) {
+        const auto threads = [&] {
+            return leader != nullptr ? leader->thread_cpu_times_ns()
+                                     : std::map<std::string, std::int64_t>();
+        };
+        auto before = threads();
+        const auto answered = client_.answered();
         figures_.small_per_second.push_back(with_cpu_time(
             figures_.small_cpu_us, [&] { return client_.messages_per_second(32, duration_ns_); }));
+        double busiest_ns = 0;
+        for (const auto& [name, time_ns] : threads()) {
+            const auto each_ns = static_cast<double>(time_ns - before[name]) /
+                                 static_cast<double>(client_.answered() - answered);
+            figures_.thread_ns[name].push_back(each_ns);
+            busiest_ns = std::max(busiest_ns, each_ns);
+        }
+        if (busiest_ns > 0) figures_.estimated_ceiling.push_back(1e9 / busiest_ns);
         figures_.large_per_second.push_back(with_cpu_time(figures_.large_cpu_us, [&] {
             return client_.messages_per_second(1024, duration_ns_);
         }));

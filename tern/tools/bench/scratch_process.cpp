@@ -134,6 +134,24 @@ std::int64_t resident_bytes_of(std::int64_t pid, platform::Storage& storage) {
     return pages * kPageLength;
 }
 
+std::map<std::string, std::int64_t> ScratchProcess::thread_cpu_times_ns() const {
+    std::map<std::string, std::int64_t> times;
+    const std::string tasks = fmt::format("/proc/{}/task", pid());
+    for (const std::string& task : platform_.storage.list(tasks)) {
+        const auto read = [&](std::string_view file) {
+            return read_text(platform_.storage, fmt::format("{}/{}/{}", tasks, task, file), 128,
+                             /*tail=*/false);
+        };
+        try {
+            const std::string name = read("comm");
+            times[name.substr(0, name.find('\n'))] += std::stoll(read("schedstat"));
+        } catch (const platform::StorageError&) {
+            continue;  // The thread has ended, or the kernel keeps no such statistics.
+        }
+    }
+    return times;
+}
+
 std::string ScratchProcess::log_tail() {
     return read_text(platform_.storage, directory_ + "/log", kLogTailLength, /*tail=*/true);
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -64,6 +65,8 @@ class ScratchProcess {
     [[nodiscard]] std::int64_t resident_bytes();
     /// CPU time that it has used since its start, in user and system mode.
     [[nodiscard]] std::int64_t cpu_time_ns() const { return process_->cpu_time_ns(); }
+    /// The same for its running threads, added up by their names.
+    [[nodiscard]] std::map<std::string, std::int64_t> thread_cpu_times_ns() const;
     [[nodiscard]] std::int64_t pid() const noexcept { return process_->pid(); }
     /// The end of what it has printed.
     [[nodiscard]] std::string log_tail();
