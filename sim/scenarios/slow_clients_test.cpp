@@ -115,7 +115,15 @@ void read_beside_stopped_clients(sim::Run& run) {
     run.pass(kNanosPerSecond);
 }
 
-/// The streams keep their pages while they are fast, and free them with messages in flight.
+/// With this many, the leader polls only the images that its driver has marked.
+TEST(ManyClients, AreAllServedThroughAFailover) {
+    expect_to_work([](sim::Run& run) {
+        Trio cluster(run, {.clients = 20, .has_data_defaults = true});
+        cluster.pass(500 * kNanosPerMilli);
+        cluster.fail_over([&]() -> auto& { return cluster.await_leader(); });
+        cluster.finish();
+    });
+}
 TEST(ALeanStream, LosesNothingWhenItChangesItsPace) {
     expect_to_work([](sim::Run& run) {
         Trio cluster(run, {.max_unanswered = 8,

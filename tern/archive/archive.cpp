@@ -255,10 +255,10 @@ class Archive::Impl {
     }
 
     void run(Agent& agent, const std::string& own_idle_strategy, platform::ThreadPlace place) {
+        const auto& name = own_idle_strategy.empty() ? context_.idle_strategy : own_idle_strategy;
         runners_.push_back(std::make_unique<platform::AgentRunner>(
             agent,
-            platform::make_idle_strategy(own_idle_strategy.empty() ? context_.idle_strategy
-                                                                   : own_idle_strategy),
+            context_.idle_factory ? context_.idle_factory() : platform::make_idle_strategy(name),
             error_handler()));
         runners_.back()->start(std::move(place));
     }

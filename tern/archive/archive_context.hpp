@@ -17,6 +17,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/event_teller.hpp"
 #include "tern/base/properties.hpp"
+#include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/thread_settings.hpp"
 
 namespace tern::client {
@@ -93,6 +94,7 @@ struct ArchiveContext {
     std::string idle_strategy = "backoff";
     std::string recorder_idle_strategy;  ///< empty: as idle_strategy; dedicated only
     std::string replayer_idle_strategy;
+    platform::IdleStrategyFactory idle_factory{};  ///< If set, it replaces those three.
     platform::ThreadSettings threads;
     int conductor_cpu_affinity = platform::kNoCpu;  ///< of the one thread, if shared
     int recorder_cpu_affinity = platform::kNoCpu;   ///< dedicated only

@@ -16,6 +16,8 @@
 #include "tern/driver/cubic_congestion_control.hpp"
 #include "tern/driver/loss_rules.hpp"
 #include "tern/driver/security_options.hpp"
+#include "tern/memory/unread_images.hpp"
+#include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/thread_settings.hpp"
 
 namespace tern::driver {
@@ -36,6 +38,7 @@ enum class GroupConsideration : std::uint8_t { infer, yes, no };
 struct IdleStrategyChoice {
     std::string name = "backoff";
     std::string options = {};
+    platform::IdleStrategyFactory factory = {};  ///< If set, it replaces the named strategy.
 };
 
 struct WildcardPortRange {
@@ -198,6 +201,10 @@ struct DriverContext {
     /// A cluster member's driver watches its shared memory, and regularly looks up the names of its
     /// destinations, even those that reply.
     bool serves_member = false;
+    /// Sparse multicast and multi-destination logs free the pages that nobody can need any more.
+    bool frees_group_pages = false;
+    std::shared_ptr<memory::UnreadImages> unread_images =
+        {};  ///< If set, the driver keeps it current.
 };
 
 /// Throws ConfigurationError, naming the setting, when the context cannot work (DRV-2.6, DRV-4.4).

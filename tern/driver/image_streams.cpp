@@ -363,8 +363,16 @@ int ImageStreams::track_rebuild(std::int64_t now_ns) {
     int work = 0;
     for (auto& stream : streams_) {
         if (stream.is_resting()) continue;
-        work += stream->image->track_rebuild(now_ns, working(*stream));
-        work += stream->pages.follow(stream->counters.receiver_position.get_plain());
+        const WorkingPositions subscribers = working(*stream);
+        work += stream->image->track_rebuild(now_ns, subscribers);
+        const std::int64_t received = stream->counters.receiver_position.get_plain();
+        if (const auto& unread = services_.context.unread_images;
+            !unread || subscribers.all_reached(received)) {
+            stream->unread.reset();
+        } else if (!stream->unread) {
+            stream->unread = unread->mark(stream->image->correlation_id());
+        }
+        work += stream->pages.follow(received);
         stream.rest_at(stream->image->resting_position());
     }
     return work;

@@ -21,6 +21,7 @@
 #include "tern/driver/stream_round.hpp"
 #include "tern/driver/watched_stream.hpp"
 #include "tern/memory/loss_report.hpp"
+#include "tern/memory/unread_images.hpp"
 
 namespace tern::driver {
 
@@ -29,6 +30,7 @@ struct ImageStream {
     ReceiveEndpoint* endpoint = nullptr;  ///< null once the image is unavailable
     std::unique_ptr<platform::Mapping> mapping;
     PagesAhead pages;
+    memory::UnreadImages::Mark unread;
     PublicationImageCounters counters;
     memory::Counter cubic_rtt;     ///< null unless cc=cubic
     memory::Counter cubic_window;  ///< null unless cc=cubic

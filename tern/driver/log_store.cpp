@@ -15,7 +15,7 @@ namespace {
 /// the same stream another text, and fill the error log.
 constexpr std::int64_t kToldStep = std::int64_t{64} << 10;
 
-/// Up to this many lean logs may each take as much memory as an ordinary one.
+/// Up to this many lean logs get long windows, and pages ahead of their streams.
 constexpr std::size_t kFewLogs = 20;
 
 std::int64_t told(std::int64_t usable) {
@@ -88,12 +88,15 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
         promised_ += length;
     }
     const auto log = logbuffer::LogBuffers::initialise(mapping->bytes(), parameters);
-    const auto pages =
-        is_sparse && !is_lean ? PagesAhead(*mapping, log.term_length()) : PagesAhead();
-    const auto lean = is_lean
-                          ? LeanPages(*mapping, log.term_length(), lean_logs_.size() <= kFewLogs)
-                          : LeanPages();
-    return {std::move(mapping), log, pages, lean};
+    LogFile file{std::move(mapping), log};
+    if (is_lean || (is_sparse && parameters.group && context_.frees_group_pages)) {
+        file.lean = LeanPages(*file.mapping, log.term_length());
+        if (!is_lean || lean_logs_.size() <= kFewLogs)
+            file.pages = PagesAhead::endless(*file.mapping, log.term_length());
+    } else if (is_sparse) {
+        file.pages = PagesAhead(*file.mapping, log.term_length());
+    }
+    return file;
 }
 
 /// Ids of clients begin anew with each driver: a file made there could be in its way.
@@ -150,7 +153,8 @@ void LogStore::review_promises() {
     for (auto& [path, promise] : promises_) {
         if (storage_.exists(path)) {
             const std::int64_t open = storage_.file_size(path) - storage_.allocated_size(path);
-            promise = std::clamp<std::int64_t>(open, 0, promise);
+            promise =
+                std::max<std::int64_t>(open, 0);  // A log that frees pages may take them again.
         }
         promised_ += promise;
     }

@@ -279,7 +279,9 @@ void MediaDriver::Parts::run(Agent& agent, const IdleStrategyChoice& idle,
         return;
     }
     runners.push_back(std::make_unique<platform::AgentRunner>(
-        agent, platform::make_idle_strategy(idle.name, idle.options), errors.as_handler()));
+        agent,
+        idle.factory ? idle.factory() : platform::make_idle_strategy(idle.name, idle.options),
+        errors.as_handler()));
     runners.back()->start(std::move(place));
 }
 

@@ -100,32 +100,13 @@ int NetworkPublication::move_publisher_limit(const WorkingPositions& spies) {
 }
 
 void NetworkPublication::release_acknowledged(std::int64_t min_consumer) {
-    const std::int64_t acknowledged = planted(Fault::sent_pages_released)
-                                          ? min_consumer
-                                          : acknowledged_position_.load(std::memory_order_acquire);
+    // Any receiver of a group may still ask for what can be retransmitted.
+    const std::int64_t needed = has_group_semantics_
+                                    ? oldest_to_resend(counters_.sender_position.get())
+                                    : acknowledged_position_.load(std::memory_order_acquire);
+    const std::int64_t acknowledged = planted(Fault::sent_pages_released) ? min_consumer : needed;
     const std::int64_t end = lean_.piece_start(std::min(acknowledged, min_consumer));
     if (end > clean_position_) lean_.release(std::exchange(clean_position_, end), end);
-}
-
-/// Frees the clean pages that no publisher can be writing. Publishers stay within the term of their
-/// limit. A single one can be stopped, and then finishes at most one more message.
-void NetworkPublication::release_ahead() {
-    const std::int64_t limit = counters_.publisher_limit.get_plain();
-    const std::int64_t term_length = log_.term_length();
-    std::int64_t reach =
-        align_up(counters_.sender_position.get() + params_.window_length + 1, term_length);
-    if (params_.is_exclusive) {
-        counters_.publisher_limit.set(0);
-        news_.exchange(true,
-                       std::memory_order_seq_cst);  // also a fence between the store and the load
-        constexpr std::int64_t kStoresInFlight = std::int64_t{64} << 10;
-        const std::int64_t frames = logbuffer::max_message_length(log_.term_length()) /
-                                        (params_.mtu_length - wire::kDataHeaderLength) +
-                                    1;
-        reach = producer_position() + frames * params_.mtu_length + kStoresInFlight;
-    }
-    lean_.release(reach, clean_position_ + lean_.log_length());
-    counters_.publisher_limit.set(limit);
 }
 
 void NetworkPublication::clean_towards(std::int64_t position) {
@@ -238,7 +219,7 @@ PublicationAction NetworkPublication::on_active(std::int64_t now_ns,
     }
     set_connected(has_subscribers(spies));
     counters_.publisher_position.set(producer);
-    if (lean_.has_slowed(counters_.sender_position.get(), now_ns)) release_ahead();
+
     wake_conductor();
     if (!params_.is_exclusive) check_for_blocked_publisher(now_ns, producer);
     return PublicationAction::none;

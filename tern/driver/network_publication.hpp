@@ -205,6 +205,7 @@ class NetworkPublication final : private RetransmitSender {
     // Both.
     void wake_conductor() noexcept { news_.store(true, std::memory_order_release); }
     [[nodiscard]] bool has_network_subscribers() const;
+    [[nodiscard]] std::int64_t oldest_to_resend(std::int64_t sender_position) const;
     void set_connected(bool connected);
 
     // Conductor.
@@ -213,7 +214,6 @@ class NetworkPublication final : private RetransmitSender {
     int move_publisher_limit(const WorkingPositions& spies);
     [[nodiscard]] bool has_subscribers(const WorkingPositions& spies) const;
     void release_acknowledged(std::int64_t min_consumer);
-    void release_ahead();
     void clean_towards(std::int64_t position);
     [[nodiscard]] PublicationAction on_active(std::int64_t now_ns, const WorkingPositions& spies);
     [[nodiscard]] PublicationAction on_draining(std::int64_t now_ns, const WorkingPositions& spies);

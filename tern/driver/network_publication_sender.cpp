@@ -123,13 +123,16 @@ void NetworkPublication::note_back_pressure() {
     system_counters_[SystemCounter::sender_flow_control_limits].increment();
 }
 
+std::int64_t NetworkPublication::oldest_to_resend(std::int64_t sender_position) const {
+    return sender_position - log_.term_length() / 2 - max_padding_length(log_.term_length());
+}
+
 void NetworkPublication::resend(std::int32_t term_id, std::int32_t term_offset, std::int32_t length,
                                 std::int64_t now_ns) {
     const std::int64_t position =
         logbuffer::compute_position(term_id, term_offset, log_.shift(), log_.initial_term_id());
     const std::int64_t sender_position = counters_.sender_position.get_plain();
-    const std::int64_t bottom =
-        sender_position - log_.term_length() / 2 - max_padding_length(log_.term_length());
+    const std::int64_t bottom = oldest_to_resend(sender_position);
     if (position < 0 || position < bottom || position >= sender_position) return;
 
     tell(endpoint_.event_log(), DriverEvent::resend, [&] {

@@ -17,12 +17,13 @@ int PagesAhead::go_on(std::int64_t position) noexcept {
     if (seen_ < 0) {
         seen_ = position;
         ready_ = align_up(position + 1, kPage);
-        end_ = ready_ + log_length;
+        end_ = is_endless_ ? INT64_MAX : ready_ + log_length;
     }
     // By the look before this one: a message that has just come is not kept waiting.
     const std::int64_t wanted = std::min(align_up(seen_ + lead_, kPage), end_);
     const std::int64_t stride = std::min(position - std::exchange(seen_, position), kMaxLead);
-    lead_ = std::clamp(kStridesAhead * stride, lead_, kMaxLead);
+    lead_ = std::clamp(kStridesAhead * stride, lead_,
+                       is_endless_ ? std::min(kMaxStep, term_length_) : kMaxLead);
     ready_ = std::max(ready_, align_up(position, kPage));
     if (pending_end_ <= ready_) {
         ready_ = std::max(ready_, batch_end_);

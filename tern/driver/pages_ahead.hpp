@@ -7,6 +7,7 @@
 //
 // Thread safety: the conductor's thread only.
 
+#include <algorithm>
 #include <cstdint>
 
 #include "tern/platform/storage.hpp"
@@ -24,6 +25,14 @@ class PagesAhead {
     PagesAhead(platform::Mapping& mapping, std::int32_t term_length) noexcept
         : mapping_(&mapping), term_length_(term_length) {}
 
+    /// For a log whose pages are freed behind the stream. It needs new ones in every round.
+    [[nodiscard]] static PagesAhead endless(platform::Mapping& mapping,
+                                            std::int32_t term_length) noexcept {
+        PagesAhead pages(mapping, term_length);
+        pages.is_endless_ = true;
+        return pages;
+    }
+
     /// The stream has come so far. Returns work done.
     int follow(std::int64_t position) noexcept { return mapping_ == nullptr ? 0 : go_on(position); }
 
@@ -33,6 +42,7 @@ class PagesAhead {
     platform::Mapping* mapping_ = nullptr;  // null: nothing is left to do
     std::int64_t term_length_ = 0;
     std::int64_t lead_ = 0;
+    bool is_endless_ = false;
     // Positions:
     std::int64_t seen_ = -1;  // at the last look
     std::int64_t ready_ = 0;  // pages before it have been seen to

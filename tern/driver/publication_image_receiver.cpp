@@ -397,7 +397,7 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
     if (connections_.size() > 1) ask_new_senders(acknowledgement->position, now_ns);
 
     was_leaving_ = is_leaving;
-    release_read_pages(acknowledgement->position, now_ns);
+    release_read_pages(acknowledgement->position);
     last_status_position_ = acknowledgement->position;
     overrun_threshold_ = acknowledgement->position + log_.term_length() / 2;
     status_deadline_ns_ = now_ns + params_.status_message_timeout_ns;
@@ -405,7 +405,7 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
     return 1;
 }
 
-void PublicationImage::release_read_pages(std::int64_t position, std::int64_t now_ns) noexcept {
+void PublicationImage::release_read_pages(std::int64_t position) noexcept {
     // Other processes write the subscribers' positions.
     const auto within_log = [&](std::int64_t any) {
         return std::clamp(
@@ -413,8 +413,7 @@ void PublicationImage::release_read_pages(std::int64_t position, std::int64_t no
             clean_limit_);
     };
     position = planted(Fault::unread_pages_released) ? clean_limit_ : within_log(position);
-    if (lean_.has_slowed(position, now_ns))
-        lean_.release(clean_limit_, position + lean_.log_length());
+
     if (lean_.is_releasing())
         lean_.release(lean_.piece_start(within_log(last_status_position_)),
                       lean_.piece_start(position));

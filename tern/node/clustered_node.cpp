@@ -14,6 +14,7 @@
 #include "tern/node/resting_idle.hpp"
 #include "tern/node/shared_duty.hpp"
 #include "tern/node/shared_event_log.hpp"
+#include "tern/node/thread_team.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/wake_set.hpp"
@@ -107,9 +108,10 @@ class ClusteredNode::Part final : public Agent {
     /// The others go on when it ends as expected.
     void set_leaving_first() { is_leaving_first_ = true; }
 
-    void start_thread(std::string_view idle_strategy, platform::ThreadPlace place) {
-        runner_ = std::make_unique<platform::AgentRunner>(
-            *this, platform::make_idle_strategy(idle_strategy), [](const std::exception&) {});
+    void start_thread(std::unique_ptr<platform::IdleStrategy> idle_strategy,
+                      platform::ThreadPlace place) {
+        runner_ = std::make_unique<platform::AgentRunner>(*this, std::move(idle_strategy),
+                                                          [](const std::exception&) {});
         runner_->start(std::move(place));
     }
     void start_invoked() {
@@ -260,6 +262,8 @@ void ClusteredNode::share_directories() {
     context_.module.low_storage_threshold = context_.archive.low_storage_space_threshold;
     context_.module.lacks_shared_memory = [this] { return driver_->lacks_shared_memory(); };
     context_.driver.serves_member = true;
+    context_.module.unread_images = context_.driver.unread_images =
+        std::make_shared<memory::UnreadImages>();
     const auto add_handler = [&](ErrorHandler& handler) {
         if (!handler) handler = context_.error_handler;
     };
@@ -298,6 +302,38 @@ void ClusteredNode::prepare_threads() {
         is_dedicated ? driver::ThreadingMode::dedicated : driver::ThreadingMode::shared;
     context_.archive.threading_mode = is_dedicated ? archive::ArchiveThreadingMode::dedicated
                                                    : archive::ArchiveThreadingMode::shared;
+    if (!is_dedicated && may_rest()) prepare_team();
+}
+
+bool ClusteredNode::may_rest() const {
+    return context_.idle_strategy == "backoff" && context_.archive.file_sync_level > 0 &&
+           context_.container;
+}
+
+std::int64_t ClusteredNode::activity() const {
+    const auto status = module_->status();
+    return status.append_position + status.read_rounds;
+}
+
+void ClusteredNode::prepare_team() {
+    auto& driver_idle = context_.driver.shared_idle_strategy;
+    if (driver_idle.name != "backoff" || !driver_idle.options.empty() ||
+        context_.archive.idle_strategy != "backoff")
+        return;
+    team_ = std::make_unique<ThreadTeam>(
+        platform_.clock,
+        ThreadTeam::Member{
+            [this] { return activity(); },
+            [this] { return depends_on_polling(module_->status(), driver_->counters()); }});
+    driver_idle.factory = [this] { return team_->make_idle(ThreadTeam::kDriver); };
+    context_.archive.idle_factory = [this] { return team_->make_idle(ThreadTeam::kArchive); };
+    if (!context_.container || context_.container->idle) return;
+    // A service that waits inside a callback may be waiting for any of the others.
+    context_.container->idle = [this, strategy = std::shared_ptr(platform::make_idle_strategy(
+                                          context_.container->idle_strategy))](int work_count) {
+        team_->wake_all();
+        strategy->idle(work_count);
+    };
 }
 
 void ClusteredNode::give_module_client() {
@@ -357,12 +393,9 @@ void ClusteredNode::start_watcher() {
 
 std::unique_ptr<platform::IdleStrategy> ClusteredNode::make_single_idle_strategy() {
     auto strategy = platform::make_idle_strategy(context_.idle_strategy);
-    if (context_.idle_strategy != "backoff" || context_.archive.file_sync_level == 0 ||
-        !container_) {
-        return strategy;
-    }
+    if (!may_rest()) return strategy;
     RestingIdle::Member member{
-        .log_position = [this] { return module_->status().append_position; },
+        .activity = [this] { return activity(); },
         .depends_on_polling =
             [this] { return depends_on_polling(module_->status(), driver_->counters()); },
         .yield = platform::posix::yield_thread,
@@ -385,15 +418,17 @@ void ClusteredNode::start_cluster() {
         container_part_ = std::make_unique<Part>(*this, *container_);
         container_part_->set_leaving_first();  // the module then has the end of the term to note
     }
-    const auto start = [this](Part& part, const auto& context) {
+    const auto start = [this](Part& part, const auto& context, ThreadTeam::Thread thread) {
         if (context_.threading == NodeThreading::single) {
             part.start_invoked();
         } else {
-            part.start_thread(context_.idle_strategy, context.thread_place());
+            part.start_thread(team_ ? team_->make_idle(thread)
+                                    : platform::make_idle_strategy(context_.idle_strategy),
+                              context.thread_place());
         }
     };
-    start(*module_part_, context_.module);
-    if (container_part_) start(*container_part_, *context_.container);
+    start(*module_part_, context_.module, ThreadTeam::kModule);
+    if (container_part_) start(*container_part_, *context_.container, ThreadTeam::kService);
 }
 
 std::vector<Agent*> ClusteredNode::agents() {

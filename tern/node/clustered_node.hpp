@@ -51,6 +51,7 @@ class ServiceWatcher;
 namespace tern::node {
 
 class SharedDuty;
+class ThreadTeam;
 
 enum class NodeThreading : std::uint8_t { single, shared, dedicated };
 
@@ -140,6 +141,9 @@ class ClusteredNode {
     void start();
     void share_directories();
     void prepare_threads();
+    void prepare_team();
+    [[nodiscard]] bool may_rest() const;
+    [[nodiscard]] std::int64_t activity() const;
     void give_module_client();
     void start_cluster();
     void start_watcher();
@@ -157,6 +161,7 @@ class ClusteredNode {
 
     NodeContext context_;
     platform::Platform platform_;
+    std::unique_ptr<ThreadTeam> team_;  // null unless the threads wake each other
     std::unique_ptr<driver::MediaDriver> driver_;
     std::unique_ptr<archive::Archive> archive_;
     std::shared_ptr<client::Aeron> module_client_;  // given to the module, or null

@@ -36,7 +36,7 @@ class RestingIdleTest : public testing::Test, private platform::Clock {
     std::vector<std::int64_t> parks_;
     RestingIdle idle_{platform::make_idle_strategy("noop"),
                       *this,
-                      {.log_position = [this] { return position_; },
+                      {.activity = [this] { return position_; },
                        .depends_on_polling = [this] { return must_poll_; },
                        .yield = [this] { now_ns_ += parks_.emplace_back(kYield); },
                        .park = [this](std::int64_t ns) { now_ns_ += parks_.emplace_back(ns); }}};

@@ -1,6 +1,7 @@
 #pragma once
 // What a thread does between duty cycles that found nothing to do (DRV-3.2).
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -24,5 +25,7 @@ class IdleStrategy {
 /// Throws ConfigurationError for anything else.
 [[nodiscard]] std::unique_ptr<IdleStrategy> make_idle_strategy(std::string_view name,
                                                                std::string_view options = "");
+
+using IdleStrategyFactory = std::function<std::unique_ptr<IdleStrategy>()>;
 
 }  // namespace tern::platform

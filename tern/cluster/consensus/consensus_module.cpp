@@ -557,7 +557,8 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
         .identity = {identity.high, identity.low},
         .is_learner = core_.is_learner(),
         .voter_count = core_.voters().size(),
-        .membership_version = core_.standing.configuration().id.version.value()};
+        .membership_version = core_.standing.configuration().id.version.value(),
+        .read_rounds = read_rounds_.count()};
 }
 
 void ConsensusModule::Impl::check_invariants() {

@@ -58,6 +58,7 @@ struct ConsensusModuleStatus {
     bool is_learner = false;
     std::size_t voter_count = 0;
     std::int64_t membership_version = 0;  ///< 0 until the level is raised
+    std::int64_t read_rounds = 0;         ///< that it has begun or been asked to confirm
 };
 
 class ConsensusModule final : public Agent {

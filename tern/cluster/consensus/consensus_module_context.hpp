@@ -18,6 +18,7 @@
 #include "tern/base/event_teller.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/memory/unread_images.hpp"
 #include "tern/platform/thread_settings.hpp"
 
 namespace tern::client {
@@ -189,6 +190,8 @@ struct ConsensusModuleContext {
     std::int64_t low_storage_threshold = 0;
     /// Returns true while other programs leave the driver no room for a stream. A node sets it.
     std::function<bool()> lacks_shared_memory{};
+    /// A node shares this with its driver.
+    std::shared_ptr<const memory::UnreadImages> unread_images{};
     /// A leader is replaced when a quorum has not heard it for this long, or when only its own disk
     /// has stalled for this long. 0 leaves both to the heartbeat timeout.
     std::int64_t suspicion_timeout_ns = 0;

@@ -74,6 +74,7 @@ void Ingress::disconnect() noexcept {
         entrance->subscription.close();
         entrance->channel.clear();
     }
+    unread_.forget_images();
     network_assembler_.clear();
     ipc_assembler_.clear();
 }
@@ -110,8 +111,13 @@ int Ingress::poll() {
 int Ingress::read(client::Subscription* subscription, Assembler& assembler) {
     if (subscription == nullptr) return 0;
     const int fragment_limit = core_.ctx.ingress_fragment_limit;
+    const bool is_marked = subscription->image_count() >= UnreadPoller::kLeastImages &&
+                           core_.ctx.unread_images != nullptr &&
+                           subscription->channel().starts_with("aeron:udp");
     return read_for_a_turn(core_.platform.clock, fragment_limit, [&] {
         arrival_.reset();
+        if (is_marked)
+            return unread_.poll(*subscription, *core_.ctx.unread_images, assembler, fragment_limit);
         return subscription->controlled_poll(assembler, fragment_limit);
     });
 }
@@ -124,6 +130,7 @@ const Ingress::Arrival& Ingress::arrival() {
 }
 
 void Ingress::on_image_unavailable(const client::Image& image) {
+    unread_.forget_images();
     network_assembler_.free_session(image.session_id());
     ipc_assembler_.free_session(image.session_id());
     readers_.close(image.correlation_id(), "the client has disconnected");

@@ -24,6 +24,7 @@
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/reads/readers.hpp"
+#include "tern/cluster/consensus/unread_poller.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
 namespace tern::cluster {
@@ -106,6 +107,7 @@ class Ingress {
     std::optional<Arrival> arrival_;  // empty until it is asked for
     Entrance network_;
     Entrance ipc_;
+    UnreadPoller unread_;
     Assembler network_assembler_;
     Assembler ipc_assembler_;
     EgressPublisher egress_;

@@ -51,6 +51,7 @@ MemberPlan plan_member(Properties& properties, const MemberFacts& facts,
     auto container = cluster::ServiceContainerContext::from_properties(properties);
     if (facts.contains_service) context.container = std::move(container);
     plan_sessions(context, properties, facts);
+    context.driver.frees_group_pages = context.module.has_lean_sessions;
     return {std::move(context), std::move(short_buffers), std::move(profile)};
 }
 

@@ -564,7 +564,7 @@ constexpr SettingMeaning kCluster[] = {
      "fewer if the driver has few counters."},
     {"tern.cluster.lean.sessions",
      "Keeps the clients' log buffers outside the driver's directory, and frees their pages once "
-     "they have been read. `--data` turns it on."},
+     "they have been read, as well as those of the log. `--data` turns it on."},
     {"aeron.cluster.termination.timeout",
      "Sets how long the leader waits for a silent member to acknowledge a cluster shutdown or "
      "abort. It waits longer for a member that is still catching up."},

@@ -39,6 +39,7 @@ bool ReadRounds::try_begin() {
     if (!planted(Fault::read_round_reused)) ++number_;
     view_ = own_view();
     begin_ns_ = now_ns;
+    ++count_;
     const auto voters = replica_.voters();
     auto& round = round_.emplace(number_, voters.size());
     if (const auto vote = vote_on(view_)) round.on_vote(number_, replica_.own_index(), *vote);
@@ -66,6 +67,7 @@ void ReadRounds::on_probe(const ReadProbe& probe, rules::ConfigurationId configu
     const auto asker = std::ranges::find(replica_.members, probe.member_id, &ClusterMember::id);
     const auto vote = vote_on({rules::Term(probe.leadership_term_id), configuration});
     if (asker == replica_.members.end() || !vote) return;
+    ++count_;
     links_->send(*asker,
                  ReadConfirmation{probe.round, vote->read_index ? vote->read_index->value() : -1,
                                   replica_.ctx.member_id, static_cast<std::uint8_t>(vote->counts)});

@@ -27,6 +27,7 @@ class ReadRounds {
     /// Returns the read index of a round that has succeeded, once.
     [[nodiscard]] std::optional<rules::Position> take_result();
     void cancel() noexcept { round_.reset(); }
+    [[nodiscard]] std::int64_t count() const noexcept { return count_; }
 
     void on_probe(const ReadProbe& probe, rules::ConfigurationId configuration);
     void on_confirmation(const ReadConfirmation& confirmation);
@@ -41,6 +42,7 @@ class ReadRounds {
     const MemberStanding& standing_;
     const std::unique_ptr<MemberLinks>& links_;
     std::uint64_t number_ = 0;
+    std::int64_t count_ = 0;
     rules::ReadView view_{};
     std::optional<rules::ReadRound> round_;
     std::optional<rules::ReadRound> last_success_;

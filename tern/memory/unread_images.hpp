@@ -1,0 +1,45 @@
+// Lets a media driver show a subscriber in the same process which UDP images have unread data.
+// Polling an idle image costs several cache misses, and this table fits in the cache.
+//
+// Thread safety: the conductor writes, and any thread reads.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+
+namespace tern::memory {
+
+class UnreadImages {
+    using Count = std::atomic<std::uint16_t>;
+    struct Unmark {
+        void operator()(Count* count) const noexcept {
+            count->fetch_sub(1, std::memory_order_relaxed);
+        }
+    };
+
+  public:
+    /// The image counts as unread for as long as this exists.
+    using Mark = std::unique_ptr<Count, Unmark>;
+
+    [[nodiscard]] Mark mark(std::int64_t image_id) noexcept {
+        Count& count = counts_[slot(image_id)];
+        count.fetch_add(1, std::memory_order_release);
+        return Mark(&count);
+    }
+    /// Images can share a slot, so it can be true for an idle one.
+    [[nodiscard]] bool may_contain(std::int64_t image_id) const noexcept {
+        return counts_[slot(image_id)].load(std::memory_order_acquire) != 0;
+    }
+
+  private:
+    static constexpr std::size_t kSlots = 2048;
+    static std::size_t slot(std::int64_t image_id) noexcept {
+        return static_cast<std::size_t>(image_id) % kSlots;
+    }
+
+    std::array<Count, kSlots> counts_{};
+};
+
+}  // namespace tern::memory
