@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"math/rand"
+	"runtime"
 	"time"
 )
 
@@ -164,6 +165,9 @@ func (c *Client) drain(q *queue, l *lane) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	for q.waiting.Len() > 0 {
+		if q.busyLanes > 1 && q.waiting.Len() < q.maxItems {
+			c.unlocked(runtime.Gosched) // Callers that have just been woken can then join this batch.
+		}
 		c.deliver(q.takeBatch(), l)
 	}
 	q.busyLanes--
