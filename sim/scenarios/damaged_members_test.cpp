@@ -54,6 +54,15 @@ class FirstSegment {
         });
     }
 
+    /// Leaves only a damaged header, from which the frame's length cannot be known.
+    void destroy_last_frame() {
+        member_.node->set_may_fail(true);
+        std::string bytes(32, 'x');
+        bytes.resize(4096);
+        const auto frame = frames().back();
+        with_file([&](platform::File& file) { file.write_at(frame, as_bytes(bytes)); });
+    }
+
     void await_refusal(Run& run) const {
         run.await("the damaged member to stop", 20 * kNanosPerSecond,
                   [&] { return !member_.node->is_running(); });
@@ -149,6 +158,22 @@ void damage_what_nobody_needs(Run& run) {
     log.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames) / 2));
     log.await_refusal(run);
     await_repair_and_finish(run, cluster, leader);
+}
+
+/// The member must copy the rest of that term before it replays its own log.
+TEST(MembersDamage, InTheLastFrameIsRepairedAfterAnElection) {
+    expect_to_work([](sim::Run& run) {
+        ServingCluster cluster(run, {.members = 5});
+        cluster.await_all_active();
+        Member& follower = *cluster.follower();
+        cluster.lose(follower, true);
+        FirstSegment(follower, follower.node->log_recording_id()).destroy_last_frame();
+        cluster.pass(200 * kNanosPerMilli);
+        cluster.await_leader().node->kill();
+        cluster.await_leader();
+        cluster.bring_back();
+        await_repair_and_finish(run, cluster, follower);
+    });
 }
 
 TEST(MembersDamage, IsFoundByTheScrub) { expect_to_work(damage_what_nobody_needs); }

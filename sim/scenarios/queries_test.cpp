@@ -18,6 +18,8 @@ TEST(Queries, AreLinearizableOnEveryMember) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kQueriesRuns.expect_good(seed);
 }
 
+TEST(Queries, ASeedInWhichDamageMadeALogEndInsideAFrame) { kQueriesRuns.expect_good(510'000'214); }
+
 TEST(Events, ReachAConsumerAndTheRelayOnce) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kEventsRuns.expect_good(seed);
 }

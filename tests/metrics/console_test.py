@@ -220,7 +220,7 @@ def check_commands(browser: Browser, tern: str, console: str, leader: int) -> No
     ingress = ",".join(endpoints(member)["ingress"] for member in range(3))
     sent = 3
     for _ in range(sent):
-        subprocess.run([tern, "counter", "read", "--endpoints", ingress], check=True)
+        subprocess.run([tern, "counter", "add", "0", "--endpoints", ingress], check=True)
     await_that(f"a count of {sent} commands", lambda: commands() == sent)
     await_text(browser, r"Commands per second\n.*\n.*\npeak (?:[1-9]|0\.[1-9])")
 

@@ -234,6 +234,7 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
         if (const auto end = election_->known_log_end();
             end && election_->state() == ElectionState::follower_log_replication) {
             exchange_.on_failed_fetch(end->position.value());
+            integrity_.check_log_end(end->position.value());
         }
         election_->on_error(error);
     } else {

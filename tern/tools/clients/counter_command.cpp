@@ -17,12 +17,15 @@ struct CounterOptions {
 };
 
 /// The service answers with the total; adding 0 changes nothing.
-int add(const CounterOptions& options) {
+int add(const CounterOptions& options, bool is_query) {
     ServiceClient client(options.service,
                          {.question = node::kCounterLast, .offset = sizeof(std::int64_t)});
     std::array<std::byte, sizeof(options.number)> number;
     store(number.data(), options.number);
-    const auto answer = options.number == 0 ? client.query(number) : client.change(number);
+    const auto answer = [&] {
+        if (is_query) return client.query(number);
+        return options.number == 0 ? client.read(number) : client.change(number);
+    }();
     if (answer.size() < sizeof(std::int64_t)) {
         throw Error(
             "the response is not a total; check that the cluster runs the `counter` service");
@@ -56,7 +59,9 @@ void add_counter_command(Command& tern) {
         Command command = counter.add_command(name, description);
         add_service_options(command, options->service);
         command.footer(help);
-        command.run_for_code([options] { return run_confirmed([&] { return add(*options); }); });
+        command.run_for_code([options, is_query = name == "read"] {
+            return run_confirmed([&] { return add(*options, is_query); });
+        });
         return command;
     };
     add_one("add", "Add a number")

@@ -8,6 +8,7 @@
 #include "tern/archive/catalog.hpp"
 #include "tern/archive/damage_report.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/log/stored_recording.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -43,6 +44,22 @@ void DataIntegrity::slow_tick() {
     if (!damage_ && core_.now_ns() >= next_file_check_ns_) check_files();
     if (damage_) repair();
     compare();
+}
+
+void DataIntegrity::check_log_end(std::int64_t end) {
+    const auto& archive = core_.ctx.archive_directory;
+    if (damage_ || archive.empty() || core_.log_recording_id() == -1 || end == checked_end_) return;
+    auto& storage = core_.platform.storage;
+    try {
+        StoredMessageReader reader(storage,
+                                   find_recording(storage, archive, core_.log_recording_id()), end);
+        static_cast<void>(reader.next(end));
+        checked_end_ = end;
+    } catch (const DamagedRecording& damage) {
+        on_damage(damage.what());
+    } catch (const Error& failure) {
+        core_.errors.report(failure);
+    }
 }
 
 /// Writes to a deleted file succeed, so the files that are kept open are looked up by name.

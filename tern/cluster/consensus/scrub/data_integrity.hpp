@@ -27,6 +27,9 @@ class DataIntegrity {
     int poll();
     /// Throws DamagedData when it is time to replace the data.
     void slow_tick();
+    /// Call it when the leader's log could not be copied from `end` on. After a crash, a damaged
+    /// last frame can make the log end inside a frame, and then nothing else would read it.
+    void check_log_end(std::int64_t end);
 
     [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
     [[nodiscard]] const Scrubber& scrubber() const { return scrubber_; }
@@ -53,6 +56,7 @@ class DataIntegrity {
     std::optional<Damage> damage_;
     std::int64_t next_file_check_ns_ = INT64_MIN;
     std::string missing_file_;
+    std::int64_t checked_end_ = 0;
     SnapshotDigest own_digest_;
     SnapshotComparison comparison_;
 };
