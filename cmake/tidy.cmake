@@ -7,7 +7,7 @@ set(TERN_TIDY_UNITS  # a pattern and the unit of what it matches first
     "^tern/.*(_test\\.cpp$|/testing/)" rooms_tests
     "^(sim|tests)/.*_test\\.cpp$" suites
     "^tern/tools/.*/" tools_parts
-    "^tern/tools/" tools
+    "^(tern/tools/|apps/demo)" tools  # The demo replaces a function of the gateway.
     "^tern/cluster/" cluster
     "^sim/model/" model
     "^(sim|tests|examples)/" sim

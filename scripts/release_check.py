@@ -164,6 +164,9 @@ def soaks(tier: Tier) -> None:
     tier.step("cluster", "./dev", "soak", "cluster", "100", FIRST_SEED)
     tier.step("retention", "./dev", "soak", "retention", "1000", FIRST_SEED)
     tier.step("calls", "./dev", "soak", "calls")
+    tier.build("debug", "tern", "http_member")
+    relay = ["tests/http/http_test.py", "build/debug/bin", "-k", "relay"]
+    tier.step("relay", "env", "TERN_RELAY_KILLS=50", *relay)
 
 
 PARTS = [

@@ -111,7 +111,7 @@ TEST(HarnessReads, FindsEventsThatAReplayDoesNotRepeat) {
 
 TEST(SimulatedReads, ACorrectServicePassesAndEachFlawIsFoundInItsLog) {
     SimulationOptions options{
-        .service = diary(),
+        .service = [] { return diary()(); },
         .command = [](auto&) { return "a"; },
         .seeds = 1,
         .duration = std::chrono::seconds(1),

@@ -51,7 +51,7 @@ void serve(ServiceTables& tables, ConstBytes message) {
         tables.keys().store(false, message);
 }
 
-void load(ServiceTables& tables, const std::vector<std::string>& records) {
+void restore(ServiceTables& tables, const std::vector<std::string>& records) {
     for (const auto& record : records) static_cast<void>(tables.load(0, as_bytes(record)));
     tables.finish_loading(0);
 }
@@ -72,7 +72,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     }
     auto records = save(served);
     auto copy = make_tables();
-    load(copy, records);
+    restore(copy, records);
     fuzz::require(save(copy) == records);
 
     std::string& record = records[size % records.size()];
@@ -80,7 +80,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         record[i] = static_cast<char>(static_cast<std::byte>(record[i]) ^ message[i]);
     fuzz::allow_errors([&] {
         auto damaged = make_tables();
-        load(damaged, records);
+        restore(damaged, records);
         serve(damaged, message);
         save(damaged);
     });
