@@ -17,6 +17,7 @@ from http_rig import PATIENCE, Caller, Server, until
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 RELAY_KILLS = int(os.environ.get("TERN_RELAY_KILLS", "2"))
+SHARED = "-Dtern.node.threading=shared"  # Most other tests get one thread on a small machine.
 
 
 def run(words: str, exit_code: int = 0) -> str:
@@ -60,7 +61,7 @@ class EventsTest(unittest.TestCase):
         return server
 
     def start_member(self, directory: str) -> None:
-        self.member = self.start(f"http_member --data {directory} --http 0")
+        self.member = self.start(f"http_member --data {directory} --http 0 {SHARED}")
         self.member.await_log(": ready")
         self.api = Caller(self.member.port)
 
