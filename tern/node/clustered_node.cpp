@@ -129,6 +129,8 @@ class ClusteredNode::Part final : public Agent {
             idle->idle(0);
         }
     }
+    /// While this is true, another thread may be using the agent.
+    [[nodiscard]] bool is_held() const { return is_held_.load(std::memory_order_acquire); }
     void release() {
         is_still_.store(false, std::memory_order_relaxed);
         is_held_.store(false, std::memory_order_release);
@@ -322,9 +324,11 @@ void ClusteredNode::prepare_team() {
         return;
     team_ = std::make_unique<ThreadTeam>(
         platform_.clock,
-        ThreadTeam::Member{
-            [this] { return activity(); },
-            [this] { return depends_on_polling(module_->status(), driver_->counters()); }});
+        ThreadTeam::Member{[this] { return module_part_->is_held() ? 0 : activity(); },
+                           [this] {
+                               return module_part_->is_held() ||
+                                      depends_on_polling(module_->status(), driver_->counters());
+                           }});
     driver_idle.factory = [this] { return team_->make_idle(ThreadTeam::kDriver); };
     context_.archive.idle_factory = [this] { return team_->make_idle(ThreadTeam::kArchive); };
     if (!context_.container || context_.container->idle) return;
