@@ -226,8 +226,14 @@ class Intrusion {
 
     void take_over_sessions() {
         start(with_client_key_, [this](ProgramActor& self, client::Aeron& aeron) {
-            const auto members = reach_members(aeron, 9002, kIntruderIngressStream);
+            Publications members;
+            const MembersStage::Member* known_leader = nullptr;
             for (std::int64_t session = 0; self.pause(); session = (session + 1) % 8) {
+                // Like a client, it needs new publications for a new leader.
+                if (std::exchange(known_leader, stage_.leader()) != stage_.leader()) {
+                    members.clear();
+                    members = reach_members(aeron, 9002, kIntruderIngressStream);
+                }
                 for (const auto& member : members)
                     ProgramActor::offer(*member,
                                         wire::cluster::SessionCloseRequest{term_id(), session});

@@ -42,7 +42,7 @@ TEST(Security, TheIntrudersFindThePlantedFaults) {
           Fault::member_identity_unchecked, Fault::session_owner_unchecked,
           Fault::operator_unchecked, Fault::archive_peer_unchecked}) {
         const PlantedFault planted(fault);
-        EXPECT_TRUE(TestRuns("intruder", RunOptions{}.duration_ns).find_a_fault(20))
+        EXPECT_TRUE(TestRuns("intruder", RunOptions{}.duration_ns).find_a_fault(5))
             << to_string(fault);
     }
 }
