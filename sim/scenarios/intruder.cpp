@@ -226,14 +226,13 @@ class Intrusion {
 
     void take_over_sessions() {
         start(with_client_key_, [this](ProgramActor& self, client::Aeron& aeron) {
-            Publications members;
-            const MembersStage::Member* known_leader = nullptr;
+            const auto members = reach_members(aeron, 9002, kIntruderIngressStream);
             for (std::int64_t session = 0; self.pause(); session = (session + 1) % 8) {
-                // Like a client, it needs new publications for a new leader.
-                if (std::exchange(known_leader, stage_.leader()) != stage_.leader()) {
-                    members.clear();
-                    members = reach_members(aeron, 9002, kIntruderIngressStream);
-                }
+                // A stalled client cannot close its session, and may never hear that it was closed.
+                if (const auto* leader = stage_.leader();
+                    leader != nullptr && run_.now_ns() < stall_end_ns_ &&
+                    leader->node->node()->module()->status().open_session_count == 0)
+                    return run_.violation("an intruder has closed the sessions at a new leader");
                 for (const auto& member : members)
                     ProgramActor::offer(*member,
                                         wire::cluster::SessionCloseRequest{term_id(), session});
@@ -246,6 +245,7 @@ class Intrusion {
             run_.violation("an intruder has closed a client's session");
         const auto leader = [&]() -> auto& {
             // The intruder reaches the new leader before the clients do.
+            stall_end_ns_ = run_.now_ns() + 2 * kNanosPerSecond;
             for (const auto& member : stage_.members())
                 run_.world().network().stall(stage_.client_driver().host().index(),
                                              member.host->index(), 2 * kNanosPerSecond);
@@ -314,6 +314,7 @@ class Intrusion {
     }
 
     Run& run_;
+    std::int64_t stall_end_ns_ = 0;
     Sealing sealing_{run_, driver::SecurityMode::require};
     MembersStage stage_;
     virtual_world::Host& with_client_key_ = run_.world().add_host("intruder");
