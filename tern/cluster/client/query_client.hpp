@@ -75,7 +75,7 @@ class QueryClient {
     bool was_idle_ = true;
     std::int64_t connect_ns_ = INT64_MIN;
     std::size_t failures_ = 0;  // since the last reply
-    std::size_t timeouts_ = 0;  // of those, the ones of an open connection
+    std::size_t timeouts_ = 0;  // failures in which an open connection timed out
     std::optional<ReaderConnection::End> refusal_;
     std::string obstacle_ = "no member has replied";
 };
