@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(tern VERSION 0.1.0 LANGUAGES CXX)
+project(tern VERSION 1.0.0 LANGUAGES CXX)  # Change it with ./dev version.
 
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
@@ -53,6 +53,10 @@ set(archive_client client/.* error_codes.cpp protocol.cpp segment_file.cpp)
 set(cluster_client client/.* cluster_types.cpp)
 set(cluster_service service/.* mark_file_places.cpp)
 
+# A new version recompiles only this file.
+set_source_files_properties(tern/base/release.cpp PROPERTIES COMPILE_DEFINITIONS TERN_VERSION="${PROJECT_VERSION}"
+    SKIP_UNITY_BUILD_INCLUSION ON SKIP_PRECOMPILE_HEADERS ON)
+
 tern_room(base      USES fmt::fmt)
 tern_room(platform  USES tern_base Threads::Threads WITHOUT sim/.* xdp/.*)
 tern_room(memory    USES tern_platform)
@@ -89,7 +93,6 @@ if(TARGET Boost::context AND TARGET tern_node)
     tern_library(sim_core SOURCES ${sim_core_sources} USES tern_node tern_platform_sim)
     tern_room(testing USES tern_sim_core)
     tern_room(capi USES tern_testing)
-    target_compile_definitions(tern_capi PRIVATE TERN_VERSION="${PROJECT_VERSION}")
     tern_without_lto(tern_platform_sim)
     tern_without_lto(tern_sim_core)
     tern_without_lto(tern_testing)
@@ -181,7 +184,6 @@ target_link_libraries(simulator PRIVATE tern_sim tern_tools_line)
 add_executable(tern_demo EXCLUDE_FROM_ALL apps/demo.cpp)
 target_link_libraries(tern_demo PRIVATE tern_tools_demo)
 set_target_properties(tern_demo tern_tools_demo tern_tools_line PROPERTIES TERN_WITHOUT_GATEWAY ON)
-target_compile_definitions(tern_demo PRIVATE TERN_VERSION="${PROJECT_VERSION}")
 
 # The consensus rules, played in every order. It has minutes of work: optimised in every build.
 file(GLOB model CONFIGURE_DEPENDS sim/model/*.cpp)

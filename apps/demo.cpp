@@ -1,5 +1,6 @@
 // `tern demo` with the commands that it runs: what `./dev run` builds for a first look.
 
+#include "tern/base/release.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/program.hpp"
@@ -12,7 +13,7 @@ std::shared_ptr<void> tern::node::gateway::start_thread(const GatewaySettings&,
 }
 
 int main(int argc, char** argv) {
-    return tern::tools::run_program(argc, argv, {.version = TERN_VERSION, .commit = ""},
+    return tern::tools::run_program(argc, argv, {.version = tern::release_version(), .commit = ""},
                                     [](tern::tools::Command& tern) {
                                         add_demo_command(tern);
                                         add_node_command(tern);

@@ -33,7 +33,6 @@ tern_texts(tern_gateway tern/node/gateway/openapi.hpp ${TERN_ROOT}/tern/node/gat
 
 tern_node_objects(tern_runtime tern/node/runtime/*.cpp ${runtime_tool_paths})
 tern_quick_to_build(tern_runtime)
-target_compile_definitions(tern_runtime PRIVATE TERN_VERSION="${PROJECT_VERSION}")
 if(XDP_FOUND)
     tern_node_objects(tern_platform_xdp tern/platform/xdp/*.cpp)
     target_compile_definitions(tern_runtime PRIVATE TERN_WITH_XDP)

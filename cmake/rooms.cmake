@@ -13,7 +13,6 @@ function(tern_knows_its_commit target)
         COMMENT "Looking at the commit" VERBATIM)
     add_dependencies(${target} ${target}_commit)
     target_include_directories(${target} PRIVATE ${CMAKE_BINARY_DIR}/commit)
-    target_compile_definitions(${target} PRIVATE TERN_VERSION="${PROJECT_VERSION}")
 endfunction()
 
 # What tests find by its path. A header and not options of the compiler: those would tie what ccache

@@ -45,7 +45,7 @@ if(TERN_TIDY)
     file(SHA1 ${TERN_ROOT}/.clang-tidy checks)
     add_library(tidy OBJECT ${units})
     target_include_directories(tidy PRIVATE ${TERN_ROOT} ${CMAKE_BINARY_DIR}/generated)
-    target_compile_definitions(tidy PRIVATE TERN_VERSION="" TERN_WITH_XDP
+    target_compile_definitions(tidy PRIVATE TERN_WITH_XDP
         TERN_TIDY_CHECKS="${checks}")  # other checks: all again
     target_compile_options(tidy PRIVATE -Wreserved-identifier)  # quicker than clang-tidy's own check
     target_compile_options(tidy PRIVATE  # into small functions only, and not for minutes

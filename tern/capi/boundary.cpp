@@ -6,6 +6,8 @@
 #include <array>
 #include <cstring>
 
+#include "tern/base/release.hpp"
+
 namespace tern::capi {
 namespace {
 
@@ -82,7 +84,7 @@ void check_structure(const void* structure, std::size_t first_size, std::size_t 
 
 std::int32_t tern_abi_version() { return TERN_ABI_VERSION; }
 
-const char* tern_version() { return TERN_VERSION; }
+const char* tern_version() { return tern::release_version(); }
 
 const char* tern_last_error() { return tern::capi::last_error.data(); }
 

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tern/base/label_commit.hpp"
+#include "tern/base/release.hpp"
 #include "tern/base/version.hpp"
 #include "tern/cluster/service/service_watcher.hpp"
 #include "tern/memory/launch_once_free.hpp"
@@ -140,7 +141,9 @@ void log_end(std::string failure) {
 template <typename Stop>
 void run_member_process(Properties properties, const MemberProgram& program,
                         ServiceProcess<Stop>& process, const platform::Platform& platform) {
-    if (label_commit() == kCommit) set_label_commit(fmt::format("{}-{}", kCommit, TERN_VERSION));
+    if (label_commit() == kCommit) {
+        set_label_commit(fmt::format("{}-{}", kCommit, release_version()));
+    }
     const auto directory = MemberDirectory::open(properties, program.service, platform);
     const std::string service = directory ? directory->member().service
                                           : program.service.value_or(std::string(kExternalService));

@@ -1,0 +1,7 @@
+#include "tern/base/release.hpp"
+
+namespace tern {
+
+const char* release_version() noexcept { return TERN_VERSION; }
+
+}  // namespace tern
