@@ -32,13 +32,13 @@ public final class UpstreamNode
                 .archiveDirectoryName(args[1] + "/archive")
                 .threadingMode(ArchiveThreadingMode.SHARED)
                 .controlChannel("aeron:udp?endpoint=" + endpoints[5])
-                .replicationChannel("aeron:udp?endpoint=localhost:0"),
+                .replicationChannel("aeron:udp?endpoint=" + endpoints[5].replaceFirst(":[0-9]+$", ":0")),
             new ConsensusModule.Context()
                 .clusterDirectoryName(args[1] + "/cluster")
                 .clusterMembers(args[2])
                 .clusterMemberId(memberId)
                 .ingressChannel("aeron:udp?term-length=64k")
-                .replicationChannel("aeron:udp?endpoint=localhost:0")
+                .replicationChannel("aeron:udp?endpoint=" + endpoints[5].replaceFirst(":[0-9]+$", ":0"))
                 .terminationHook(barrier::signal));
             ClusteredServiceContainer container = args.length < 5 ? null : ClusteredServiceContainer.launch(
                 new ClusteredServiceContainer.Context()
