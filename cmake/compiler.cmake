@@ -14,7 +14,8 @@ add_compile_options(
     -Wall -Wextra -Wpedantic -Wconversion -Wsign-conversion -Wshadow -Wold-style-cast
     -Wcast-qual -Wcast-align -Wnon-virtual-dtor -Woverloaded-virtual -Wnull-dereference
     -Wimplicit-fallthrough -Wundef -Wformat=2)
-if(NOT TERN_C_LIBRARY_ONLY)  # A newer compiler's warning must not stop a package from installing.
+# A warning from a newer compiler than those that Tern is developed with must not stop a user's build.
+if(NOT TERN_C_LIBRARY_ONLY AND NOT (CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_GREATER_EQUAL 13))
     add_compile_options(-Werror)
 endif()
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU")

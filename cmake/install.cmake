@@ -141,6 +141,9 @@ install(FILES packaging/archive.properties packaging/driver.properties DESTINATI
     COMPONENT services EXCLUDE_FROM_ALL)
 
 # ./dev package: Debian packages of the binary with its services, and of what others link with.
+set(notices ${PROJECT_BINARY_DIR}/THIRD-PARTY-LICENSES.txt)  # ./dev release writes it
+install(FILES ${notices} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/tern COMPONENT tern OPTIONAL)
+install(FILES ${notices} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/libtern1 COMPONENT library OPTIONAL)
 set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
 set(CPACK_COMPONENTS_ALL tern services development)

@@ -71,6 +71,23 @@ def packages(tier: Tier) -> None:
     )
 
 
+def artifacts(tier: Tier) -> None:
+    """What `./dev release` builds, on this machine and on bare Debian 12 and 13."""
+    subprocess.run(["./dev", "release"], cwd=ROOT, check=True)
+    packages = ["contents", "libraries", "crate", "clients", "clients-from-git"]
+    for step in [*packages, "earlier-programs", "sealed-upgrade"]:
+        tier.step(step, "tests/install/release_test.py", "build/dist", step)
+    for codename in ["bookworm", "trixie"]:
+        tier.step(codename, "tests/install/bare_test.py", codename, "install", "build/dist")
+
+
+def bare(tier: Tier) -> None:
+    """A build on bare Debian 13, and the README's two commands on bare Debian 12."""
+    everything = "build library"  # the program and libtern.so, as pip builds them
+    tier.step("trixie", "tests/install/bare_test.py", "trixie", "dev", "run", everything)
+    tier.step("bookworm", "tests/install/bare_test.py", "bookworm", "dev", "run", "test")
+
+
 def git(tier: Tier) -> None:
     subprocess.run(["./dev", "bindings"], cwd=ROOT, check=True)
     for language in ["python", "rust"]:
@@ -118,7 +135,7 @@ def seeds(tier: Tier) -> None:
 def scripts(tier: Tier) -> None:
     """The simulator's scripts, the property tests and the tests that draw faults for real processes."""
     fresh = java() | {"TERN_FIRST_SEED": FIRST_SEED, "RC_PARAMS": f"seed={FIRST_SEED}"}
-    units = unit_tests_with("rapidcheck")
+    units = unit_tests_with("RC_")
     tier.build("debug", "sim_tests", "fault_tests", *units)
     tier.run(
         program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER="-*Planted*:*Regressions*", **fresh),
@@ -156,8 +173,10 @@ def linearizable(tier: Tier) -> None:
 
 
 def bench(tier: Tier) -> None:
-    """Checks only that the benchmark still runs."""
+    """Checks only that the benchmarks still run."""
     tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
+    tier.step("hosts", "./dev", "bench", "links", "--check")
+    tier.step("links", "./dev", "bench", "links", "--rounds=1")
 
 
 def soaks(tier: Tier) -> None:
@@ -177,8 +196,10 @@ PARTS = [
     sanitizers,
     same,
     packages,
+    artifacts,
     rollback,
     git,
+    bare,
     nat,
     linearizable,
     bench,

@@ -12,6 +12,7 @@ import contextlib
 import json
 import os
 import pathlib
+import platform
 import re
 import shlex
 import shutil
@@ -28,7 +29,6 @@ from link_test import PATIENCE_S, ROOT, run, run_quietly
 from package_services import EARLIER_NODE_SETTINGS
 
 SKIPPED = 77  # exit code
-FRESH = ROOT / "build" / "install" / "debian.tar"
 PACKAGING = ROOT / "packaging"
 INSTALL_S = 10 * PATIENCE_S  # where others, far away, send packages
 OWN_PROCESSES = ["unshare", "--mount", "--pid", "--fork", "--kill-child"]
@@ -111,30 +111,33 @@ test "${COMPREPLY[*]}" = kv
 """
 
 
-def sources() -> str:
-    """Where this machine's apt has Debian from."""
-    release = "/etc/os-release"
-    codename = re.search(r"VERSION_CODENAME=(\w+)", pathlib.Path(release).read_text())
-    assert codename, f"{release} does not tell the codename"
-    form = "deb $(REPO_URI) $(RELEASE) $(COMPONENT)"
+def sources(codename: str) -> str:
+    """The Debian servers that this machine's apt uses, including that for security updates."""
+    form = "deb $(REPO_URI) $(CODENAME) $(COMPONENT)"
     command = ["apt-get", "indextargets", "--format", form, "Created-By: Packages"]
-    command += ["Origin: Debian", f"Codename: {codename.group(1)}"]
+    command += ["Origin: Debian"]
     if not (lines := run_quietly(*command)):
         run("apt-get", "update", "-qq")
         lines = run_quietly(*command)
-    return lines
+    found = re.findall(rf"(deb \S+) {own_codename()}(-security)? main\n", lines)
+    return "".join(f"{server} {codename}{suffix} main\n" for server, suffix in sorted(set(found)))
 
 
-def unpack_fresh_debian(root: pathlib.Path) -> None:
-    if not FRESH.exists():
-        FRESH.parent.mkdir(parents=True, exist_ok=True)
-        partial = FRESH.with_suffix(".partial.tar")
+def own_codename() -> str:
+    return platform.freedesktop_os_release()["VERSION_CODENAME"]
+
+
+def unpack_fresh_debian(root: pathlib.Path, codename: str) -> None:
+    fresh = ROOT / "build" / "install" / f"{codename}.tar"
+    if not fresh.exists():
+        fresh.parent.mkdir(parents=True, exist_ok=True)
+        partial = fresh.with_suffix(".partial.tar")
         command = ["mmdebstrap", "--mode=root", "--variant=apt", "", str(partial), "-"]
         print("$", *command, flush=True)
-        subprocess.run(command, check=True, input=sources(), text=True)
-        partial.rename(FRESH)
+        subprocess.run(command, check=True, input=sources(codename), text=True)
+        partial.rename(fresh)
     root.mkdir()
-    run("tar", "--extract", "--file", FRESH, "--directory", root)
+    run("tar", "--extract", "--file", fresh, "--directory", root)
 
 
 def make_package(build: pathlib.Path, directory: pathlib.Path) -> None:
@@ -417,16 +420,22 @@ def use_copy(root: pathlib.Path, build: pathlib.Path, scratch: pathlib.Path) -> 
     copy.unlink()
 
 
+def may_run_containers() -> bool:
+    if subprocess.run([*OWN_PROCESSES, "true"], check=False, capture_output=True).returncode == 0:
+        return True
+    print("skipped: only root can run a separate Debian system")
+    return False
+
+
 def main(build: pathlib.Path) -> int:
-    if subprocess.run([*OWN_PROCESSES, "true"], check=False, capture_output=True).returncode != 0:
-        print("skipped: this takes the rights of root, for a Debian of its own")
+    if not may_run_containers():
         return SKIPPED
     with tempfile.TemporaryDirectory(prefix="tern-debian-") as name:
         scratch = pathlib.Path(name)
         root = scratch / "root"
         image = Image()
         make_package(build, scratch / "packages")
-        unpack_fresh_debian(root)
+        unpack_fresh_debian(root, own_codename())
         (root / "etc" / "hosts").write_text("".join(f"{ip} {host}\n" for host, ip in HOSTS.items()))
         use_copy(root, build, scratch)
         fresh = files_in(root)

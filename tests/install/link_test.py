@@ -14,6 +14,7 @@ examples/ as the first release had them, and what has come since for what they l
 """
 
 import concurrent.futures
+import ctypes
 import os
 import pathlib
 import re
@@ -301,9 +302,27 @@ def check_headers(build: pathlib.Path, scratch: pathlib.Path) -> None:
     assert not complaints, complaints
 
 
+def check_versions(prefix: pathlib.Path, project: pathlib.Path) -> None:
+    """Everything has one version, and projects that ask for an earlier release accept it."""
+    version = run(ROOT / "dev", "version").strip()
+    assert run(prefix / "bin/tern", "--version").startswith(f"tern {version},")
+    assert run("pkg-config", "--modversion", "libtern", "tern-node").split() == [version, version]
+    tern_version = ctypes.CDLL(str(next(prefix.rglob("libtern.so.1")))).tern_version
+    tern_version.restype = ctypes.c_char_p
+    assert tern_version() == version.encode()
+    with (project / "CMakeLists.txt").open("a") as script:
+        for request in ["0.1", "0.1.0", "1.0", f"{version} EXACT"]:
+            script.write(f"find_package(Tern {request} REQUIRED)\n")
+        script.write('find_package(Tern 99 QUIET)\nmessage(STATUS "Tern 99: ${Tern_FOUND}")\n')
+    assert "Tern 99: 0" in run("cmake", project / "build")
+
+
 def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:
     unpack_packages(build, scratch / "root")
-    prefix = scratch / "root" / "usr"
+    use_installed(scratch / "root" / "usr", scratch)
+
+
+def use_installed(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
     project = scratch / "project"
     write_project(project, fetched=False)
     without_boost = "-DCMAKE_DISABLE_FIND_PACKAGE_Boost=ON"  # the package must not look for it
@@ -312,6 +331,7 @@ def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:
     run_programs(prefix / "bin" / "tern", programs, scratch)
 
     os.environ["PKG_CONFIG_PATH"] = str(next(prefix.rglob("pkgconfig")))
+    check_versions(prefix, project)
     for line in documented("sh"):
         run("sh", "-ec", line, cwd=project)
     assert run(project / "embedded_driver", str(scratch / "embedded"), "hello") == "hello\n"
