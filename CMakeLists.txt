@@ -159,8 +159,9 @@ target_link_libraries(tern PRIVATE tern_main)
 # The C library stays shared: it looks up hosts and users as the machine says.
 add_executable(tern_static EXCLUDE_FROM_ALL apps/static_libraries.cpp apps/older_glibc.cpp)
 target_link_libraries(tern_static PRIVATE tern_main)
+include(cmake/static_libraries.cmake)
 target_link_options(tern_static PRIVATE -static-libstdc++ -static-libgcc LINKER:--as-needed
-    LINKER:--push-state,-Bstatic,--whole-archive,-lxdp,-lbpf,-lelf,-lz,-lssl,-lcrypto,-lboost_context,-lstdc++,--pop-state)
+    LINKER:--push-state,-Bstatic,--whole-archive,${static_libraries},-lboost_context,-lstdc++,--pop-state)
 
 if(TERN_C_LIBRARY_ONLY)
     set(program tern)

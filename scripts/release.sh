@@ -5,7 +5,11 @@ set -euo pipefail
 cd "$(dirname "$0")/.."
 
 [ $# = 0 ] || { echo "usage: ./dev release" >&2; exit 2; }
-[ "$(uname -m)" = x86_64 ] || { echo "release: this needs x86-64; use ./dev package instead" >&2; exit 1; }
+# Binaries from a newer system would not run on Debian 12.
+[ "$(uname -m)" = x86_64 ] && grep -qx VERSION_CODENAME=bookworm /etc/os-release || {
+    echo "release: this needs Debian 12 for x86-64; ./dev package builds packages for this system" >&2
+    exit 1
+}
 version=$(./dev version)
 root=$PWD
 tools=$root/build/release-tools/bin

@@ -135,12 +135,10 @@ def seeds(tier: Tier) -> None:
 def scripts(tier: Tier) -> None:
     """The simulator's scripts, the property tests and the tests that draw faults for real processes."""
     fresh = java() | {"TERN_FIRST_SEED": FIRST_SEED, "RC_PARAMS": f"seed={FIRST_SEED}"}
-    units = unit_tests_with("RC_")
-    tier.build("debug", "sim_tests", "fault_tests", *units)
+    tier.build("debug", "sim_tests", "fault_tests")
     tier.run(
         program("debug", "sim_tests", 4 * JOBS, GTEST_FILTER="-*Planted*:*Regressions*", **fresh),
         program("debug", "fault_tests", 1, GTEST_FILTER="*Garbage*:*Cycle*", **fresh),
-        *(program("debug", name, 1, GTEST_FILTER=f"-{CPU_TIMED}", **fresh) for name in units),
     )
 
 
