@@ -19,7 +19,8 @@ constexpr SettingMeaning kWhere[] = {
      "If true, the driver deletes the files of a previous driver at startup without checking "
      "whether that driver is still running."},
     {"aeron.dir.delete.on.shutdown",
-     "If true, the driver deletes its own files when it shuts down."},
+     "If true, the driver deletes its own files when it shuts down. With `--data`, the default is "
+     "true."},
     {"aeron.driver.timeout",
      "Sets how long a client waits for the driver's heartbeat or response before it considers the "
      "driver dead. The value is a plain number of milliseconds."},
@@ -44,6 +45,19 @@ constexpr SettingMeaning kWhere[] = {
     {"aeron.driver.termination.validator",
      "Controls whether a client may ask the driver to shut down: allow or deny."},
 };
+
+constexpr std::string_view kIdleStrategyMeaning =
+    "Sets how this thread of the driver waits when it has no work: backoff, yield, spin, noop, "
+    "sleep-ns or sleep-ms. The threading mode determines which threads exist.";
+constexpr std::string_view kIdleOptionsMeaning =
+    "Sets the options of this thread's idle strategy. The backoff strategy takes "
+    "SPINS-YIELDS-MIN_PARK-MAX_PARK, such as 10-20-1us-1ms, and the sleep strategies take a "
+    "duration.";
+constexpr std::string_view kAffinityMeaning =
+    "Pins this thread to a CPU; -1 disables pinning. A SHARED thread uses its conductor's value, "
+    "and a SHARED_NETWORK thread the sender's.";
+constexpr std::string_view kCycleThresholdMeaning =
+    "A duty cycle of this agent that takes longer than this increments a counter.";
 
 constexpr SettingMeaning kThreads[] = {
     {"tern.driver.profile",
@@ -83,32 +97,16 @@ constexpr SettingMeaning kThreads[] = {
      "Sets the idle strategy of the threads that run the consensus module and the service in `tern "
      "node`, including the only thread in single mode.",
      "aeron.cluster.idle.strategy"},
-    {"aeron.conductor.idle.strategy",
-     "Sets the idle strategy of the driver's conductor, which is how the thread waits when it has "
-     "no work: backoff, yield, spin, noop, sleep-ns or sleep-ms."},
-    {"aeron.conductor.idle.strategy.init.args",
-     "Sets the options of the conductor's idle strategy. The backoff strategy takes "
-     "SPINS-YIELDS-MIN_PARK-MAX_PARK, such as 10-20-1us-1ms, and the sleep strategies take a "
-     "duration."},
-    {"aeron.sender.idle.strategy",
-     "Sets the idle strategy of the driver's sender in DEDICATED mode."},
-    {"aeron.sender.idle.strategy.init.args",
-     "Sets the options of the sender's idle strategy, in the same format as for the conductor."},
-    {"aeron.receiver.idle.strategy",
-     "Sets the idle strategy of the driver's receiver in DEDICATED mode."},
-    {"aeron.receiver.idle.strategy.init.args",
-     "Sets the options of the receiver's idle strategy, in the same format as for the conductor."},
-    {"aeron.sharednetwork.idle.strategy",
-     "Sets the idle strategy of the thread that runs the sender and the receiver in SHARED_NETWORK "
-     "mode."},
-    {"aeron.sharednetwork.idle.strategy.init.args",
-     "Sets the options of the SHARED_NETWORK thread's idle strategy, in the same format as for the "
-     "conductor."},
-    {"aeron.shared.idle.strategy",
-     "Sets the idle strategy of the driver's only thread in SHARED mode."},
-    {"aeron.shared.idle.strategy.init.args",
-     "Sets the options of the SHARED thread's idle strategy, in the same format as for the "
-     "conductor."},
+    {"aeron.conductor.idle.strategy", kIdleStrategyMeaning},
+    {"aeron.sender.idle.strategy", kIdleStrategyMeaning},
+    {"aeron.receiver.idle.strategy", kIdleStrategyMeaning},
+    {"aeron.sharednetwork.idle.strategy", kIdleStrategyMeaning},
+    {"aeron.shared.idle.strategy", kIdleStrategyMeaning},
+    {"aeron.conductor.idle.strategy.init.args", kIdleOptionsMeaning},
+    {"aeron.sender.idle.strategy.init.args", kIdleOptionsMeaning},
+    {"aeron.receiver.idle.strategy.init.args", kIdleOptionsMeaning},
+    {"aeron.sharednetwork.idle.strategy.init.args", kIdleOptionsMeaning},
+    {"aeron.shared.idle.strategy.init.args", kIdleOptionsMeaning},
     {"aeron.archive.idle.strategy", "Sets the idle strategy of the archive's threads."},
     {"aeron.archive.recorder.idle.strategy",
      "Sets the idle strategy of the archive's recorder in DEDICATED mode.",
@@ -118,48 +116,29 @@ constexpr SettingMeaning kThreads[] = {
      "aeron.archive.idle.strategy"},
     {"aeron.cluster.idle.strategy",
      "Sets the idle strategy of the consensus module, the services and the backup."},
-    {"aeron.conductor.cpu.affinity",
-     "Pins the driver's conductor, or its only thread in SHARED mode, to this CPU. A value of -1 "
-     "disables pinning."},
-    {"aeron.sender.cpu.affinity",
-     "Pins the driver's sender, and in SHARED_NETWORK mode also the receiver, to this CPU. A value "
-     "of -1 disables pinning."},
-    {"aeron.receiver.cpu.affinity",
-     "Pins the driver's receiver to this CPU. A value of -1 disables pinning."},
-    {"aeron.archive.conductor.cpu.affinity",
-     "Pins the archive's conductor, or its only thread in SHARED mode, to this CPU. A value of -1 "
-     "disables pinning."},
-    {"aeron.archive.recorder.cpu.affinity",
-     "Pins the archive's recorder to this CPU in DEDICATED mode. A value of -1 disables pinning."},
-    {"aeron.archive.replayer.cpu.affinity",
-     "Pins the archive's replayer to this CPU in DEDICATED mode. A value of -1 disables pinning."},
-    {"aeron.cluster.cpu.affinity",
-     "Pins the consensus module to this CPU. A value of -1 disables pinning."},
-    {"aeron.cluster.service.cpu.affinity",
-     "Pins the service's thread to this CPU. A value of -1 disables pinning."},
+    {"aeron.conductor.cpu.affinity", kAffinityMeaning},
+    {"aeron.sender.cpu.affinity", kAffinityMeaning},
+    {"aeron.receiver.cpu.affinity", kAffinityMeaning},
+    {"aeron.archive.conductor.cpu.affinity", kAffinityMeaning},
+    {"aeron.archive.recorder.cpu.affinity", kAffinityMeaning},
+    {"aeron.archive.replayer.cpu.affinity", kAffinityMeaning},
+    {"aeron.cluster.cpu.affinity", kAffinityMeaning},
+    {"aeron.cluster.service.cpu.affinity", kAffinityMeaning},
     {"aeron.thread.affinity.use.cpuset.offsets",
      "If true, each CPU affinity is an index into the set of CPUs that the process may use, not an "
      "absolute CPU number."},
     {"aeron.thread.naming",
      "Selects the style of thread names: classic (such as sender) or new (such as aeron-md-snd)."},
-    {"aeron.driver.conductor.cycle.threshold",
-     "A duty cycle of the driver's conductor that takes longer than this increments a counter."},
-    {"aeron.driver.sender.cycle.threshold",
-     "A duty cycle of the driver's sender that takes longer than this increments a counter."},
-    {"aeron.driver.receiver.cycle.threshold",
-     "A duty cycle of the driver's receiver that takes longer than this increments a counter."},
+    {"aeron.driver.conductor.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.driver.sender.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.driver.receiver.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.archive.conductor.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.archive.recorder.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.archive.replayer.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.cluster.cycle.threshold", kCycleThresholdMeaning},
+    {"aeron.cluster.service.cycle.threshold", kCycleThresholdMeaning},
     {"aeron.driver.name.resolver.threshold",
      "A host name lookup that takes longer than this increments a counter."},
-    {"aeron.archive.conductor.cycle.threshold",
-     "A duty cycle of the archive's conductor that takes longer than this increments a counter."},
-    {"aeron.archive.recorder.cycle.threshold",
-     "A duty cycle of the archive's recorder that takes longer than this increments a counter."},
-    {"aeron.archive.replayer.cycle.threshold",
-     "A duty cycle of the archive's replayer that takes longer than this increments a counter."},
-    {"aeron.cluster.cycle.threshold",
-     "A duty cycle of the consensus module that takes longer than this increments a counter."},
-    {"aeron.cluster.service.cycle.threshold",
-     "A duty cycle of a service that takes longer than this increments a counter."},
 };
 
 constexpr SettingMeaning kFiles[] = {
@@ -192,7 +171,8 @@ constexpr SettingMeaning kStreams[] = {
      "Sets the default term length of UDP streams, a power of two from 64k to 1g. Each stream's "
      "log buffer holds three terms."},
     {"aeron.ipc.term.buffer.length",
-     "Sets the default term length of IPC streams, a power of two from 64k to 1g."},
+     "Sets the default term length of IPC streams, a power of two from 64k to 1g. With `--data`, "
+     "the default is 8m."},
     {"aeron.mtu.length",
      "Sets the maximum UDP payload of a datagram, a multiple of 32; longer messages are "
      "fragmented. The default fits in a standard Ethernet frame."},
@@ -274,7 +254,8 @@ constexpr SettingMeaning kNetwork[] = {
      "none"},
     {"aeron.socket.so_rcvbuf",
      "Sets the receive buffer size (SO_RCVBUF) of UDP sockets; 0 uses the system default. The "
-     "kernel caps it at net.core.rmem_max."},
+     "kernel caps it at net.core.rmem_max. A member raises it to as much as 4m, unless you set it "
+     "or the receiver window."},
     {"aeron.socket.so_sndbuf",
      "Sets the send buffer size (SO_SNDBUF) of UDP sockets; 0 uses the system default. The kernel "
      "caps it at net.core.wmem_max."},
@@ -466,10 +447,10 @@ constexpr SettingMeaning kArchive[] = {
     {"aeron.archive.file.sync.level",
      "Controls whether recorded data is synced to disk before it is acknowledged: 0 (no), 1 "
      "(fdatasync) or 2 (fsync). At level 0, a power failure can lose acknowledged data (see "
-     "docs/durability.md)."},
+     "docs/durability.md). With `--data`, the default is 1."},
     {"aeron.archive.catalog.file.sync.level",
      "Controls whether changes to the catalog are synced to disk: 0 (no), or 1 or 2 (yes). It must "
-     "be at least aeron.archive.file.sync.level."},
+     "be at least aeron.archive.file.sync.level. With `--data`, the default is that level."},
     {"aeron.archive.record.checksum",
      "Selects one of Aeron's checksums, CRC-32 or CRC-32C, to store with each recorded frame. They "
      "cover payloads only. If it is unset, tern.archive.frame.checksums applies."},
@@ -481,7 +462,8 @@ constexpr SettingMeaning kArchive[] = {
      "Selects the checksum, CRC-32 or CRC-32C, that replays require of frames for which the "
      "archive knows of none. A checksum that the archive has recorded is always verified."},
     {"aeron.archive.segment.file.length",
-     "Sets the size of the segment files of a recording, a power of two from 64k to 1g."},
+     "Sets the size of the segment files of a recording, a power of two from 64k to 1g. With "
+     "`--data`, the default is 16m."},
     {"aeron.archive.file.io.max.length",
      "Limits the bytes that the archive reads or writes in one file operation. It must be a power "
      "of two and at least 64k."},
@@ -529,28 +511,29 @@ constexpr SettingMeaning kArchive[] = {
 constexpr SettingMeaning kCluster[] = {
     {"aeron.cluster.members",
      "Lists the members as ID,INGRESS,CONSENSUS,LOG,CATCHUP,ARCHIVE entries separated by |, where "
-     "each endpoint is HOST:PORT. Every member requires it, with the same value."},
+     "each endpoint is HOST:PORT. Without `--data`, every member requires the same value."},
     {"aeron.cluster.member.id", "Sets the id of this member in aeron.cluster.members."},
     {"aeron.cluster.dir",
      "Sets the directory that holds the member's recording.log, node-state.dat and mark files."},
     {"aeron.cluster.ingress.channel",
      "Sets the channel on which clients send messages to the cluster, usually aeron:udp. It is "
-     "required."},
+     "required without `--data`."},
     {"aeron.cluster.replication.channel",
      "Sets the channel on which this member receives recordings that it copies from other members, "
-     "such as aeron:udp?endpoint=HOST:0. It is required."},
+     "such as aeron:udp?endpoint=HOST:0. It is required without `--data`."},
     {"aeron.cluster.log.channel",
      "Sets the channel on which the leader replicates the log. Give it a multicast endpoint to "
      "send the log once instead of once per follower."},
     {"aeron.cluster.leader.heartbeat.timeout",
-     "Followers start an election after this long without a heartbeat from the leader. A failover "
-     "after a crash takes slightly longer than this timeout."},
+     "Followers start an election after this long without a heartbeat from the leader. With "
+     "`--data`, the default is 2s."},
     {"aeron.cluster.leader.heartbeat.interval",
      "Sets how often the leader sends heartbeats. Keep it at or below one fifth of the heartbeat "
-     "timeout."},
+     "timeout. With `--data`, the default is 100ms."},
     {"aeron.cluster.startup.canvass.timeout",
      "Sets how long a starting member waits for all members before it proceeds with a quorum. It "
-     "must be at least twice the leader heartbeat timeout."},
+     "must be at least twice the leader heartbeat timeout. With `--data`, the default is three "
+     "such timeouts."},
     {"aeron.cluster.election.timeout",
      "Sets how long a candidate waits for votes, and a voter for the result, before the election "
      "starts over. The random delay before a member becomes a candidate is at most half of it."},
@@ -592,16 +575,19 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.founding.needs.all",
      "If true, a new cluster is founded only when all its members are present, or by `cluster-tool "
      "bootstrap`. Otherwise a majority of empty members founds one after the startup canvass "
-     "timeout."},
+     "timeout. With `--data`, the default is true."},
     {"tern.cluster.recovering.member.votes",
      "If true, a member that has lost its data votes at once, as in Aeron. The cluster then stays "
      "available while another member is down, but can lose acknowledged commands."},
     {"tern.cluster.snapshot.log.length",
      "The leader takes a snapshot when the log has grown by this many bytes since the last one. 0 "
-     "turns that off."},
+     "turns that off. With `--data`, the default is 1g."},
     {"tern.cluster.snapshot.interval",
      "The leader takes a snapshot when the last one is this old and the log has grown. 0 turns "
-     "that off."},
+     "that off. With `--data`, the default is 1d."},
+    {"tern.cluster.snapshot.background.length",
+     "From this snapshot length on, the followers take and compare automatic snapshots while the "
+     "leader serves. 0 turns that off. With `--data`, the default is 16m."},
     {"tern.cluster.snapshot.on.follower",
      "If true, one follower or learner takes each automatic snapshot while clients are served, and "
      "the other members copy it. Such a snapshot is not compared between members."},
@@ -730,7 +716,7 @@ constexpr SettingMeaning kService[] = {
      "Sets how long a client may leave its queued responses unread before its session is closed."},
     {"tern.cluster.builtin.exactly.once",
      "If true, a built-in service accepts new exactly-once clients. Set it only when every member "
-     "runs a release that has this setting."},
+     "runs Tern 0.3 or later."},
     {"aeron.cluster.service.snapshot.threshold",
      "A snapshot of the service that takes longer than this increments a counter."},
     {"aeron.cluster.service.error.buffer.length",
