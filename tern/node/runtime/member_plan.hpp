@@ -19,6 +19,9 @@ struct MemberFacts {
     bool has_data_directory = false;
     /// False if the services run in other processes.
     bool contains_service = true;
+    /// The largest SO_RCVBUF that the kernel grants. If it is empty, a socket is opened to find
+    /// out.
+    std::optional<std::int64_t> max_receive_buffer{};
 };
 
 struct MemberPlan {
