@@ -1,7 +1,7 @@
 #pragma once
 // The limit that this machine sets for any replicated log: three threads with a blocking UDP socket
 // and a file each. The leader forwards a command, syncs it, and replies once a follower has synced
-// it too. There is no framing, checksum, flow control, retransmission, election or service.
+// it too. There is no framing, checksum, flow control, election or service.
 //
 // Thread safety: one thread. Errors: Error, platform::StorageError.
 
@@ -10,12 +10,21 @@
 #include "tern/platform/platform.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/load_client.hpp"
+#include "tern/tools/bench/remote_host.hpp"
 
 namespace tern::tools::bench {
 
 /// Starts the members and returns their client, whose destructor stops them. The client sends one
 /// datagram per command, so it is for latency and not for throughput.
 [[nodiscard]] std::unique_ptr<LoadClient> start_bare_quorum(const BenchDirectory& directory,
-                                                            platform::Platform platform);
+                                                            platform::Platform platform,
+                                                            RemoteHosts hosts = {});
+
+class BareMember;
+/// Runs one member until the result is destroyed. `endpoints` are those of the leader, the two
+/// followers and the client.
+[[nodiscard]] std::shared_ptr<BareMember> start_bare_member(
+    std::size_t id, const std::vector<std::string>& endpoints, const BenchDirectory& directory,
+    platform::Platform platform);
 
 }  // namespace tern::tools::bench

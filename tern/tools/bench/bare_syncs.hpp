@@ -7,14 +7,15 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <exception>
+#include <numeric>
 #include <vector>
 
 #include "tern/base/duration.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
+#include "tern/tools/bench/load_round.hpp"
 
 namespace tern::tools::bench {
 
@@ -40,13 +41,16 @@ inline std::unique_ptr<platform::File> create_bare_file(const BenchDirectory& di
 /// each write takes all messages that are due. Without one, each follows the previous sync.
 inline std::vector<std::int64_t> time_bare_syncs(const BenchDirectory& directory,
                                                  std::size_t length, std::int64_t duration_ns,
-                                                 platform::Platform platform, int rate = 0) {
+                                                 platform::Platform platform, int rate = 0,
+                                                 std::size_t writer_count = 3) {
+    if (length == 0 || length > kMaxBareWrite || rate < 0 || duration_ns <= 0)
+        throw Error("the length, rate or duration of the bare disk's writes is out of range");
     struct Writer {
         std::unique_ptr<platform::File> file;
         std::vector<std::int64_t> times;
         std::exception_ptr error;
     };
-    std::array<Writer, 3> writers;
+    std::vector<Writer> writers(writer_count);
     for (std::size_t id = 0; id < writers.size(); ++id) {
         writers[id].file = create_bare_file(directory, id, platform);
     }
@@ -90,6 +94,18 @@ inline std::vector<std::int64_t> time_bare_syncs(const BenchDirectory& directory
     }
     std::ranges::sort(times);
     return times;
+}
+
+struct SyncSummary {
+    double p50_us = 0;
+    double p99_us = 0;
+    double mean_us = 0;
+};
+
+inline SyncSummary summarize_syncs(const std::vector<std::int64_t>& ascending_ns) {
+    return {percentile_us(ascending_ns, 0.5), percentile_us(ascending_ns, 0.99),
+            std::accumulate(ascending_ns.begin(), ascending_ns.end(), 0.0) / 1e3 /
+                static_cast<double>(ascending_ns.size())};
 }
 
 }  // namespace tern::tools::bench

@@ -1,6 +1,8 @@
 // Loads an echo service with exactly-once calls from a client with default settings.
 #pragma once
 
+#include <algorithm>
+
 #include "tern/node/embedded_client.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -12,6 +14,7 @@ class CallsClient final : public LoadClient {
   public:
     CallsClient(const cluster::ClusterClientContext& context, platform::Clock& clock)
         : LoadClient(clock),
+          clock_(clock),
           client_(node::exactly_once_client(context, {.on_result = [this](const auto& result) {
                                                 if (result.status != cluster::CallStatus::ok)
                                                     throw Error(std::string(result.error));
@@ -24,8 +27,17 @@ class CallsClient final : public LoadClient {
     [[nodiscard]] std::int64_t answered() const noexcept override { return answered_; }
     void poll() override {
         check_interruption();
-        idle_->idle(client_->poll());
+        const auto before = answered_;
+        const int work = client_->poll();
+        if (answered_ > before) {
+            const auto now_ns = clock_.nano_time();
+            longest_wait_ns_ = std::max(longest_wait_ns_, now_ns - waiting_since_ns_);
+            waiting_since_ns_ = now_ns;
+        }
+        idle_->idle(work);
     }
+    /// The longest time without a reply while asynchronous calls were in flight.
+    [[nodiscard]] std::int64_t longest_wait_ns() const noexcept { return longest_wait_ns_; }
 
   private:
     void round_trip(std::size_t length) override {
@@ -37,6 +49,7 @@ class CallsClient final : public LoadClient {
     bool offer(std::size_t length) override {
         command_.resize(length, 'x');
         if (!client_->call_async(command_)) return false;
+        if (sent_ == answered_) waiting_since_ns_ = clock_.nano_time();
         ++sent_;
         return true;
     }
@@ -52,6 +65,9 @@ class CallsClient final : public LoadClient {
         if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
     }
 
+    platform::Clock& clock_;
+    std::int64_t waiting_since_ns_ = 0;
+    std::int64_t longest_wait_ns_ = 0;
     std::string command_;
     std::int64_t sent_ = 0;
     std::int64_t answered_ = 0;

@@ -6,7 +6,7 @@
 #include <array>
 #include <cstdio>
 #include <memory>
-#include <numeric>
+#include <nlohmann/json.hpp>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
@@ -25,6 +25,7 @@
 #include "tern/tools/bench/etcd_client.hpp"
 #include "tern/tools/bench/etcd_processes.hpp"
 #include "tern/tools/bench/load_round.hpp"
+#include "tern/tools/bench/sustained_load.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/text.hpp"
@@ -39,7 +40,11 @@ struct ClusterBenchOptions {
     std::int64_t commands = 300'000;
     std::int64_t bytes_in_flight = LoadClient::kDefaultBytesInFlight;
     int rate = 10'000;
-    std::string only;
+    double sustained_seconds = 60;
+    std::vector<std::string> only;
+    std::string host_list;
+    std::string ssh_config;
+    RemoteHosts hosts;
     std::string directory = "/var/tmp";
     std::string etcd;
     std::string baseline;
@@ -50,24 +55,32 @@ struct ClusterBenchOptions {
     bool is_alone = false;
     bool json = false;
 
-    [[nodiscard]] bool has(std::string_view part) const { return only.empty() || only == part; }
-    [[nodiscard]] bool is_overload() const { return only == "overload"; }
+    [[nodiscard]] bool names(std::string_view part) const {
+        return std::ranges::count(only, part) > 0;
+    }
+    [[nodiscard]] bool has(std::string_view part) const { return only.empty() || names(part); }
+    [[nodiscard]] bool is_overload() const { return names("overload"); }
+    /// With --hosts, --dir need not exist on this machine.
+    [[nodiscard]] std::string local_directory() const {
+        return syncs && hosts.empty() ? directory : "/dev/shm";
+    }
     [[nodiscard]] std::int64_t duration_ns() const {
         return static_cast<std::int64_t>(seconds * 1e9);
     }
 };
 
-/// With `directory`, the members keep their data there, and checksum it.
+/// With --sync, the members keep their data on disk, and checksum it.
 ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& java,
-                           const BenchDirectory* directory, const ClusterBenchOptions& options) {
+                           const BenchDirectory& directory, const ClusterBenchOptions& options) {
     const bool is_upstream = contender == Contender::upstream;
     ClusterSetup setup{.kind = is_upstream ? ClusterKind::upstream : ClusterKind::tern,
-                       .java = java};
-    if (directory != nullptr) {
+                       .java = java,
+                       .hosts = options.hosts};
+    if (options.syncs) {
         setup.settings = production_settings(contender == Contender::tern_unsynced ? 0 : 1);
-        setup.data_directory = directory->path();
+        setup.data_directory = directory.path();
     }
-    if (directory != nullptr && is_upstream) {
+    if (options.syncs && is_upstream) {
         setup.java.emplace_back("--add-opens=java.base/java.util.zip=ALL-UNNAMED");
         setup.settings.insert(setup.settings.end(),
                               {"aeron.archive.record.checksum=io.aeron.archive.checksum.Crc32c",
@@ -94,12 +107,16 @@ class ClusterRound {
                  const ClusterBenchOptions& options, const platform::Platform& platform)
         : options_(options),
           clock_(platform.clock),
-          directory_(options.syncs ? std::make_unique<BenchDirectory>(options.directory, platform)
-                                   : nullptr),
-          cluster_(cluster_setup(contender, java, directory_.get(), options), platform),
-          driver_(cluster_.member(0).directory() + "/client", platform),
+          directory_(options.local_directory(), platform),
+          client_directory_("/dev/shm", platform),
+          cluster_(cluster_setup(contender, java, directory_, options), platform),
+          driver_(client_directory_.file("client"), platform),
           client_(driver_.place(cluster_), platform) {
         client_.set_bytes_in_flight(options.bytes_in_flight);
+        // Otherwise, the commands for the recovery warm up the JVM.
+        if (contender == Contender::upstream && !options.has("recovery") &&
+            options.echo.warm_up_messages > 0)
+            client_.messages_per_second(32, 2 * kNanosPerSecond);
     }
 
     void measure(ClusterFigures& figures) {
@@ -183,7 +200,8 @@ class ClusterRound {
 
     const ClusterBenchOptions& options_;
     platform::Clock& clock_;
-    std::unique_ptr<BenchDirectory> directory_;
+    BenchDirectory directory_;
+    BenchDirectory client_directory_;
     ClusterProcesses cluster_;
     ClientDriver driver_;
     EchoClient client_;
@@ -207,7 +225,7 @@ void measure_calls(const std::string& threading, const ClusterBenchOptions& opti
                    const platform::Platform& platform, ClusterFigures& figures) {
     auto settings = options.settings;
     settings.push_back("tern.node.threading=" + threading);
-    DefaultCluster cluster({"bench", "echo-member"}, options.directory, settings);
+    DefaultCluster cluster({"bench", "echo-member"}, options.directory, settings, options.hosts);
     CallsClient client(cluster.context(), platform.clock);
     client.set_bytes_in_flight(INT32_MAX);  // The client's own window is the limit.
     LoadRound load(
@@ -215,30 +233,51 @@ void measure_calls(const std::string& threading, const ClusterBenchOptions& opti
     if (options.has("echo")) load.measure_round_trips(options.echo);
     if (options.has("idle")) load.measure_idle();
     measure_under_load(load, options, &cluster.leader());
+    if (options.names("sustained")) {
+        measure_sustained_load(cluster, client,
+                               static_cast<std::int64_t>(options.sustained_seconds * 1e9),
+                               platform.clock, figures);
+    }
     figures.resident_mib.push_back(in_mib(cluster.resident_bytes()));
+}
+
+/// Of three hosts, the second fastest completes a quorum.
+SyncSummary time_disks(std::size_t length, int rate, const ClusterBenchOptions& options,
+                       const platform::Platform& platform) {
+    if (options.hosts.empty()) {
+        const BenchDirectory directory(options.directory, platform);
+        return summarize_syncs(
+            time_bare_syncs(directory, length, options.duration_ns(), platform, rate));
+    }
+    for (const auto& host : options.hosts)
+        host->send({"bare-syncs", length, options.duration_ns(), rate});
+    std::vector<SyncSummary> disks;
+    for (const auto& host : options.hosts) {
+        const auto reply = host->receive(options.duration_ns());
+        disks.push_back({reply.at(0), reply.at(1), reply.at(2)});
+    }
+    std::ranges::sort(disks, {}, &SyncSummary::mean_us);
+    return disks.at(1);
 }
 
 /// Throughput is that of appending as much as the client keeps in flight, with one sync each.
 void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platform& platform,
                        ClusterFigures& figures) {
-    const BenchDirectory directory(options.directory, platform);
     if (options.has("echo")) {
-        const auto times =
-            time_bare_syncs(directory, kBareLogHeaders + 32, options.duration_ns(), platform);
-        figures.p50_us.push_back(percentile_us(times, 0.5));
-        figures.p99_us.push_back(percentile_us(times, 0.99));
+        const auto times = time_disks(kBareLogHeaders + 32, 0, options, platform);
+        figures.p50_us.push_back(times.p50_us);
+        figures.p99_us.push_back(times.p99_us);
     }
     if (options.has("rate")) {
-        const auto times = time_bare_syncs(directory, kBareLogHeaders + LoadRound::kRateLength,
-                                           options.duration_ns(), platform, options.rate);
-        figures.rate_p50_us.push_back(percentile_us(times, 0.5));
-        figures.rate_p99_us.push_back(percentile_us(times, 0.99));
+        const auto times =
+            time_disks(kBareLogHeaders + LoadRound::kRateLength, options.rate, options, platform);
+        figures.rate_p50_us.push_back(times.p50_us);
+        figures.rate_p99_us.push_back(times.p99_us);
     }
     if (options.has("throughput")) {
         const auto length = static_cast<std::size_t>(options.bytes_in_flight);
-        const auto times = time_bare_syncs(directory, length, options.duration_ns(), platform);
-        const double bytes_per_second = static_cast<double>(times.size() * length) * 1e9 /
-                                        std::accumulate(times.begin(), times.end(), 0.0);
+        const double bytes_per_second =
+            static_cast<double>(length) * 1e6 / time_disks(length, 0, options, platform).mean_us;
         figures.small_per_second.push_back(bytes_per_second / (kBareLogHeaders + 32));
         figures.large_per_second.push_back(bytes_per_second / (kBareLogHeaders + 1024));
     }
@@ -246,8 +285,8 @@ void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platf
 
 void measure_bare_quorum(const ClusterBenchOptions& options, const platform::Platform& platform,
                          ClusterFigures& figures) {
-    const BenchDirectory directory(options.directory, platform);
-    const auto client = start_bare_quorum(directory, platform);
+    const BenchDirectory directory(options.local_directory(), platform);
+    const auto client = start_bare_quorum(directory, platform, options.hosts);
     LoadRound load(
         *client, [] { return 0; }, options.duration_ns(), figures);
     if (options.has("echo")) load.measure_round_trips(options.echo);
@@ -269,6 +308,7 @@ std::vector<Contender> contenders(const ClusterBenchOptions& options) {
                     Contender::bare_disk, Contender::tern_unsynced});
     }
     if (!options.etcd.empty()) all.push_back(Contender::etcd);
+    if (options.names("sustained")) all = {Contender::calls_single, Contender::calls_shared};
     const auto is_wanted = [&](Contender each) {
         return std::ranges::count(options.columns, to_string(each)) > 0;
     };
@@ -279,13 +319,49 @@ std::vector<Contender> contenders(const ClusterBenchOptions& options) {
     return all;
 }
 
-void measure_clusters(const ClusterBenchOptions& options) {
+/// Copies the programs to the hosts, and replaces their paths with those of the copies.
+std::vector<std::unique_ptr<RemoteHost>> connect_to_hosts(ClusterBenchOptions& options,
+                                                          UpstreamFiles& upstream,
+                                                          const platform::Platform& platform) {
+    std::vector<std::unique_ptr<RemoteHost>> hosts;
+    if (options.host_list.empty()) return hosts;
+    RemoteSetup setup{options.ssh_config, options.directory, {}};
+    setup.files["tern"] = fmt::format("/proc/{}/exe", platform.system.process_id());
+    const auto copy = [&](std::string& path, const std::string& name) {
+        if (!path.empty()) setup.files[name] = std::exchange(path, "./" + name);
+    };
+    copy(upstream.jar, "aeron.jar");
+    copy(upstream.classes, "classes.jar");
+    copy(options.baseline, "baseline");
+    for (const HostEntry& entry : parse_hosts(options.host_list)) {
+        fmt::print(stderr, "copying the programs to {}\n", entry.destination);
+        hosts.push_back(std::make_unique<RemoteHost>(entry, setup));
+    }
+    return hosts;
+}
+
+void check_cluster_options(const ClusterBenchOptions& options) {
+    if (const auto error = BenchDirectory::error_of_parent(options.directory);
+        !error.empty() && options.host_list.empty()) {
+        throw ConfigurationError("--dir: " + error);
+    }
+    if ((options.is_overload() || options.names("sustained")) && options.only.size() > 1) {
+        throw ConfigurationError("overload and sustained cannot be combined with another --only");
+    }
     if (!options.etcd.empty() && !options.syncs) {
         throw ConfigurationError("--etcd needs --sync, because etcd always syncs its log");
     }
+}
+
+void measure_clusters(ClusterBenchOptions options) {
+    check_cluster_options(options);
     const platform::Platform platform = platform::posix::make_platform();
-    std::vector<std::string> java;
-    if (!options.is_alone) java = UpstreamFiles::from_environment(platform).java();
+    UpstreamFiles upstream;
+    if (std::ranges::count(contenders(options), Contender::upstream) > 0)
+        upstream = UpstreamFiles::from_environment(platform);
+    const auto hosts = connect_to_hosts(options, upstream, platform);
+    options.hosts = hosts;
+    const auto java = upstream.java();
     // A path that cannot be written fails now, and not after all rounds.
     const auto chart = options.chart.empty()
                            ? nullptr
@@ -317,6 +393,7 @@ void measure_clusters(const ClusterBenchOptions& options) {
 }  // namespace
 
 void add_cluster_bench(Command& bench) {
+    add_bench_agent(bench);
     auto options = std::make_shared<ClusterBenchOptions>();
     Command command = bench.add_command(
         "cluster",
@@ -324,8 +401,19 @@ void add_cluster_bench(Command& bench) {
     command.add_option("--rounds", options->rounds, "Number of rounds; each restarts every member")
         .positive()
         .show_default();
-    command.add_option("--only", options->only, "Run only this part; overload runs only when named")
-        .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill", "overload"});
+    command
+        .add_option(
+            "--only", options->only,
+            "Run only this part; may be repeated. Overload and sustained run only when named")
+        .one_at_a_time()
+        .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill", "overload",
+                 "sustained"});
+    command
+        .add_option(
+            "--sustain", options->sustained_seconds,
+            "Seconds of sustained load, which continues until every member has purged its log")
+        .in_range(0.1, 3600.0)
+        .show_default();
     command.add_option("--messages", options->echo.messages, "Round trips per round")
         .positive()
         .show_default();
@@ -359,9 +447,15 @@ void add_cluster_bench(Command& bench) {
     command
         .add_option("--dir", options->directory,
                     "Parent directory for the members' data with --sync")
-        .check(BenchDirectory::error_of_parent)
         .show_default();
     command.add_option("--etcd", options->etcd, "Also measure this etcd program; needs --sync");
+    command
+        .add_option("--hosts", options->host_list,
+                    "Run the members on three hosts over ssh; each is [USER@]HOST[=ADDRESS]")
+        .value_name("A,B,C")
+        .excludes("--etcd");
+    command.add_option("--ssh-config", options->ssh_config, "Configuration file for ssh")
+        .needs("--hosts");
     command.add_option("--baseline", options->baseline,
                        "Also measure this tern program, such as an earlier release");
     command.add_option("--chart", options->chart,

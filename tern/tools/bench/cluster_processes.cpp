@@ -8,7 +8,6 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
-#include "tern/client/cnc_reader.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -39,18 +38,21 @@ std::vector<std::string> production_settings(int sync_level) {
 }
 
 ClusterProcesses::ClusterProcesses(ClusterSetup setup, platform::Platform platform)
-    : setup_(std::move(setup)),
-      platform_(platform),
-      endpoints_(free_endpoints(platform.network, kSize * kEndpointsOfOne)) {
-    for (std::int32_t id = 0; id < kSize; ++id) {
-        const auto own = endpoints_.begin() + id * std::ssize(endpoints_) / kSize;
-        members_text_ += fmt::format("{}{},{}", id == 0 ? "" : "|", id,
-                                     fmt::join(own, own + kEndpointsOfOne, ","));
-        members_.push_back(std::make_unique<ScratchProcess>(
-            fmt::format("{} member {}", to_string(setup_.kind), id), platform));
-        data_directories_.push_back(setup_.data_directory.empty()
-                                        ? member(id).directory()
-                                        : fmt::format("{}/member-{}", setup_.data_directory, id));
+    : setup_(std::move(setup)), platform_(platform) {
+    for (std::size_t id = 0; id < kSize; ++id) {
+        const auto own =
+            free_member_endpoints(setup_.hosts, id, kEndpointsOfOne, platform_.network);
+        endpoints_.insert(endpoints_.end(), own.begin(), own.end());
+        members_text_ += fmt::format("{}{},{}", id == 0 ? "" : "|", id, fmt::join(own, ","));
+        ScratchProcess& process = *members_.emplace_back(make_member_process(
+            fmt::format("{} member {}", to_string(setup_.kind), id), setup_.hosts, id, platform));
+        if (setup_.data_directory.empty()) {
+            data_directories_.push_back(process.directory());
+        } else if (setup_.hosts.empty()) {
+            data_directories_.push_back(fmt::format("{}/member-{}", setup_.data_directory, id));
+        } else {
+            data_directories_.push_back(process.make_data_directory(setup_.data_directory));
+        }
     }
     for (std::int32_t id = 0; id < kSize; ++id) start(id);
     for (std::int32_t id = 0; id < kSize; ++id) await_in_office(id);
@@ -89,15 +91,17 @@ std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
             "UpstreamNode", aeron_directory(id), data_directories_.at(static_cast<std::size_t>(id)),
             members_text_,  std::to_string(id),  "echo"};
     } else {
+        const auto archive = archive_channel(id);
+        const auto any_port = archive.substr(0, archive.rfind(':')) + ":0";
         own = {"-Daeron.dir=" + aeron_directory(id),
                "-Daeron.archive.dir=" + archive_directory(id),
-               "-Daeron.archive.control.channel=" + archive_channel(id),
-               "-Daeron.archive.replication.channel=aeron:udp?endpoint=localhost:0",
+               "-Daeron.archive.control.channel=" + archive,
+               "-Daeron.archive.replication.channel=" + any_port,
                "-Daeron.cluster.dir=" + cluster_directory(id),
                fmt::format("-Daeron.cluster.member.id={}", id),
                "-Daeron.cluster.members=" + members_text_,
                "-Daeron.cluster.ingress.channel=aeron:udp?term-length=64k",
-               "-Daeron.cluster.replication.channel=aeron:udp?endpoint=localhost:0"};
+               "-Daeron.cluster.replication.channel=" + any_port};
     }
     if (!setup_.certs.empty())
         own.push_back("--certs=" + setup_.certs.at(static_cast<std::size_t>(id)));
@@ -119,19 +123,8 @@ void ClusterProcesses::await_in_office(std::int32_t id, const std::function<void
     member(id).await(is_there, "it to finish its election");
 }
 
-/// Mapped anew each time: what a former process has left may still be there.
 std::optional<std::int64_t> ClusterProcesses::counter(std::int32_t id, std::int32_t type_id) {
-    std::optional<std::int64_t> value;
-    try {
-        const auto driver = client::CncReader::map_existing(platform_, aeron_directory(id), 0);
-        if (driver.file().pid() != member(id).pid()) return std::nullopt;
-        const memory::CountersReader& counters = driver.counters();
-        counters.for_each([&](std::int32_t counter) {
-            if (counters.type_id(counter) == type_id) value = counters.value(counter);
-        });
-    } catch (const TimeoutError&) {  // there is no driver yet
-    }
-    return value;
+    return member(id).counter(type_id);
 }
 
 std::string ClusterProcesses::ingress_endpoints() const {

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tern/tools/bench/scratch_process.hpp"
+#include "tern/tools/bench/remote_host.hpp"
 
 namespace tern::tools::bench {
 
@@ -31,6 +31,7 @@ struct ClusterSetup {
     std::string data_directory{};            ///< the parent of the members' data; empty: /dev/shm
     std::string program = "/proc/self/exe";  ///< `tern`, for Tern's members
     std::vector<std::string> certs{};        ///< each member's certificate directory, or none
+    RemoteHosts hosts{};
 };
 
 /// The default heartbeat timeout, which survives a slow disk, the IPC terms of `--data`, and the

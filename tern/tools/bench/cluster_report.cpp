@@ -36,6 +36,10 @@ constexpr std::array kClusterRows{
     ClusterRow{"fixed rate 288 B p99, us", &ClusterFigures::rate_p99_us, "", "<= 0.25"},
     ClusterRow{"leader closed, ms", &ClusterFigures::close_ms, "<= 50 ms"},
     ClusterRow{"leader killed, ms", &ClusterFigures::kill_ms, "<= 250 ms", "<= 250 ms"},
+    ClusterRow{"sustained load, s", &ClusterFigures::sustained_s, ""},
+    ClusterRow{"longest wait for a reply, ms", &ClusterFigures::longest_wait_ms, ""},
+    ClusterRow{"snapshots on every member", &ClusterFigures::snapshots, ""},
+    ClusterRow{"log purges on every member", &ClusterFigures::purges, ""},
     ClusterRow{"elections under overload", &ClusterFigures::overload_elections, ""},
 };
 

@@ -45,6 +45,10 @@ struct ClusterFigures {
     std::vector<double> close_ms;
     std::vector<double> kill_ms;
     std::vector<double> overload_elections;
+    std::vector<double> sustained_s;
+    std::vector<double> longest_wait_ms;
+    std::vector<double> snapshots;
+    std::vector<double> purges;
     std::map<int, RateFigures> by_rate;
     std::vector<double> estimated_ceiling;
     std::map<std::string, std::vector<double>> thread_ns;

@@ -6,6 +6,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/node/client_driver.hpp"
 #include "tern/platform/posix/signals.hpp"
 
 namespace tern::tools::bench {
@@ -26,7 +27,9 @@ EchoClient::EchoClient(const Place& place, platform::Platform platform)
     cluster::ClusterClientContext context;
     context.ingress_channel = "aeron:udp?term-length=" + place.term_length;
     context.ingress_endpoints = place.ingress_endpoints;
-    context.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=" + place.term_length;
+    context.egress_channel = "aeron:udp?endpoint=" +
+                             node::egress_endpoint_for(place.ingress_endpoints, platform.network) +
+                             "|term-length=" + place.term_length;
     context.message_timeout_ns = kEchoPatienceNs;
     context.new_leader_timeout_ns = kEchoPatienceNs;
     context.listener.on_message = [this](const auto& message) { on_answer(message); };

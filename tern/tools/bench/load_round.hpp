@@ -46,8 +46,8 @@ class LoadRound {
         client_.pause(idle_ns);
         figures_.idle_cpu_percent.push_back(100 * static_cast<double>(cpu_time_ns_() - cpu_ns) /
                                             static_cast<double>(kMembers * idle_ns));
-        figures_.after_pause_us.push_back(
-            percentile_us(client_.round_trips_after_pauses(idle_ns / 20), 0.5));
+        figures_.after_pause_us.push_back(percentile_us(
+            client_.round_trips_after_pauses(std::min(idle_ns, kNanosPerSecond) / 10), 0.5));
     }
 
     /// With `leader`, it also reports what each of its threads spends on a small message.

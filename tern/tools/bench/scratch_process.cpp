@@ -7,6 +7,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/client/cnc_reader.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 
@@ -47,33 +48,53 @@ std::vector<std::string> UpstreamFiles::java() const {
 
 /// The ports lie just below Linux's default ephemeral range. A process that starts earlier cannot
 /// take one of them by chance.
-std::vector<std::string> free_endpoints(platform::Network& network, std::size_t count) {
+std::vector<std::string> free_endpoints(platform::Network& network, std::size_t count,
+                                        platform::SocketAddress host) {
     constexpr std::uint64_t kFirstPort = 30'000;
     constexpr std::uint64_t kPortCount = 2'768;
     static std::uint64_t next = platform::posix::make_platform().random.next_u64();
+    if (host.empty()) host = platform::SocketAddress::ipv4({127, 0, 0, 1}, 0);
     std::vector<std::string> endpoints;
     for (std::uint64_t tried = 0; endpoints.size() < count; ++tried) {
-        if (tried == kPortCount) throw Error("no free UDP port on the loopback interface");
+        if (tried == kPortCount)
+            throw Error(fmt::format("{} has no free UDP port, or is not an address of this host",
+                                    host.host()));
         platform::UdpSocketOptions options;
-        options.bind_address = platform::SocketAddress::ipv4(
-            {127, 0, 0, 1}, static_cast<std::uint16_t>(kFirstPort + next++ % kPortCount));
+        options.bind_address =
+            host.with_port(static_cast<std::uint16_t>(kFirstPort + next++ % kPortCount));
         if (network.open(options)) endpoints.push_back(options.bind_address.to_string());
     }
     return endpoints;
 }
 
-ScratchProcess::ScratchProcess(std::string name, platform::Platform platform)
+ScratchProcess::ScratchProcess(std::string name, std::string directory, platform::Platform platform)
     : name_(std::move(name)),
       platform_(platform),
-      directory_(fmt::format("/dev/shm/tern-bench-{}-{:016x}", platform.system.process_id(),
-                             platform.random.next_u64())),
-      interruption_(platform::posix::ShutdownSignal::of_process()) {
+      directory_(std::move(directory)),
+      interruption_(platform::posix::ShutdownSignal::of_process()) {}
+
+ScratchProcess::ScratchProcess(std::string name, platform::Platform platform)
+    : ScratchProcess(std::move(name),
+                     fmt::format("/dev/shm/tern-bench-{}-{:016x}", platform.system.process_id(),
+                                 platform.random.next_u64()),
+                     platform) {
     platform_.storage.create_directories(directory_, platform::Visibility::owner_only);
+    owns_directory_ = true;
 }
 
 ScratchProcess::~ScratchProcess() {
     process_.reset();
-    platform_.storage.remove_all(directory_);
+    if (owns_directory_) platform_.storage.remove_all(directory_);
+}
+
+std::string ScratchProcess::make_data_directory(const std::string& parent) {
+    data_ = std::make_unique<BenchDirectory>(parent, platform_);
+    return data_->path();
+}
+
+platform::posix::Process& ScratchProcess::started() const {
+    if (!process_) throw Error(name_ + " is not running");
+    return *process_;
 }
 
 void ScratchProcess::check_interruption() const {
@@ -95,7 +116,7 @@ void ScratchProcess::await(const std::function<bool()>& is_so, const char* what,
     const auto idle = platform::make_idle_strategy("backoff");
     while (!is_so()) {
         check_interruption();
-        if (!process_->is_running())
+        if (wait(0).has_value())
             fail(fmt::format("exited while the benchmark was waiting for {}", what));
         if (platform_.clock.nano_time() > deadline_ns)
             fail(fmt::format("timed out after {} s waiting for {}", timeout_s, what));
@@ -104,16 +125,16 @@ void ScratchProcess::await(const std::function<bool()>& is_so, const char* what,
 }
 
 void ScratchProcess::await_end() {
-    const auto exit_code = process_->wait(kPatienceNs);
+    const auto exit_code = wait(kPatienceNs);
     check_interruption();
     if (!exit_code) fail("did not exit within 60 s");
     if (*exit_code != 0) fail(fmt::format("exited with status {}", *exit_code));
 }
 
 void ScratchProcess::stop(const std::function<void()>& beside) {
-    process_->terminate();
+    terminate();
     const auto deadline_ns = platform_.clock.nano_time() + kPatienceNs;
-    while (!process_->wait(beside ? kNanosPerMilli : kPatienceNs)) {
+    while (!wait(beside ? kNanosPerMilli : kPatienceNs)) {
         if (platform_.clock.nano_time() >= deadline_ns) fail("did not exit within 60 s of SIGTERM");
         if (beside) beside();
     }
@@ -152,12 +173,30 @@ std::map<std::string, std::int64_t> ScratchProcess::thread_cpu_times_ns() const 
     return times;
 }
 
+/// Mapped anew each time: what a former process has left may still be there.
+std::optional<std::int64_t> ScratchProcess::counter(std::int32_t type_id) {
+    std::optional<std::int64_t> value;
+    try {
+        const auto driver = client::CncReader::map_existing(platform_, directory_ + "/aeron", 0);
+        if (driver.file().pid() != pid()) return std::nullopt;
+        const memory::CountersReader& counters = driver.counters();
+        counters.for_each([&](std::int32_t counter) {
+            if (counters.type_id(counter) == type_id) value = counters.value(counter);
+        });
+    } catch (const TimeoutError&) {  // there is no driver yet
+    }
+    return value;
+}
+
 std::string ScratchProcess::log_tail() {
     return read_text(platform_.storage, directory_ + "/log", kLogTailLength, /*tail=*/true);
 }
 
-bool ScratchProcess::has_logged(std::string_view text) {
-    return read_text(platform_.storage, directory_ + "/log", 65'536, /*tail=*/false).contains(text);
+std::int64_t ScratchProcess::count_logged(std::string_view text) {
+    const auto log = read_text(platform_.storage, directory_ + "/log", 65'536, /*tail=*/false);
+    std::int64_t count = 0;
+    for (auto at = log.find(text); at != std::string::npos; at = log.find(text, at + 1)) ++count;
+    return count;
 }
 
 void ScratchProcess::fail(const std::string& how) {
