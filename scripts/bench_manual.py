@@ -1,0 +1,203 @@
+"""Regenerates the tables and the chart of docs/performance.md. Run it as root on an idle machine.
+
+Each section is written as soon as it is measured. A section that fails keeps its earlier text.
+"""
+
+import argparse
+import os
+import platform
+import re
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+from collections.abc import Callable
+from dataclasses import dataclass
+from pathlib import Path
+
+import bench_tables as tables
+from bench_common import PEERS, ROOT, find_tern, output_of
+
+PAGE = ROOT / "docs/performance.md"
+CHART = "images/latency-by-load.svg"
+SECTION_TIMEOUT_S = 900
+
+
+@dataclass(frozen=True)
+class Section:
+    command: str
+    sizes: str
+    tiny_sizes: str
+    table: Callable[[str], tables.Table] | None  # None draws the chart.
+
+
+SECTIONS = {
+    "sustained": Section(
+        "cluster --only=sustained --column='calls single' --rounds=1 --json",
+        "",
+        "--sustain=3 -Dtern.cluster.snapshot.log.length=8m",
+        tables.cluster,
+    ),
+    "durable": Section(
+        "cluster --sync --only=echo --only=idle --only=throughput --in-flight=1m --json"
+        " --column=upstream --column=tern --column='calls single' --column='calls shared'"
+        " --column='bare quorum' --column='bare disk'",
+        "--rounds=5 --seconds=1 --messages=1000 --warm-up=500",
+        "--rounds=1 --seconds=0.1 --messages=10 --warm-up=0",
+        tables.cluster,
+    ),
+    "links": Section(
+        "links", "--rounds=5 --seconds=0.7", "--rounds=1 --seconds=0.1", tables.printed
+    ),
+    "defaults": Section(
+        "defaults",
+        "--rounds=5 --seconds=0.3",
+        "--rounds=1 --seconds=0.05 --sessions=5",
+        tables.first_values,
+    ),
+    "security": Section(
+        "security --sync",
+        "--rounds=5 --seconds=0.3 --messages=500",
+        "--rounds=2 --seconds=0.05 --messages=10 --clients=5",
+        tables.printed,
+    ),
+    "http": Section(
+        "http --json --idle=100",
+        "--rounds=3 --seconds=0.7",
+        "--rounds=1 --seconds=0.05",
+        tables.http,
+    ),
+    "failover": Section(
+        "failover --disk --overload=1 --json", "--rounds=3", "--rounds=1", tables.waits
+    ),
+    "transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
+    "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),
+    "transport": Section(
+        "transport --json",
+        "--rounds=3 --warm-up=0.4 --seconds=0.2",
+        "--rounds=1 --warm-up=0 --seconds=0.1",
+        tables.by_row,
+    ),
+    "network": Section(
+        "network --json",
+        "--rounds=3 --messages=10000 --warm-up=30000",
+        "--rounds=1 --messages=10 --warm-up=0",
+        tables.by_row,
+    ),
+    "archive": Section(
+        "archive --dir=/var/tmp --json",
+        "--rounds=3 --volume=256m --recordings=1000",
+        "--rounds=1 --volume=4m --recordings=10 --messages=10",
+        tables.by_row,
+    ),
+    "chart": Section(
+        "cluster --sync --only=rate --column=upstream --column=tern",
+        "--rounds=3 --seconds=0.25",
+        "--rounds=1 --seconds=0.1 --warm-up=0",
+        None,
+    ),
+    "snapshot": Section(
+        "snapshot --only=in_background_ms --only=bare_quorum_ms",
+        "--rounds=5",
+        "--rounds=1 --state=2m",
+        tables.printed,
+    ),
+}
+
+
+def describe_machine() -> str:
+    model = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
+    memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 30
+    kernel = ".".join(platform.release().split(".")[:2])
+    return (
+        f"{len(os.sched_getaffinity(0))} CPUs ({model[1] if model else platform.machine()}), "
+        f"{memory} GiB, Linux {kernel}"
+    )
+
+
+def describe_software(name: str) -> str:
+    """Names what the section's figures depend on, other than Tern and the machine."""
+    if name == "links":
+        return f", `rmem_max={Path('/proc/sys/net/core/rmem_max').read_text().strip()}`"
+    if name == "http":
+        etcd = output_of(PEERS / "usr/bin/etcd", "--version").split()[2]
+        nats = output_of(PEERS / "usr/sbin/nats-server", "--version").split()[-1]
+        return f", etcd {etcd}, NATS {nats}"
+    if name in ["durable", "security", "transport", "network", "archive", "chart"]:
+        return f", Aeron {os.environ['TERN_AERON_VERSION']}"
+    return ""
+
+
+def run_bench(tern: str, name: str, *options: str) -> str:
+    peers = [f"--etcd={PEERS}/usr/bin/etcd", f"--nats={PEERS}/usr/sbin/nats-server"]
+    program = {
+        "links": [sys.executable, f"{ROOT}/scripts/bench_links.py", f"--tern={tern}"],
+        "http": [f"{PEERS}/bench", f"--tern={tern}", *peers],
+    }.get(name, [tern, "bench", name])
+    return output_of(*program, *options, timeout=SECTION_TIMEOUT_S)
+
+
+def split_page(page: Path, name: str) -> tuple[str, str]:
+    """Returns the text before and after a section's figures, including the markers."""
+    before, begin, rest = page.read_text().partition(f"<!--bench:{name}-->\n")
+    figures, end, after = rest.partition("<!--/bench-->\n")
+    if not end or "<!--bench:" in figures:
+        raise ValueError(f"{page} needs the lines <!--bench:{name}--> and <!--/bench-->")
+    return before + begin, end + after
+
+
+def regenerate(name: str, tern: str, page: Path, is_tiny: bool) -> None:
+    split_page(page, name)
+    section = SECTIONS[name]
+    command = f"{section.command} {section.tiny_sizes if is_tiny else section.sizes}".strip()
+    if section.table:
+        figures = tables.markdown(section.table(run_bench(tern, *shlex.split(command))))
+    else:
+        with tempfile.TemporaryDirectory() as scratch:
+            run_bench(tern, *shlex.split(command), f"--chart={scratch}/chart.svg")
+            (page.parent / CHART).parent.mkdir(exist_ok=True)
+            shutil.copyfile(f"{scratch}/chart.svg", page.parent / CHART)
+        command += " --chart=chart.svg"
+        figures = f"![Latency against offered load for Aeron and Tern]({CHART})"
+    source = f"`./dev bench {command.replace(' --json', '')}` on {describe_machine()}"
+    before, after = split_page(page, name)
+    page.write_text(f"{before}\n{figures}\n\nFrom {source}{describe_software(name)}.\n\n{after}")
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser("./dev bench manual", description=__doc__)
+    parser.add_argument("sections", nargs="*", metavar="SECTION", help=" ".join(SECTIONS))
+    parser.add_argument("--tern", type=Path, help="the program (default: a release build)")
+    parser.add_argument("--page", type=Path, default=PAGE, help="rewrite this copy of the page")
+    parser.add_argument("--tiny", action="store_true", help="only test that the sections run")
+    arguments = parser.parse_intermixed_args()
+    if not set(arguments.sections) <= set(SECTIONS):
+        parser.error("the sections are: " + " ".join(SECTIONS))
+    if arguments.tiny and arguments.page.resolve().parent == PAGE.parent:
+        parser.error("--tiny gives meaningless figures, so --page must name a copy outside docs/")
+    if "TERN_AERON_VERSION" not in os.environ:
+        parser.error("run this through ./dev, which provides Aeron's jar")
+    tern = find_tern(arguments.tern)
+    failed = []
+    for name in arguments.sections or SECTIONS:
+        begin = time.monotonic()
+        try:
+            regenerate(name, tern, arguments.page, arguments.tiny)
+            print(f"== {name}: written after {time.monotonic() - begin:.0f} s", flush=True)
+        except (OSError, ValueError, LookupError, subprocess.SubprocessError) as error:
+            print(f"== {name}: FAILED: {error}", flush=True)
+            failed.append(name)
+    if failed:
+        print("To repeat what failed: ./dev bench manual", *failed)
+    return 1 if failed else 0
+
+
+if __name__ == "__main__":
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
