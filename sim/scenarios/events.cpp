@@ -9,7 +9,11 @@
 #include "sim/actors/calling_actor.hpp"
 #include "sim/harness/nemesis.hpp"
 #include "sim/scenarios/members_stage.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/event_relay.hpp"
+#include "tern/cluster/log/log_entry.hpp"
+#include "tern/cluster/log/stored_log.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 
 namespace tern::sim {
@@ -69,6 +73,7 @@ class EventsScenario {
     void consume(CallingActor& self, Client& client);
     void relay(CallingActor& self, Client& client);
     void disturb();
+    void check_fences(MembersStage::Member& member);
     void await(std::string_view what, const std::function<bool()>& condition);
 
     Run& run_;
@@ -116,6 +121,7 @@ MembersSpec EventsScenario::make_spec() {
         .sync_level = 1,
         .settings = {{"tern.cluster.snapshot.log.length", "32k"},
                      {"tern.cluster.snapshot.on.follower", run_.seed() % 2 == 0 ? "true" : "false"},
+                     {"tern.cluster.snapshot.background.length", run_.seed() % 4 == 3 ? "1" : "0"},
                      {"tern.cluster.retention.snapshots", "1"},
                      {"aeron.archive.segment.file.length", "64k"}},
         .has_data_defaults = true};
@@ -223,6 +229,26 @@ void EventsScenario::disturb() {
     if (choice == 2) nemesis_.crash(archive_->host());
 }
 
+/// An earlier release must meet a fence before any extended call, wherever its replay begins.
+void EventsScenario::check_fences(MembersStage::Member& member) {
+    auto& process = member.host->start("log-reader");
+    const auto& layout = member.node->layout();
+    const cluster::StoredLog log(process.platform().storage,
+                                 {layout.cluster_directory(), layout.archive_directory()});
+    bool has_fence = true;  // It may have been purged.
+    for (cluster::StoredLogReader reader(log, log.start() + 1);
+         const auto stored = reader.next();) {
+        const auto entry = cluster::decode_log_entry(stored->bytes);
+        const auto term = wire::decode<wire::cluster::NewLeadershipTermEvent>(stored->bytes);
+        if (term || entry.type == cluster::LogEntryType::action)
+            has_fence = term && cluster::is_fence(*term);
+        const auto call = cluster::CallEnvelope::read(entry.payload.value_or(ConstBytes{}));
+        if (call && call->kind == cluster::CallEnvelope::Kind::extended && !has_fence)
+            run_.violation(fmt::format("no fence precedes the call at position {}", stored->end));
+    }
+    process.kill();
+}
+
 void EventsScenario::await(std::string_view what, const std::function<bool()>& condition) {
     run_.await(what, kEventsSettleNs, [&] {
         stage_.start_all();
@@ -251,6 +277,7 @@ void EventsScenario::play() {
     is_ending_ = true;
     await("the consumer and the recording to have every event",
           [&] { return consumed_.sequence == orders_.size() && verified_ == consumed_; });
+    check_fences(stage_.await_leader());
 }
 
 }  // namespace

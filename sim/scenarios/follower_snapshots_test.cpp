@@ -1,4 +1,5 @@
-// One follower takes an automatic snapshot while the others serve, and they then copy it.
+// One follower, or all of them, take an automatic snapshot while the leader serves and then copies
+// it.
 
 #include <gtest/gtest.h>
 
@@ -19,6 +20,7 @@ constexpr std::int64_t kSnapshotNs = 2 * kNanosPerSecond;  // four heartbeat tim
 struct Takers {
     std::multiset<std::int32_t> begun;
     std::set<std::int32_t> busy;
+    std::int32_t diverged_id = -1;
 };
 
 MembersSpec with_slow_snapshots(Run& run, Takers& takers, int members = 3) {
@@ -35,6 +37,10 @@ MembersSpec with_slow_snapshots(Run& run, Takers& takers, int members = 3) {
             const auto end_ns = run.now_ns() + kSnapshotNs;
             while (run.now_ns() < end_ns) cluster.idle();
             takers.busy.erase(id);
+        };
+        hooks.after_snapshot = [&, id](auto& snapshot) {
+            if (id != takers.diverged_id) return;
+            EXPECT_GT(snapshot.offer(as_bytes("diverged")), 0);
         };
         return std::make_shared<HookedService>(std::move(kv), hooks);
     };
@@ -110,6 +116,84 @@ TEST(ASnapshotOnAFollower, SurvivesTheDeathOfItsTakerOrOfTheLeader) {
         for (auto& member : trio.members()) await_listed(run, member);
         trio.end();
     });
+}
+
+MembersSpec with_background_snapshots(Run& run, Takers& takers) {
+    auto spec = with_slow_snapshots(run, takers);
+    spec.settings = {
+        {"tern.cluster.snapshot.background.length", "1"},
+        {"tern.cluster.snapshot.read.only", "true"},
+        {"tern.cluster.snapshot.interval", "3s"},
+        {"tern.cluster.retention.snapshots", "1"},
+        {"aeron.cluster.log.channel", "aeron:udp?term-length=1m|rcv-wnd=16k|rcv-backlog=0"}};
+    spec.has_data_defaults = true;
+    return spec;
+}
+
+TEST(ABackgroundSnapshot, DoesNotPauseClientsAndIsCompared) {
+    expect_to_depend_on(Fault::paused_reader_stops_log, [](sim::Run& run) {
+        Takers takers;
+        Trio trio(run, with_background_snapshots(run, takers));
+        await_taker(trio, takers);
+        for (auto& client : trio.clients()) client->set_max_value_length(4000);
+        const auto of_leader = [&] { return trio.leader->node->node()->module()->status(); };
+        const auto end = of_leader().commit_position + (512 << 10);
+        while (!takers.busy.empty() && of_leader().append_position < end) {
+            const auto appended = of_leader().append_position;
+            trio.pass(50 * kNanosPerMilli);
+            if (of_leader().commit_position < appended) return run.violation("the log stalls");
+        }
+        for (auto& member : trio.members()) await_listed(run, member);
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        EXPECT_EQ(takers.begun, (std::multiset{trio.first->id, trio.second->id}));
+        EXPECT_EQ(trio.counter(*trio.first, cluster::kSnapshotComparisonTypeId),
+                  std::to_underlying(cluster::ComparisonResult::equal));
+        trio.end_all(run);
+        trio.end();
+    });
+}
+
+TEST(ABackgroundSnapshot, OfADivergedFollowerIsNeverCopied) {
+    expect_to_depend_on(Fault::unconfirmed_snapshot_copied, [](sim::Run& run) {
+        Takers takers;
+        Trio trio(run, with_background_snapshots(run, takers));
+        takers.diverged_id = trio.first->id;
+        await_listed(run, *trio.leader);
+        if (!takers.begun.contains(trio.leader->id)) return run.violation("the leader has a copy");
+        run.await("the verdict", kStoryPatienceNs,
+                  [&] { return has_line(trio.first->node->notices, "outvoted"); });
+    });
+}
+
+TEST(ABackgroundSnapshot, IsNotTakenOfAServiceThatMayChangeItsStateWhileItSaves) {
+    expect_to_work([](sim::Run& run) {
+        Takers takers;
+        auto spec = with_slow_snapshots(run, takers);
+        spec.settings = {{"tern.cluster.snapshot.background.length", "1"},
+                         {"tern.cluster.snapshot.interval", "3s"}};
+        Trio trio(run, spec);
+        await_listed(run, *trio.leader);
+        EXPECT_TRUE(takers.begun.contains(trio.leader->id));
+    });
+}
+
+template <StagedMember* Trio::*kVictim>
+void kill_during_background_snapshot(Run& run) {
+    Takers takers;
+    Trio trio(run, with_background_snapshots(run, takers));
+    await_taker(trio, takers);
+    trio.pass(kSnapshotNs / 2);
+    trio.lose(*(trio.*kVictim), true);
+    trio.serve_again("by the other two");
+    trio.bring_back();
+    trio.await_voters();
+    for (auto& member : trio.members()) await_listed(run, member);
+    trio.end();
+}
+
+TEST(ABackgroundSnapshot, SurvivesTheDeathOfAnyMember) {
+    expect_to_work(kill_during_background_snapshot<&Trio::leader>);
+    expect_to_work(kill_during_background_snapshot<&Trio::first>);
 }
 
 TEST(ASnapshotOnAFollower, IsNotReportedAsCompared) {

@@ -181,10 +181,16 @@ void MembersScenario::draw_retention() {
     const auto length = prng.between({16, 128}) * 1024;
     const auto count = prng.between({1, 3});
     const bool is_on_follower = prng.chance(kSnapshotOnFollowerPpm);
+    const bool is_in_background = run_.seed() / 3 % 2 == 1;
     run_.note_option(fmt::format("a snapshot every {} bytes{}, {} kept", length,
-                                 is_on_follower ? " on a follower" : "", count));
+                                 is_on_follower     ? " on a follower"
+                                 : is_in_background ? " on all followers"
+                                                    : "",
+                                 count));
     for (auto& member : stage_.members()) {
         member.node->set("tern.cluster.snapshot.on.follower", is_on_follower ? "true" : "false");
+        member.node->set("tern.cluster.snapshot.background.length", is_in_background ? "1" : "0");
+        member.node->set("tern.cluster.snapshot.read.only", "true");
         member.node->set("tern.cluster.snapshot.log.length", std::to_string(length));
         member.node->set("tern.cluster.retention.snapshots", std::to_string(count));
         member.node->set("aeron.archive.segment.file.length", "64k");

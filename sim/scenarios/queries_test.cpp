@@ -124,8 +124,8 @@ TEST(Queries, ReturnToTheFirstMemberInTheList) {
 
 #ifdef TERN_PLANTED_FAULTS
 TEST(Events, FindThePlantedFaults) {
-    for (const auto fault :
-         {Fault::key_forgotten, Fault::keys_not_in_snapshot, Fault::unread_events_dropped}) {
+    for (const auto fault : {Fault::key_forgotten, Fault::keys_not_in_snapshot,
+                             Fault::unread_events_dropped, Fault::fence_not_repeated}) {
         const PlantedFault planted(fault);
         EXPECT_TRUE(kEventsRuns.find_a_fault(10)) << to_string(fault);
     }

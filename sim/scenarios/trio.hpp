@@ -11,6 +11,7 @@
 
 #include "sim/scenarios/members_story.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tests/support/soak_number.hpp"
 
 namespace tern::sim {
 
@@ -94,6 +95,8 @@ inline void await_error(Run& run, StagedMember& member, const std::string& part)
 inline void expect_to_depend_on(Fault fault, void (*story)(Run& run)) {
     expect_to_work(story);
 #ifdef TERN_PLANTED_FAULTS
+    if (support::soak_number("TERN_PROVE", 1) == 0)
+        return;  // `./dev test` leaves it to `./dev prove`.
     const PlantedFault planted(fault);
     bool is_found = false;
     for (std::uint64_t seed = 1; seed <= 3 && !is_found; ++seed) {

@@ -253,6 +253,10 @@
     X(retrying_follower_taken_for_absent, "cluster", "a leader with an unreadable log stays")      \
     X(busy_member_counted_as_spare, "cluster", "a snapshot goes to a follower that is needed")     \
     X(delegated_snapshot_not_copied, "cluster", "only the member that took a snapshot has it")     \
+    X(fence_not_repeated, "cluster", "a replay from a snapshot meets no fence")                    \
+    X(unconfirmed_snapshot_copied, "cluster", "the leader copies a diverged follower's snapshot")  \
+    X(paused_reader_stops_log, "cluster", "a follower records nothing during its snapshot")        \
+    X(written_publication_skipped, "cluster", "a reply to an idle session waits for a heartbeat")  \
     X(copied_snapshot_compared, "cluster", "copies of one snapshot count as agreement")            \
     X(replaced_log_remembered, "cluster", "a member takes its own new log for another member's")   \
     X(ended_log_awaited, "cluster", "services wait for ever for a log that has ended")             \

@@ -20,6 +20,10 @@
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/thread_settings.hpp"
 
+namespace tern::memory {
+class WrittenPublications;
+}
+
 namespace tern::driver {
 
 /// Which agents share a thread (DRV-3.1).
@@ -205,6 +209,8 @@ struct DriverContext {
     bool frees_group_pages = false;
     std::shared_ptr<memory::UnreadImages> unread_images =
         {};  ///< If set, the driver keeps it current.
+    /// If set, the sender does not poll the publications that it shows as idle.
+    std::shared_ptr<memory::WrittenPublications> written_publications = {};
 };
 
 /// Throws ConfigurationError, naming the setting, when the context cannot work (DRV-2.6, DRV-4.4).

@@ -205,7 +205,8 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
         .destination_id = request.destination_id,
         .on_loss = [this, &stream](std::int64_t bytes) { record_loss(stream, bytes); },
         .admission = first.admission,
-        .peer = peer};
+        .peer = peer,
+        .answers = &agents_.receiver.answers()};
     if (services_.security != nullptr && channel.is_manual()) {
         // An image that merges several sources has no single sender, so it gets no privileges.
         file.log.metadata().set_peer({.role = PeerRole::client});
@@ -364,10 +365,11 @@ int ImageStreams::track_rebuild(std::int64_t now_ns) {
     for (auto& stream : streams_) {
         if (stream.is_resting()) continue;
         const WorkingPositions subscribers = working(*stream);
-        work += stream->image->track_rebuild(now_ns, subscribers);
+        const auto& unread = services_.context.unread_images;
+        work += stream->image->track_rebuild(
+            now_ns, subscribers, unread && unread->is_paused(stream->image->correlation_id()));
         const std::int64_t received = stream->counters.receiver_position.get_plain();
-        if (const auto& unread = services_.context.unread_images;
-            !unread || subscribers.all_reached(received)) {
+        if (!unread || subscribers.all_reached(received)) {
             stream->unread.reset();
         } else if (!stream->unread) {
             stream->unread = unread->mark(stream->image->correlation_id());

@@ -39,7 +39,8 @@ PublicationImage::PublicationImage(
     connections_.reserve(kMaxReceiveDestinations);
 }
 
-int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions& subscribers) {
+int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions& subscribers,
+                                    bool is_paused) {
     // Before all else: what comes from here on ends the rest.
     const std::int64_t high_water_mark = counters_.receiver_high_water_mark.get();
     resting_position_ = high_water_mark;
@@ -57,9 +58,10 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
         wake_receiver();
         report_loss(*scan.due);
     }
+    const std::int32_t lead = lead_.update(subscribers, is_paused, log_.term_length());
     const std::int64_t consumed = planted(Fault::unread_bytes_acknowledged)
                                       ? counters_.receiver_position.get_plain()
-                                      : subscribers.min;
+                                      : subscribers.min + lead;
     const auto decision = congestion_control_->on_track_rebuild(
         now_ns, {.loss_found = scan.loss_found,
                  .consumed_position = consumed,
@@ -69,10 +71,13 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
     // for its window may have been waiting for it.
     const bool is_outdated = consumed > next_status_position_ &&
                              now_ns - time_of_next_status_ns_ >= params_.status_message_timeout_ns;
-    if (decision.force_status_message || decision.window_length != next_window_length_ ||
+    // Pages are freed with each status message, so one is due when the lead has been read.
+    const bool has_caught_up = std::exchange(has_lead_, lead > 0) && lead == 0 && !is_paused;
+    if (has_caught_up || decision.force_status_message ||
+        decision.window_length != next_window_length_ ||
         consumed > next_status_position_ + decision.window_length / 4 || is_outdated) {
         time_of_next_status_ns_ = now_ns;
-        schedule_status_message(consumed, decision.window_length);
+        schedule_status_message({consumed, decision.window_length, lead});
         work = 1;
     }
     const bool all_is_done = subscribers.all_reached(scan.rebuild_position) &&
@@ -85,12 +90,13 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
 void PublicationImage::wake_receiver() noexcept {
     answer_change_.store(answer_change_.load(std::memory_order_relaxed) + 1,
                          std::memory_order_release);
+    if (params_.answers != nullptr) params_.answers->store(true, std::memory_order_release);
 }
 
-void PublicationImage::schedule_status_message(std::int64_t position, std::int32_t window_length) {
-    next_status_position_ = position;
-    next_window_length_ = window_length;
-    acknowledgement_.publish({position, window_length});
+void PublicationImage::schedule_status_message(const Acknowledgement& acknowledgement) {
+    next_status_position_ = acknowledgement.position;
+    next_window_length_ = acknowledgement.window_length;
+    acknowledgement_.publish(acknowledgement);
     wake_receiver();
 }
 

@@ -24,6 +24,7 @@
 #include "tern/driver/latest_value.hpp"
 #include "tern/driver/lean_pages.hpp"
 #include "tern/driver/loss_detector.hpp"
+#include "tern/driver/reader_lead.hpp"
 #include "tern/driver/receive_channel_endpoint.hpp"
 #include "tern/driver/working_positions.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
@@ -52,7 +53,8 @@ struct PublicationImageParams {
     /// may be empty.
     std::function<void(std::int64_t bytes)> on_loss = {};
     Admission admission = {};
-    PeerIdentity peer = {};  ///< of the SETUP
+    PeerIdentity peer = {};                ///< of the SETUP
+    std::atomic<bool>* answers = nullptr;  ///< Receiver::answers(), or null
 };
 
 /// All positions start at join_position: the image sets them.
@@ -89,7 +91,8 @@ class PublicationImage {
     PublicationImage& operator=(const PublicationImage&) = delete;
 
     /// Once per duty cycle: publishes rcv-pos, looks for loss, decides about acknowledging.
-    int track_rebuild(std::int64_t now_ns, const WorkingPositions& subscribers);
+    int track_rebuild(std::int64_t now_ns, const WorkingPositions& subscribers,
+                      bool is_paused = false);
     /// All up to here has come, has been read and is acknowledged: until rcv-hwm moves on from it,
     /// track_rebuild() has nothing to do. Negative: it may have.
     [[nodiscard]] std::int64_t resting_position() const noexcept { return resting_position_; }
@@ -175,6 +178,7 @@ class PublicationImage {
     struct Acknowledgement {
         std::int64_t position = 0;
         std::int32_t window_length = 0;
+        std::int32_t unread_length = 0;  // before `position`
     };
     /// A path on which the stream arrives.
     struct Connection {
@@ -230,7 +234,7 @@ class PublicationImage {
 
     // Conductor.
     void wake_receiver() noexcept;
-    void schedule_status_message(std::int64_t position, std::int32_t window_length);
+    void schedule_status_message(const Acknowledgement& acknowledgement);
     void report_loss(const Gap& gap);
     [[nodiscard]] bool is_over(std::int64_t now_ns, const WorkingPositions& subscribers);
     void tell_sender_of_leaving() noexcept;
@@ -254,6 +258,8 @@ class PublicationImage {
     std::int64_t time_of_last_state_change_ns_;
     std::optional<Gap> last_reported_loss_;
     std::int64_t resting_position_ = -1;
+    ReaderLead lead_;
+    bool has_lead_ = false;
 
     // Conductor writes, receiver reads.
     alignas(64) std::atomic<std::uint64_t> answer_change_{0};  // one more with each answer
@@ -274,6 +280,7 @@ class PublicationImage {
     // Receiver's.
     alignas(64) LeanPages lean_;
     std::int64_t last_status_position_;
+    std::int64_t released_position_ = last_status_position_;
     std::int64_t overrun_threshold_;
     /// Before it the log has frames of this pass, or zeroes; at it, a length word of zero.
     std::int64_t clean_limit_;

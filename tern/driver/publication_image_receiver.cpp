@@ -397,7 +397,7 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
     if (connections_.size() > 1) ask_new_senders(acknowledgement->position, now_ns);
 
     was_leaving_ = is_leaving;
-    release_read_pages(acknowledgement->position);
+    release_read_pages(acknowledgement->position - acknowledgement->unread_length);
     last_status_position_ = acknowledgement->position;
     overrun_threshold_ = acknowledgement->position + log_.term_length() / 2;
     status_deadline_ns_ = now_ns + params_.status_message_timeout_ns;
@@ -415,7 +415,7 @@ void PublicationImage::release_read_pages(std::int64_t position) noexcept {
     position = planted(Fault::unread_pages_released) ? clean_limit_ : within_log(position);
 
     if (lean_.is_releasing())
-        lean_.release(lean_.piece_start(within_log(last_status_position_)),
+        lean_.release(lean_.piece_start(within_log(std::exchange(released_position_, position))),
                       lean_.piece_start(position));
 }
 

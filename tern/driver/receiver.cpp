@@ -34,12 +34,26 @@ int Receiver::work_at(std::int64_t now_ns) {
         counters_[SystemCounter::bytes_received].add(bytes);
         ++work;
     }
-    for (PublicationImage* image : images_) work += image->send_pending(now_ns);
+    work += send_pending(now_ns);
     for (Listening& each : endpoints_) {
         if (now_ns <= each.quiet_until_ns) continue;
         each.quiet_until_ns = each.endpoint->check_pending_setups(now_ns);
     }
     check_for_re_resolution(now_ns);
+    return work;
+}
+
+/// With many images, those that only wait for a timeout are not visited in every duty cycle.
+int Receiver::send_pending(std::int64_t now_ns) {
+    constexpr std::size_t kManyImages = 64;
+    constexpr std::int64_t kScanIntervalNs = 2'000'000;
+    if (images_.size() >= kManyImages) {
+        if (!answers_.exchange(false, std::memory_order_acquire) && now_ns < next_scan_ns_)
+            return 0;
+        next_scan_ns_ = now_ns + kScanIntervalNs;
+    }
+    int work = 0;
+    for (PublicationImage* image : images_) work += image->send_pending(now_ns);
     return work;
 }
 
@@ -160,6 +174,7 @@ void Receiver::on_add_image(PublicationImage& image) {
         }
     }
     images_.push_back(&image);
+    next_scan_ns_ = INT64_MIN;
     image.start(clock_.nano_time());
     // Without interest it stays out of the map; the conductor drains it.
     static_cast<void>(image.endpoint().dispatcher().add_image(image));

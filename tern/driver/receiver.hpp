@@ -60,6 +60,9 @@ class Receiver final : public Agent {
     void on_resolution_change(ReceiveChannelEndpoint& endpoint, std::int64_t destination_id,
                               const platform::SocketAddress& control_address);
 
+    /// The conductor sets it when an image has something new to send.
+    [[nodiscard]] std::atomic<bool>& answers() noexcept { return answers_; }
+
   private:
     struct Transport {
         ReceiveChannelEndpoint* endpoint;
@@ -67,6 +70,7 @@ class Receiver final : public Agent {
     };
 
     std::int64_t poll_sockets(std::int64_t now_ns);
+    int send_pending(std::int64_t now_ns);
     void add_transport(ReceiveChannelEndpoint& endpoint, ReceiveDestination& destination);
     void remove_transport(const ReceiveDestination& destination);
     void check_for_re_resolution(std::int64_t now_ns);
@@ -86,6 +90,8 @@ class Receiver final : public Agent {
     std::vector<PublicationImage*> images_;
     std::unique_ptr<platform::SocketPoller> poller_;
     std::int64_t re_resolution_deadline_ns_;
+    std::int64_t next_scan_ns_ = INT64_MIN;
+    alignas(64) std::atomic<bool> answers_{false};
 };
 
 }  // namespace tern::driver

@@ -54,6 +54,25 @@ int Sender::work_at(std::int64_t now_ns) {
     return work;
 }
 
+bool Sender::Turn::is_idle(std::int64_t now_ns) const noexcept {
+    return written != nullptr && now_ns <= rest.until_ns &&
+           written->load(std::memory_order_acquire) == memory::WrittenPublications::State::idle;
+}
+
+/// It runs before the publication is polled, which finds any write whose mark it clears.
+void Sender::Turn::review(std::int64_t now_ns) noexcept {
+    using State = memory::WrittenPublications::State;
+    constexpr std::int64_t kIdleAfterNs = 1'000'000'000;
+    if (written == nullptr) return;
+    const std::int64_t sent = publication->counters().sender_position.get_plain();
+    if (std::exchange(position, sent) != sent || sent == publication->params().start_position)
+        moved_ns = now_ns;
+    const State next = now_ns - moved_ns < kIdleAfterNs ? State::written : State::idle;
+    const State current = written->load(std::memory_order_relaxed);
+    if (current != State::untracked && current != next)
+        written->exchange(next, std::memory_order_acquire);
+}
+
 std::int64_t Sender::send_publications(std::int64_t now_ns) {
     is_waiting_for_window_ = false;
     const std::size_t size = turns_.size();
@@ -64,6 +83,8 @@ std::int64_t Sender::send_publications(std::int64_t now_ns) {
     // Another publication goes first each cycle.
     std::size_t index = next_turn_ < size ? next_turn_ : 0;
     bool is_first = true;
+    constexpr std::size_t kManyPublications = 32;
+    const bool skips_idle = size >= kManyPublications;
     std::int64_t bytes = 0;
     for (std::size_t i = 0; i < size; ++i) {
         Turn& turn = turns_[index];
@@ -71,10 +92,11 @@ std::int64_t Sender::send_publications(std::int64_t now_ns) {
         if (turn.publication == nullptr) continue;
         if (std::exchange(is_first, false)) next_turn_ = index;
         if (has_any_ended) turn.rest.until_ns = SenderRest::kNone;
-        if (!turn.rest.is_over(now_ns)) {
+        if ((skips_idle && turn.is_idle(now_ns)) || !turn.rest.is_over(now_ns)) {
             is_waiting_for_window_ |= turn.rest.next_frame == nullptr;
             continue;
         }
+        if (skips_idle) turn.review(now_ns);
         bytes += turn.publication->send(now_ns);
         is_waiting_for_window_ |= turn.publication->is_waiting_for_window();
     }
@@ -115,6 +137,9 @@ void Sender::on_remove_endpoint(SendChannelEndpoint& endpoint) {
 void Sender::on_add_publication(NetworkPublication& publication) {
     Turn& turn = turns_[turns_.take()];
     turn.publication = &publication;
+    turn.moved_ns = clock_.nano_time();
+    if (const auto& table = context_.written_publications)
+        turn.written = table->find(publication.counters().publisher_limit.id());
     publication.keep_rest_in(&turn.rest);
     publication.endpoint().register_publication(publication);
 }
@@ -123,6 +148,7 @@ void Sender::on_remove_publication(NetworkPublication& publication) {
     for (std::size_t i = 0; i < turns_.size(); ++i) {
         if (turns_[i].publication != &publication) continue;
         turns_[i].publication = nullptr;
+        if (turns_[i].written != nullptr) turns_[i].written->store({});
         publication.keep_rest_in(nullptr);
         turns_.give_back(i);
         break;

@@ -18,6 +18,7 @@
 #include "tern/driver/network_publication.hpp"
 #include "tern/driver/send_channel_endpoint.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::driver {
@@ -68,6 +69,12 @@ class Sender final : public Agent {
     struct Turn {
         SenderRest rest;
         NetworkPublication* publication = nullptr;
+        std::atomic<memory::WrittenPublications::State>* written = nullptr;
+        std::int64_t position = 0;  // the sender's, at `moved_ns`
+        std::int64_t moved_ns = 0;
+
+        [[nodiscard]] bool is_idle(std::int64_t now_ns) const noexcept;
+        void review(std::int64_t now_ns) noexcept;
     };
     CellTable<Turn> turns_;
     std::unique_ptr<platform::SocketPoller> poller_;

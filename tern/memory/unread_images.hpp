@@ -1,7 +1,7 @@
 // Lets a media driver show a subscriber in the same process which UDP images have unread data.
 // Polling an idle image costs several cache misses, and this table fits in the cache.
 //
-// Thread safety: the conductor writes, and any thread reads.
+// Thread safety: the conductor writes, and any thread reads. One subscriber calls set_paused().
 #pragma once
 
 #include <array>
@@ -33,6 +33,15 @@ class UnreadImages {
         return counts_[slot(image_id)].load(std::memory_order_acquire) != 0;
     }
 
+    /// Names the one image whose slowest subscribers have paused on purpose, or -1. Its other
+    /// subscribers may then get a whole term ahead of them (DSR-9.5).
+    void set_paused(std::int64_t image_id) noexcept {
+        if (!is_paused(image_id)) paused_id_.store(image_id, std::memory_order_relaxed);
+    }
+    [[nodiscard]] bool is_paused(std::int64_t image_id) const noexcept {
+        return paused_id_.load(std::memory_order_relaxed) == image_id;
+    }
+
   private:
     static constexpr std::size_t kSlots = 2048;
     static std::size_t slot(std::int64_t image_id) noexcept {
@@ -40,6 +49,7 @@ class UnreadImages {
     }
 
     std::array<Count, kSlots> counts_{};
+    std::atomic<std::int64_t> paused_id_{-1};
 };
 
 }  // namespace tern::memory

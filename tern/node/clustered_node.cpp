@@ -10,6 +10,7 @@
 #include "tern/cluster/service/service_watcher.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/node/damaged_files.hpp"
 #include "tern/node/resting_idle.hpp"
 #include "tern/node/shared_duty.hpp"
@@ -280,6 +281,10 @@ void ClusteredNode::share_directories() {
         };
     add_handler(context_.module.error_handler);
     if (!context_.container) return;
+    if (context_.module.service_count == 1) {
+        context_.container->written_publications = context_.driver.written_publications =
+            std::make_shared<memory::WrittenPublications>();
+    }
     context_.container->aeron_directory = context_.driver.aeron_directory;
     context_.container->cluster_directory = context_.module.cluster_directory;
     context_.container->cluster_id = context_.module.cluster_id;

@@ -74,12 +74,13 @@ bool ExtendedCall::needs_decision(ConstBytes message) noexcept {
             envelope->kind == CallEnvelope::Kind::extended);
 }
 
-void ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted) noexcept {
+bool ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted) noexcept {
     auto envelope = CallEnvelope::read(message).value_or(CallEnvelope{});
     const bool is_accepted = is_supported && message.size() > CallEnvelope::kLength;
     envelope.kind = is_accepted ? CallEnvelope::Kind::extended : CallEnvelope::Kind::cancel;
     envelope.write(message);
     if (is_accepted) message[CallEnvelope::kLength] = static_cast<std::byte>(is_trusted);
+    return is_accepted;
 }
 
 std::string_view describe_refusal(CallRefusal refusal) noexcept {

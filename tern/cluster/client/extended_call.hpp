@@ -23,7 +23,8 @@ struct ExtendedCall {
 
     /// Whether the leader must call decide() for this whole message, before it goes into the log.
     [[nodiscard]] static bool needs_decision(ConstBytes message) noexcept;
-    static void decide(Bytes message, bool is_supported, bool is_trusted) noexcept;
+    /// Returns whether the message is now an extended call.
+    static bool decide(Bytes message, bool is_supported, bool is_trusted) noexcept;
 };
 
 /// What has happened and what to do about it.

@@ -83,6 +83,9 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
     ctx.does_recovering_member_vote = p.get_bool("tern.cluster.recovering.member.votes", false);
     ctx.scrub_bytes_per_second =
         p.get_size("tern.cluster.scrub.rate", ctx.scrub_bytes_per_second, 0, INT64_MAX);
+    ctx.background_snapshot_length = p.get_size("tern.cluster.snapshot.background.length",
+                                                ctx.background_snapshot_length, 0, INT64_MAX);
+    ctx.is_saving_read_only = p.get_bool("tern.cluster.snapshot.read.only", false);
     ctx.snapshot_log_length = p.get_size("tern.cluster.snapshot.log.length", 0, 0, INT64_MAX);
     ctx.retained_snapshots = get_i32(p, "tern.cluster.retention.snapshots", 0, 0);
     ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 0, 0);

@@ -191,10 +191,16 @@ struct ConsensusModuleContext {
     /// Returns true while other programs leave the driver no room for a stream. A node sets it.
     std::function<bool()> lacks_shared_memory{};
     /// A node shares this with its driver.
-    std::shared_ptr<const memory::UnreadImages> unread_images{};
+    std::shared_ptr<memory::UnreadImages> unread_images{};
     /// A leader is replaced when a quorum has not heard it for this long, or when only its own disk
     /// has stalled for this long. 0 leaves both to the heartbeat timeout.
     std::int64_t suspicion_timeout_ns = 0;
+    /// From this snapshot length on, the followers take and compare the automatic snapshots while
+    /// the leader serves. 0 turns that off.
+    std::int64_t background_snapshot_length = 16 << 20;
+    /// That needs services that do not change their state while they save it, which those with
+    /// canonical snapshots promise. This makes the promise for any others.
+    bool is_saving_read_only = false;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -218,8 +218,10 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
         return ControlledAction::continue_;
     }
-    if (ExtendedCall::needs_decision(payload) && core_.versions.has_calls() && session != nullptr)
+    if (ExtendedCall::needs_decision(payload) && core_.versions.has_calls() && session != nullptr) {
         payload = decide_on_call(payload, *session, header);
+        if (payload.empty()) return ControlledAction::abort;
+    }
     const auto appended = core_.log_publisher.append_message(
         request.cluster_session_id, core_.term().value(), arrival().cluster_time, payload);
     if (!appended) return ControlledAction::abort;
@@ -227,14 +229,17 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
     return ControlledAction::continue_;
 }
 
+/// Returns nothing under back pressure.
 [[gnu::noinline]] ConstBytes Ingress::decide_on_call(ConstBytes call, const ClusterSession& session,
                                                      const client::Header& header) {
     decided_call_.assign(call.begin(), call.end());
-    ExtendedCall::decide(
+    const bool is_accepted = ExtendedCall::decide(
         decided_call_,
-        std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls),
+        core_.versions.have_all_calls() &&
+            std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls),
         is_trusted(core_.callers.role_in_session(header.context(), session.caller.role),
                    core_.ctx.authenticator_supplier != nullptr));
+    if (is_accepted && !core_.log_publisher.ensure_fence(arrival().cluster_time)) return {};
     return decided_call_;
 }
 

@@ -7,7 +7,9 @@
 #include "tern/base/assert.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/math.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/cluster_session.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
@@ -134,6 +136,7 @@ std::optional<std::int64_t> LogPublisher::append_cluster_action(msg::ClusterActi
                                                                 std::int64_t leadership_term_id,
                                                                 std::int64_t term_base_log_position,
                                                                 std::int64_t timestamp) {
+    if (!planted(Fault::fence_not_repeated)) has_fence_ = false;
     return append_with_position(
         msg::ClusterActionRequest{.leadership_term_id = leadership_term_id,
                                   .timestamp = timestamp,
@@ -144,7 +147,14 @@ std::optional<std::int64_t> LogPublisher::append_cluster_action(msg::ClusterActi
 
 std::optional<std::int64_t> LogPublisher::append_new_leadership_term(
     msg::NewLeadershipTermEvent event) {
+    term_ = event;
+    has_fence_ = false;
     return append_with_position(event);
+}
+
+bool LogPublisher::ensure_fence(std::int64_t timestamp) {
+    has_fence_ = has_fence_ || append_with_position(make_fence(term_, timestamp));
+    return has_fence_;
 }
 
 }  // namespace tern::cluster

@@ -62,6 +62,9 @@ class LogPublisher {
     /// `event.log_position` is filled in here.
     std::optional<std::int64_t> append_new_leadership_term(
         wire::cluster::NewLeadershipTermEvent event);
+    /// Makes sure that every replay meets a fence before the next entry, whichever snapshot it
+    /// starts from. Returns false under back pressure.
+    [[nodiscard]] bool ensure_fence(std::int64_t timestamp);
 
   private:
     template <typename Message>
@@ -73,6 +76,8 @@ class LogPublisher {
     client::ExclusivePublication* publication_ = nullptr;
     std::vector<std::byte> scratch_;
     std::int64_t command_count_ = 0;
+    wire::cluster::NewLeadershipTermEvent term_;
+    bool has_fence_ = false;  // since the last new term or cluster action
 };
 
 }  // namespace tern::cluster

@@ -8,6 +8,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -154,9 +155,9 @@ void LogReader::on_cluster_action(ConstBytes message, const client::Header& fram
         core_.begin_snapshot(rules::Term(action.leadership_term_id),
                              rules::Position(action.log_position));
     } else if (action.action == msg::ClusterAction::snapshot && is_delegation(action.flags)) {
-        core_.on_delegation(action.log_position);
+        core_.on_delegation(action.log_position, taker_of(action.flags) == kAllFollowers);
         // A member that is catching up is late, and the leader has probably asked another.
-        if (taker_of(action.flags) == core_.ctx.member_id && !core_.is_electing() &&
+        if (is_delegated_to(action.flags, core_.ctx.member_id) && !core_.is_electing() &&
             show_as_ordinary(message, frame)) {
             core_.begin_snapshot(rules::Term(action.leadership_term_id),
                                  rules::Position(action.log_position), /*is_delegated=*/true);
@@ -166,6 +167,13 @@ void LogReader::on_cluster_action(ConstBytes message, const client::Header& fram
 
 void LogReader::on_new_leadership_term(ConstBytes message) {
     const auto event = decode_log_message<msg::NewLeadershipTermEvent>(message);
+    if (is_fence(event)) {
+        if (format_after(event) <= kLogFormat) return;
+        throw Error(fmt::format("the log has format {} from position {} on, but this release of "
+                                "Tern reads only up to format {}. Upgrade this member",
+                                format_after(event), event.log_position, kLogFormat),
+                    kGenericError, Severity::fatal);
+    }
     const auto unit = time_unit_of(event.time_unit);
     if (unit != core_.ctx.time_unit) {
         throw Error(fmt::format("incompatible timestamp units: {} log={}",

@@ -61,7 +61,7 @@ struct SnapshotAction {
     rules::Term term;
     rules::Position position;  ///< where the entry ends
     std::int64_t begin_ns = 0;
-    bool is_delegated = false;  ///< No other member takes this snapshot.
+    bool is_delegated = false;  ///< The leader does not take this snapshot.
 };
 
 class ReplicaState {
@@ -161,7 +161,12 @@ class ReplicaState {
     [[nodiscard]] bool may_be_copy(std::int64_t snapshot_position) const;
     /// The end of the latest action that delegates a snapshot, or kNullPosition.
     [[nodiscard]] std::int64_t delegated_position() const noexcept { return delegated_position_; }
-    void on_delegation(std::int64_t position) noexcept { delegated_position_ = position; }
+    /// Whether that snapshot may be copied only when a quorum agrees on it.
+    [[nodiscard]] bool is_delegation_compared() const noexcept { return is_delegation_compared_; }
+    void on_delegation(std::int64_t position, bool is_compared) noexcept {
+        delegated_position_ = position;
+        is_delegation_compared_ = is_compared;
+    }
     /// Whether the other members may still be writing a snapshot that this member has finished. A
     /// node on one thread sends nothing while that thread waits for its service or its disk.
     [[nodiscard]] bool is_in_snapshot_grace() const;
@@ -191,6 +196,7 @@ class ReplicaState {
     std::int64_t snapshot_count_ = 0;
     std::int64_t taken_position_ = kNullPosition;
     std::int64_t delegated_position_ = kNullPosition;
+    bool is_delegation_compared_ = false;
     std::int64_t snapshot_grace_end_ns_ = INT64_MIN;
     // These outlive the leadership, because the next election undoes them.
     UncommittedQueue<FiredTimer> uncommitted_timers_;

@@ -6,6 +6,7 @@
 
 #include "tern/client/header.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -77,6 +78,7 @@ void deliver_entry(OfflineHost& host, const StoredMessage& entry, const StoredRe
         }
         case events::NewLeadershipTermEvent::kId: {
             const auto term = decode_entry<events::NewLeadershipTermEvent>(entry, log);
+            if (is_fence(term) && format_after(term) <= kLogFormat) break;
             site = {"on_new_leadership_term_event", "term", term.leadership_term_id};
             host.begin_term(
                 {term.log_position, term.timestamp},
@@ -92,8 +94,7 @@ void deliver_entry(OfflineHost& host, const StoredMessage& entry, const StoredRe
 bool is_snapshot_action(const StoredMessage& entry, std::int32_t member_id) {
     const auto action = wire::decode<wire::cluster::ClusterActionRequest>(entry.bytes);
     return action && action->action == wire::cluster::ClusterAction::snapshot &&
-           (action->flags == kActionFlagsDefault ||
-            (is_delegation(action->flags) && taker_of(action->flags) == member_id));
+           (action->flags == kActionFlagsDefault || is_delegated_to(action->flags, member_id));
 }
 
 }  // namespace tern::cluster

@@ -4,6 +4,7 @@
 
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -37,7 +38,11 @@ LogEntry message_entry(ConstBytes bytes) {
 LogEntry action_entry(const wire::cluster::ClusterActionRequest& action) {
     LogEntry entry = log_entry_of(LogEntryType::action, action,
                                   {{"action", std::string(to_string(action.action))}});
-    if (is_delegation(action.flags)) entry.details.push_back({"member", taker_of(action.flags)});
+    if (action.flags == delegation_flags(kAllFollowers)) {
+        entry.details.push_back({"takers", "followers"});
+    } else if (is_delegation(action.flags)) {
+        entry.details.push_back({"member", taker_of(action.flags)});
+    }
     return entry;
 }
 
@@ -83,6 +88,10 @@ LogEntry decode_log_entry(ConstBytes bytes) {
         return action_entry(*action);
     }
     if (const auto term = wire::decode<events::NewLeadershipTermEvent>(bytes)) {
+        if (is_fence(*term)) {
+            return log_entry_of(LogEntryType::action, *term,
+                                {{"action", "FENCE"}, {"format", format_after(*term)}});
+        }
         return log_entry_of(LogEntryType::new_term, *term, {{"leader", term->leader_member_id}});
     }
     return {.payload = bytes};

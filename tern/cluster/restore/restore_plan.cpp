@@ -126,7 +126,8 @@ class RestorePlanner {
             if (entry.type == LogEntryType::session_close)
                 plan_.open_sessions.erase(*entry.session);
             if (const auto term =
-                    wire::decode<wire::cluster::NewLeadershipTermEvent>(message->bytes)) {
+                    wire::decode<wire::cluster::NewLeadershipTermEvent>(message->bytes);
+                term && entry.type == LogEntryType::new_term) {
                 plan_.terms.push_back({.leadership_term_id = term->leadership_term_id,
                                        .term_base_log_position = term->term_base_log_position,
                                        .timestamp = timestamp});

@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -24,7 +25,11 @@ ContainerSession::ContainerSession(SessionHost& host, std::int64_t id,
 std::int64_t ContainerSession::offer(ConstBytes message) { return offer({&message, 1}); }
 
 std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
-    return host_.is_answering() ? send(parts) : kMockedOffer;
+    if (!host_.is_answering()) return kMockedOffer;
+    const std::int64_t result = send(parts);
+    if (publication_ && !planted(Fault::written_publication_skipped))
+        host_.on_written(*publication_);
+    return result;
 }
 
 [[gnu::noinline]] std::int64_t ContainerSession::send(std::span<const ConstBytes> parts) {
@@ -93,6 +98,7 @@ bool ContainerSession::is_connect_complete(client::Aeron& aeron) {
         return true;
     }
     if (!publication_) return false;
+    host_.on_written(*publication_);
     publication_id_ = kNullValue;
     return true;
 }

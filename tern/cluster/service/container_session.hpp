@@ -43,6 +43,8 @@ class SessionHost {
     /// Waits until the module has the request.
     virtual bool request_close(std::int64_t session_id) = 0;
     [[nodiscard]] virtual ResponseBacklog& backlog() = 0;
+    /// The publication is new, or has been written to.
+    virtual void on_written(const client::Publication& publication) noexcept = 0;
     /// Counts and logs.
     virtual void report(const std::exception& error) noexcept = 0;
 };

@@ -18,8 +18,8 @@ constexpr int kQueriesPerPoll = 4096;
 }  // namespace
 
 QueryServer::QueryServer(client::Aeron& aeron, platform::Clock& clock, ServiceInterfaces service,
-                         const ReadStreamNotice& stream)
-    : aeron_(aeron), clock_(clock), service_(std::move(service)) {
+                         const ReadStreamNotice& stream, memory::WrittenPublications* written)
+    : aeron_(aeron), clock_(clock), service_(std::move(service)), written_(written) {
     subscription_.begin(aeron,
                         aeron.async_add_subscription(
                             fmt::format("{}|session-id={}", kReadStreamChannel, stream.session_id),
@@ -120,7 +120,9 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     result.id = request->query_id;
     const ConstBytes response =
         encode_into(response_, ReadResponse::of(reader.correlation_id, result));
-    return publication.offer(response) > 0 ? nullptr : &reader.delayed;
+    const bool is_sent = publication.offer(response) > 0;
+    if (written_ != nullptr) written_->mark(publication.position_limit_id());
+    return is_sent ? nullptr : &reader.delayed;
 }
 
 /// It goes round the readers, and continues where the last turn ran out of time.

@@ -14,6 +14,7 @@
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/read_stream.hpp"
+#include "tern/memory/written_publications.hpp"
 
 namespace tern::cluster {
 
@@ -23,7 +24,7 @@ class QueryServer {
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{32} << 20;
 
     QueryServer(client::Aeron& aeron, platform::Clock& clock, ServiceInterfaces service,
-                const ReadStreamNotice& stream);
+                const ReadStreamNotice& stream, memory::WrittenPublications* written);
 
     /// Call it between log entries. While the log is busy, queries get at most half of the time.
     int poll(std::int64_t applied_position, bool is_log_busy);
@@ -55,6 +56,7 @@ class QueryServer {
     client::Aeron& aeron_;
     platform::Clock& clock_;
     ServiceInterfaces service_;
+    memory::WrittenPublications* written_;  // may be null
     client::AsyncResource<client::Subscription> subscription_;
     client::ControlledFragmentAssembler<> assembler_{
         [this](ConstBytes message, const client::Header&) { return on_message(message); }};

@@ -16,6 +16,10 @@
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/platform/thread_settings.hpp"
 
+namespace tern::memory {
+class WrittenPublications;
+}
+
 namespace tern::cluster {
 
 struct ServiceContainerContext {
@@ -75,6 +79,8 @@ struct ServiceContainerContext {
     std::shared_ptr<client::Aeron> aeron;
     /// With this, the service is created and destroyed on the thread that runs its callbacks.
     std::function<std::shared_ptr<ClusteredService>()> make_service{};
+    /// A node with one service shares this with its driver.
+    std::shared_ptr<memory::WrittenPublications> written_publications{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive.
     [[nodiscard]] static ServiceContainerContext from_properties(const Properties& properties);

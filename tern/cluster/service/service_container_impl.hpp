@@ -20,6 +20,7 @@
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/distinct_error_log.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
@@ -64,6 +65,10 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     [[nodiscard]] std::int32_t service_version() const override { return service_version_; }
 
     // SessionHost.
+    void on_written(const client::Publication& publication) noexcept override {
+        if (context_.written_publications)
+            context_.written_publications->mark(publication.position_limit_id());
+    }
     void check_may_send() const override;
     [[nodiscard]] bool is_answering() const override {
         if (callback_ != Callback::none) check_may_send();

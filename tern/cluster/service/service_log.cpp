@@ -4,6 +4,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/base/resource_failure.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/cluster/session_message.hpp"
@@ -314,6 +315,7 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
 
 void ServiceContainer::Impl::on_new_term(ConstBytes bytes) {
     const auto term = decode_logged<message::NewLeadershipTermEvent>(bytes);
+    if (is_fence(term) && format_after(term) <= kLogFormat) return;
     const std::int32_t version = version_major(term.app_version);
     if (!versions_.contains(version)) {
         throw AgentTermination(

@@ -21,7 +21,8 @@ void ServiceContainer::Impl::declare_interfaces() {
 void ServiceContainer::Impl::tick_reads() {
     constexpr std::int64_t kEventCountersIntervalNs = 250 * kNanosPerMilli;
     if (const auto stream = std::exchange(requests_.read_stream, std::nullopt))
-        queries_.emplace(*aeron_, platform_.clock, interfaces_, *stream);
+        queries_.emplace(*aeron_, platform_.clock, interfaces_, *stream,
+                         context_.written_publications.get());
     if (!interfaces_.events || last_tick_ns_ < event_counters_due_ns_) return;
     event_counters_due_ns_ = last_tick_ns_ + kEventCountersIntervalNs;
     if (const EventTable* const events = interfaces_.events())

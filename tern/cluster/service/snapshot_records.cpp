@@ -57,7 +57,9 @@ void SnapshotWriter::append(ConstBytes bytes) {
             bytes.first(std::min(bytes.size(), message_length_ - message_.size()));
         message_.insert(message_.end(), part.begin(), part.end());
         bytes = bytes.subspan(part.size());
-        if (message_.size() == message_length_) flush();
+        if (message_.size() < message_length_) continue;
+        flush();
+        cluster_.idle(1);  // A member on one thread records its log here.
     }
 }
 

@@ -1,5 +1,4 @@
-// tern bench snapshot: how long clients wait for snapshots on one follower, and then, in the same
-// cluster, for snapshots that all members take.
+// tern bench snapshot: how long clients wait for each kind of snapshot, and for a bare quorum.
 
 #include <fmt/format.h>
 
@@ -17,6 +16,7 @@
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/tools/bench/bare_quorum.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/kv_load.hpp"
@@ -28,6 +28,7 @@ namespace {
 struct SnapshotOptions {
     std::string directory = "/var/tmp";
     std::vector<std::string> settings;
+    std::vector<std::string> only;
     std::int64_t state_bytes = 1'000'000'000;
     int rounds = 3;
     bool json = false;
@@ -35,12 +36,14 @@ struct SnapshotOptions {
 
 class SnapshotBench {
   public:
-    SnapshotBench(const SnapshotOptions& options, const platform::Platform& platform)
+    SnapshotBench(const SnapshotOptions& options, const std::string& mode,
+                  const platform::Platform& platform)
         : platform_(platform),
           directory_(options.directory, platform),
-          cluster_(
-              {.service = "kv", .settings = settings(options), .data_directory = directory_.path()},
-              platform),
+          cluster_({.service = "kv",
+                    .settings = settings(options, mode),
+                    .data_directory = directory_.path()},
+                   platform),
           load_(cluster_, kPutsPerSecond, platform) {
         fmt::print(stderr, "writing a state of {} bytes\n", options.state_bytes);
         load_.fill(options.state_bytes);
@@ -52,7 +55,7 @@ class SnapshotBench {
 
     /// Covers a whole cycle, so that the copies, their verification and the deletion of older data
     /// are included.
-    double wait_on_follower_ms() {
+    double wait_in_cycle_ms() {
         await_next_snapshot();
         return take_wait_ms();
     }
@@ -72,11 +75,12 @@ class SnapshotBench {
     static constexpr std::int64_t kTimeoutSeconds = 600;
     static constexpr std::int64_t kPutsPerSecond = 1000;
 
-    static std::vector<std::string> settings(const SnapshotOptions& options) {
+    static std::vector<std::string> settings(const SnapshotOptions& options,
+                                             const std::string& mode) {
         auto all = production_settings(1);
         all.insert(all.end(),
-                   {"tern.cluster.snapshot.on.follower=true", "tern.cluster.snapshot.interval=3s",
-                    "tern.cluster.retention.snapshots=1"});
+                   {mode, "tern.cluster.scrub.rate=128m", "tern.cluster.snapshot.read.only=true",
+                    "tern.cluster.snapshot.interval=3s", "tern.cluster.retention.snapshots=1"});
         all.insert(all.end(), options.settings.begin(), options.settings.end());
         return all;
     }
@@ -143,23 +147,55 @@ class SnapshotBench {
 struct SnapshotRow {
     const char* key;
     const char* name;
+    const char* mode;  // the setting that selects it; empty for the bare quorum
     double (SnapshotBench::*measure)();
     std::vector<double> values{};
 };
+
+/// The bare quorum has no snapshots. It runs for about as long as the members take to write theirs.
+double longest_bare_wait_ms(const SnapshotOptions& options, const platform::Platform& platform) {
+    constexpr std::int64_t kNanosPerByte = 4;
+    const BenchDirectory directory(options.directory, platform);
+    const auto duration_ns = std::max(kNanosPerByte * options.state_bytes, 100 * kNanosPerMilli);
+    const auto waits =
+        start_bare_quorum(directory, platform)->latencies_at_rate(32, 1000, duration_ns);
+    return static_cast<double>(waits.back()) / 1e6;
+}
+
+std::vector<SnapshotRow> chosen_snapshot_rows(const SnapshotOptions& options) {
+    constexpr const char* kOnOne = "tern.cluster.snapshot.on.follower=true";
+    std::vector<SnapshotRow> rows{
+        {"bare_quorum_ms", "the bare quorum", "", nullptr},
+        {"in_background_ms", "a snapshot on all followers",
+         "tern.cluster.snapshot.background.length=1", &SnapshotBench::wait_in_cycle_ms},
+        {"on_follower_ms", "a snapshot on one follower", kOnOne, &SnapshotBench::wait_in_cycle_ms},
+        {"on_all_ms", "a snapshot on all members", kOnOne, &SnapshotBench::wait_on_all_ms}};
+    for (const auto& key : options.only) {
+        if (std::ranges::count(rows, key, [](const auto& row) { return std::string(row.key); }) ==
+            0)
+            throw ConfigurationError(
+                fmt::format("--only {}: there is no such row; --help lists them", key));
+    }
+    std::erase_if(rows, [&](const SnapshotRow& row) {
+        return !options.only.empty() && std::ranges::count(options.only, std::string(row.key)) == 0;
+    });
+    return rows;
+}
 
 void measure_snapshots(const SnapshotOptions& options) {
     if (options.state_bytes > KvLoad::kMaxStateBytes) {
         throw ConfigurationError(fmt::format("--state is too large: the kv service holds {} bytes",
                                              KvLoad::kMaxStateBytes));
     }
-    SnapshotBench bench(options, platform::posix::make_platform());
-    std::array rows{
-        SnapshotRow{"on_follower_ms", "a snapshot on one follower",
-                    &SnapshotBench::wait_on_follower_ms},
-        SnapshotRow{"on_all_ms", "a snapshot on all members", &SnapshotBench::wait_on_all_ms}};
+    const auto platform = platform::posix::make_platform();
+    auto rows = chosen_snapshot_rows(options);
+    std::optional<SnapshotBench> bench;
+    std::string_view mode;
     for (auto& row : rows) {
+        if (std::exchange(mode, row.mode) != row.mode) bench.emplace(options, row.mode, platform);
         for (int round = 1; round <= options.rounds; ++round) {
-            row.values.push_back((bench.*row.measure)());
+            row.values.push_back(bench ? (*bench.*row.measure)()
+                                       : longest_bare_wait_ms(options, platform));
             fmt::print(stderr, "{}, round {} of {}: {:.1f} ms\n", row.name, round, options.rounds,
                        row.values.back());
         }
@@ -175,7 +211,6 @@ void measure_snapshots(const SnapshotOptions& options) {
         fmt::print("{:<36}{:>10.1f}{:>10.1f}{:>10.1f}\n", row.name, median(row.values),
                    std::ranges::min(row.values), std::ranges::max(row.values));
     }
-    fmt::print("\nThe target for a snapshot on one follower is 100 ms.\n");
 }
 
 }  // namespace
@@ -195,6 +230,9 @@ void add_snapshot_bench(Command& bench) {
     command.add_option("--rounds", options->rounds, "Number of snapshots of each kind")
         .positive()
         .show_default();
+    command.add_option(
+        "--only", options->only,
+        "Measure this row: bare_quorum_ms, in_background_ms, on_follower_ms or on_all_ms");
     command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer(
         "The members run at sync level 1, and need about twenty times the state's size on disk.\n\n"

@@ -587,7 +587,9 @@ constexpr SettingMeaning kCluster[] = {
      "that off. With `--data`, the default is 1d."},
     {"tern.cluster.snapshot.background.length",
      "From this snapshot length on, the followers take and compare automatic snapshots while the "
-     "leader serves. 0 turns that off. With `--data`, the default is 16m."},
+     "leader serves, if the snapshots are canonical or read-only. 0 turns that off."},
+    {"tern.cluster.snapshot.read.only",
+     "Declares that the services do not change their state while they save it."},
     {"tern.cluster.snapshot.on.follower",
      "If true, one follower or learner takes each automatic snapshot while clients are served, and "
      "the other members copy it. Such a snapshot is not compared between members."},

@@ -44,12 +44,14 @@ void SnapshotFetch::choose_source(std::int64_t own_position) {
         return;
     }
     const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
+    const bool needs_agreement = is_repair_ || (core_.is_delegation_compared() &&
+                                                !planted(Fault::unconfirmed_snapshot_copied));
     const auto is_useful = [&](const PeerStatus& source) {
         const auto position = snapshot_end(source).position;
         return source.asked_ns >= fresh_ns && !source.has(status_flags::kDamaged) &&
                position.value() > own_position &&
                (is_committed(position.value()) || core_.is_electing()) &&
-               (!is_repair_ || is_agreed(source));
+               (!needs_agreement || is_agreed(source));
     };
     const auto sources =
         snapshot_sources(core_.standing.peers(), core_.standing.state().identity, is_useful);

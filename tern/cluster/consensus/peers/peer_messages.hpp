@@ -113,6 +113,8 @@ inline constexpr std::uint8_t kHasCallers = 8;  ///< A client has recently asked
 inline constexpr std::uint8_t kShortOfSpace = 16;  ///< It needs a snapshot so that it can purge.
 /// Its service understands extended calls, or has not started yet.
 inline constexpr std::uint8_t kExtendedCalls = 32;
+/// It records the log during a delegated snapshot, and reports that snapshot's digest (CON-22.5).
+inline constexpr std::uint8_t kRecordsDuringSnapshot = 64;
 }  // namespace status_traits
 
 /// Whether a member has reached another's ingress port. The values are sent.
@@ -202,6 +204,7 @@ struct PeerStatus {
     bool has_callers = false;
     bool is_short_of_space = false;
     bool has_extended_calls = false;
+    bool records_during_snapshot = false;
     Impairments impairments = 0;
     ProbeResult probe_result = ProbeResult::unknown;
     std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived

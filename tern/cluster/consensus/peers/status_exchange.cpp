@@ -151,7 +151,9 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
 
 std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
     std::uint8_t traits = status_traits::kStoresTermFirst;
-    if (core_.versions.has_calls() || !core_.versions.supported())
+    if (core_.ctx.unread_images != nullptr && core_.ctx.scrub_bytes_per_second > 0)
+        traits |= status_traits::kRecordsDuringSnapshot;
+    if (core_.versions.have_all_calls() || !core_.versions.supported())
         traits |= status_traits::kExtendedCalls;
     if (core_.standing.state().is_diverged) traits |= status_traits::kDiverged;
     if (rules::contradicts(core_.history.marks(), query.latest.mark()))

@@ -18,6 +18,8 @@ constexpr std::size_t kMaxFailedDelegations = 2;
 constexpr std::int64_t kWaitForTakerFactor = 2;
 /// A member that is busy for longer is no longer waited for.
 constexpr std::int64_t kLongestBusyNs = 600 * kNanosPerSecond;
+/// At the default scrub rate, this is enough for the digest of 56 GiB.
+constexpr std::int64_t kLongestComparisonNs = 3600 * kNanosPerSecond;
 /// A member that has not reported for this many heartbeat intervals may have stopped.
 constexpr std::int64_t kFreshReportIntervals = 3;
 
@@ -33,7 +35,8 @@ void AutomaticSnapshots::poll(const ClusterNow& now) {
         schedule_.on_snapshot({action.position, here.epoch_ns}, now_ns - action.begin_ns, now_ns);
         failures_ = 0;
     }
-    if (core_.ctx.is_snapshot_on_follower && is_in_progress(now_ns)) return;
+    const bool is_on_one = core_.ctx.is_snapshot_on_follower;
+    if ((is_on_one || delegation_) && is_in_progress(now_ns)) return;
     if (delegation_) end_delegation(now_ns);
     const auto last = last_snapshot();
     const bool is_needed = would_free_space(last);
@@ -43,7 +46,8 @@ void AutomaticSnapshots::poll(const ClusterNow& now) {
     if (!due_since_ns_) due_since_ns_ = now_ns;
     auto& toggle = core_.counters.at(ModuleCounter::control_toggle);
     if (toggle.get() != std::to_underlying(ControlToggle::neutral)) return;
-    if (may_delegate()) {
+    // A comparison takes too long for a member that is short of space.
+    if (may_delegate() && (is_on_one || (!is_needed && suits_all_followers()))) {
         if (const auto taker_id = choose_taker()) return delegate(*taker_id, now);
         if (now_ns < *due_since_ns_ + core_.ctx.leader_heartbeat_timeout_ns ||
             (!is_needed && !schedule_.is_due(last, here, now_ns, kWaitForTakerFactor))) {
@@ -88,9 +92,35 @@ bool AutomaticSnapshots::may_delegate() const {
     const auto voters = core_.voters().size();
     const bool have_diverged = core_.counters.at(ModuleCounter::snapshot_comparison).get() ==
                                std::to_underlying(ComparisonResult::different);
-    return core_.ctx.is_snapshot_on_follower && core_.members.size() > quorum_threshold(voters) &&
-           failures_ < kMaxFailedDelegations && !core_.standing.is_cluster_mixed() &&
-           !have_diverged;
+    return core_.members.size() > quorum_threshold(voters) && failures_ < kMaxFailedDelegations &&
+           !core_.standing.is_cluster_mixed() && !have_diverged;
+}
+
+/// Until a snapshot has been measured, the log's length stands for the state's.
+bool AutomaticSnapshots::suits_all_followers() const {
+    const auto measured = core_.fitness.space().snapshot_length;
+    const auto length = measured > 0 ? measured : core_.commit_position().value();
+    const auto least = core_.ctx.background_snapshot_length;
+    const auto& peers = core_.standing.peers();
+    if (!core_.ctx.is_saving_read_only && !core_.versions.are_snapshots_canonical()) return false;
+    return least > 0 && length >= least && peers.other_voter_count() >= peers.quorum() &&
+           std::ranges::all_of(peers.all(), [](const Peer& peer) {
+               return !peer.status || peer.status->records_during_snapshot;
+           });
+}
+
+/// A follower that has restarted since the delegation is not waited for.
+bool AutomaticSnapshots::awaits_digest() const {
+    if (!delegation_ || delegation_->taker_id != kAllFollowers) return false;
+    const auto position = delegation_->point.position.value();
+    const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
+    return core_.standing.peers().count([&](const PeerStatus& peer) {
+        return peer.asked_ns >= fresh_ns && peer.known_since_ns <= delegation_->begin_ns &&
+               !peer.has(status_flags::kDamaged) && !peer.snapshot.empty() &&
+               peer.snapshot.front().log_position == position && peer.digest.position < position;
+    }) > 0 &&
+           core_.now_ns() < delegation_->begin_ns + kLongestComparisonNs &&
+           !would_free_space(delegation_->point);
 }
 
 bool AutomaticSnapshots::is_in_progress(std::int64_t now_ns) {
@@ -105,7 +135,8 @@ bool AutomaticSnapshots::is_in_progress(std::int64_t now_ns) {
     }
     const bool is_uncommitted =
         delegation_ && core_.commit_position() < delegation_->point.position;
-    if (is_uncommitted || fetch_.is_copying() || (is_busy && now_ns < idle_ns_ + kLongestBusyNs)) {
+    if (is_uncommitted || fetch_.is_copying() || awaits_digest() ||
+        (is_busy && now_ns < idle_ns_ + kLongestBusyNs)) {
         progress_ns_ = now_ns;
     }
     // The taker's snapshot shows only in its next status reply.
@@ -120,6 +151,12 @@ void AutomaticSnapshots::end_delegation(std::int64_t now_ns) {
         schedule_.on_snapshot(point, std::max<std::int64_t>(busy_ns_ - begin_ns, 0), now_ns);
         failures_ = 0;
         return;
+    }
+    if (taker_id == kAllFollowers) {
+        failures_ = kMaxFailedDelegations;
+        return core_.notify(fmt::format(
+            "no quorum has confirmed the snapshot at position {}, so all members take the next one",
+            point.position));
     }
     ++failures_;
     core_.notify(fmt::format("the snapshot at position {} has not arrived from member {}",
@@ -136,8 +173,10 @@ std::optional<std::int32_t> AutomaticSnapshots::choose_taker() const {
         if (member.id == core_.ctx.member_id || !is_fresh || !core_.keeps_up(member)) continue;
         (member.is_learner ? takers : voters).push_back(member.id);
     }
-    if (voters.size() >= quorum_threshold(core_.voters().size()) ||
-        planted(Fault::busy_member_counted_as_spare)) {
+    const bool has_quorum = voters.size() >= quorum_threshold(core_.voters().size());
+    if (!core_.ctx.is_snapshot_on_follower)
+        return has_quorum ? std::optional(kAllFollowers) : std::nullopt;
+    if (has_quorum || planted(Fault::busy_member_counted_as_spare)) {
         takers.insert(takers.end(), voters.begin(), voters.end());
     }
     std::erase_if(takers, [&](std::int32_t id) {
@@ -151,12 +190,15 @@ void AutomaticSnapshots::delegate(std::int32_t taker_id, const ClusterNow& now) 
         wire::cluster::ClusterAction::snapshot, delegation_flags(taker_id), core_.term().value(),
         core_.term_base_position(), now.cluster_time);
     if (!position) return;
-    core_.on_delegation(*position);
+    core_.on_delegation(*position, taker_id == kAllFollowers);
     delegation_ = {
         taker_id, {rules::Position(*position), now.epoch_ms * kNanosPerMilli}, now.monotonic_ns};
     progress_ns_ = now.monotonic_ns;
     due_since_ns_.reset();
-    core_.notify(fmt::format("member {} takes the snapshot at position {}", taker_id, *position));
+    core_.notify(
+        taker_id == kAllFollowers
+            ? fmt::format("the followers take the snapshot at position {}", *position)
+            : fmt::format("member {} takes the snapshot at position {}", taker_id, *position));
 }
 
 }  // namespace tern::cluster

@@ -1,7 +1,8 @@
 #pragma once
 // Starts the snapshots that a leader's schedule calls for (CON-22.1). With
 // tern.cluster.snapshot.on.follower, it delegates each to a member that the quorum can spare
-// (CON-22.4). An object lives for one leadership term.
+// (CON-22.4). Otherwise it delegates large ones to all followers (CON-22.5). An object lives for
+// one leadership term.
 //
 // Thread safety: the module's thread.
 
@@ -29,6 +30,9 @@ class AutomaticSnapshots {
     [[nodiscard]] SnapshotSchedule::Point last_snapshot() const;
     [[nodiscard]] bool would_free_space(SnapshotSchedule::Point last) const;
     [[nodiscard]] bool may_delegate() const;
+    [[nodiscard]] bool suits_all_followers() const;
+    /// Whether a follower has the delegated snapshot, and is still computing its digest.
+    [[nodiscard]] bool awaits_digest() const;
     /// Whether a member is taking a snapshot, or has just done so, or this one is copying it.
     [[nodiscard]] bool is_in_progress(std::int64_t now_ns);
     void end_delegation(std::int64_t now_ns);

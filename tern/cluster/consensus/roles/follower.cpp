@@ -44,6 +44,11 @@ int Follower::work() {
     } else if (recorded_position_ >= core_.terms.notified_commit_position()) {
         is_behind_for_snapshot_ = false;
     }
+    if (const auto& images = core_.ctx.unread_images;
+        images && !planted(Fault::paused_reader_stops_log)) {
+        const bool is_paused = core_.state() == ModuleState::snapshot && is_behind_for_snapshot_;
+        images->set_paused(is_paused ? core_.follower_log->image()->correlation_id() : kNullValue);
+    }
     look_for_end();
     return applied + report();
 }

@@ -38,12 +38,14 @@ class VersionState {
             canonical_.insert(service_id);
     }
     void declare_interfaces(std::int32_t service_id, bool has_calls, bool has_reads) {
-        has_calls_ = has_calls_ || has_calls;
+        if (has_calls && service_id >= 0 && std::cmp_less(service_id, declared_.size()))
+            with_calls_.insert(service_id);
         if (has_reads)
             reading_service_ = std::min(service_id, reading_service_.value_or(service_id));
     }
     /// Whether a service understands extended calls.
-    [[nodiscard]] bool has_calls() const { return has_calls_; }
+    [[nodiscard]] bool has_calls() const { return !with_calls_.empty(); }
+    [[nodiscard]] bool have_all_calls() const { return with_calls_.size() == declared_.size(); }
     /// The service that answers queries. Of several, it is the first.
     [[nodiscard]] std::optional<std::int32_t> reading_service() const { return reading_service_; }
 
@@ -127,7 +129,7 @@ class VersionState {
     std::int32_t app_version_;
     std::vector<ServiceVersions> declared_;
     std::set<std::int32_t> canonical_;
-    bool has_calls_ = false;
+    std::set<std::int32_t> with_calls_;
     std::optional<std::int32_t> reading_service_;
     std::optional<ServiceVersions> supported_;
     std::int32_t in_force_ = kNoServiceVersion;

@@ -1,0 +1,38 @@
+#pragma once
+// A log entry that stops every reader which would misread the entries after it (ONC-7).
+//
+// Aeron and Tern 0.3 skip entries that they do not know, but stop at a new term whose application
+// version they do not implement. A fence is therefore encoded as such a term, without a leader.
+
+#include <cstdint>
+
+#include "tern/cluster/service_versions.hpp"
+#include "tern/wire/cluster_log_messages.hpp"
+
+namespace tern::cluster {
+
+/// The newest log format that this release reads. Format 1 adds extended calls.
+inline constexpr std::int32_t kLogFormat = 1;
+inline constexpr std::int32_t kFenceLeaderId = -2;
+
+[[nodiscard]] constexpr bool is_fence(const wire::cluster::NewLeadershipTermEvent& event) {
+    return event.leader_member_id == kFenceLeaderId;
+}
+
+[[nodiscard]] constexpr std::int32_t format_after(
+    const wire::cluster::NewLeadershipTermEvent& fence) {
+    return fence.log_session_id;
+}
+
+/// `term` is the first entry of the current term.
+[[nodiscard]] constexpr wire::cluster::NewLeadershipTermEvent make_fence(
+    wire::cluster::NewLeadershipTermEvent term, std::int64_t timestamp) {
+    const bool is_high = version_major(term.app_version) > kMaxServiceVersion / 2;
+    term.app_version = pack_version(is_high ? 0 : kMaxServiceVersion, 0, 1);
+    term.leader_member_id = kFenceLeaderId;
+    term.log_session_id = kLogFormat;
+    term.timestamp = timestamp;
+    return term;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,35 @@
+#pragma once
+// Lets a publisher show a media driver in the same process which publications it has written to.
+// Polling an idle publication costs a TLB miss and a cache miss, and this table fits in the cache.
+//
+// Thread safety: any thread marks, and the sender clears.
+
+#include <array>
+#include <atomic>
+#include <cstddef>
+#include <cstdint>
+
+namespace tern::memory {
+
+class WrittenPublications {
+  public:
+    enum class State : std::uint8_t { untracked, written, idle };
+
+    /// Returns null for an id beyond the table. Such a publication is always polled.
+    [[nodiscard]] std::atomic<State>* find(std::int32_t limit_counter_id) noexcept {
+        const auto index = static_cast<std::size_t>(limit_counter_id);
+        return index < states_.size() ? &states_[index] : nullptr;
+    }
+
+    /// After the first call, the publisher must call it after every write. An unmarked write to an
+    /// idle publication waits for the next heartbeat.
+    void mark(std::int32_t limit_counter_id) noexcept {
+        if (auto* state = find(limit_counter_id))
+            state->store(State::written, std::memory_order_release);
+    }
+
+  private:
+    std::array<std::atomic<State>, std::size_t{1} << 16> states_{};
+};
+
+}  // namespace tern::memory
