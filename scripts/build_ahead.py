@@ -7,7 +7,7 @@ import signal
 import subprocess
 from collections.abc import Sequence
 
-Build = Sequence[str]  # as ./dev build takes it: a preset, and targets of it
+Build = Sequence[str]  # the arguments of ./dev
 
 # Of the lowest priority, as a group as well: Linux gives each session its share of the processors.
 SCRIPT = "echo 19 >/proc/self/autogroup; exec chrt --idle 0 sh -c {}"
@@ -27,7 +27,7 @@ class BuildAhead:
         """Goes on with what is under way, if it was started before."""
         if self._building is not None or not self._builds:
             return
-        commands = " && ".join(shlex.join(["./dev", "build", *build]) for build in self._builds)
+        commands = " && ".join(shlex.join(["./dev", *build]) for build in self._builds)
         self._ended, alive = os.pipe()
         self._log.parent.mkdir(parents=True, exist_ok=True)
         with self._log.open("wb") as output:

@@ -8,7 +8,6 @@ done in the meantime.
 import os
 import subprocess
 import sys
-from collections import Counter
 from collections.abc import Mapping
 from dataclasses import replace
 
@@ -17,12 +16,15 @@ from tiers import (
     CPU_TIMED,
     FAULT_SEARCHES,
     JOBS,
+    REPETITIONS,
     ROOT,
     WAITING_JOBS,
     Tier,
     java,
     program,
     run_tiers,
+    run_units,
+    unit_programs,
 )
 
 # The tests of a suite share upstream's processes, so that suites run whole. These take longest, and
@@ -30,7 +32,7 @@ from tiers import (
 LONG_INTEROP_SUITES = {
     "MixedCluster": 1,
     "JavaServicesInCluster": 1,
-    "Archives/ArchiveClientCloses": 4,
+    "Archives/ArchiveClientCloses": 3,
     "Driver/Streams": 1,
     "Archives/Replication": 1,
     "Mdc_dynamic/Matrix": 1,
@@ -47,12 +49,9 @@ def by_suite(
     return [replace(whole, suite=suite, shards=shards) for suite, shards in suites.items()]
 
 
-def room_tests() -> list[str]:
-    """The test program of each room that has tests; the largest first, so that it is not left over."""
-    files = (path.relative_to(ROOT / "tern").parts[0] for path in ROOT.glob("tern/**/*_test.cpp"))
-    rooms = [room for room, _ in Counter(files).most_common()]
-    rooms.sort(key=lambda room: room != "testing")  # Its few tests simulate whole clusters.
-    return [f"{room}_tests" for room in rooms]
+# The sanitizers cover these layers here, and all layers in `./dev release-check sanitizers`.
+SANITIZED_LAYERS = {"base", "memory", "wire", "logbuffer", "client", "driver", "archive"}
+SANITIZED_UNITS = [name for name, layer in unit_programs().items() if layer in SANITIZED_LAYERS]
 
 
 def lint(tier: Tier) -> None:
@@ -62,12 +61,9 @@ def lint(tier: Tier) -> None:
 
 
 def unit(tier: Tier) -> None:
-    rooms = room_tests()
     tier.stop_building_ahead()
-    tier.build("asan", *rooms, "fuzz_targets")
-    tier.run(*(program("asan", room, GTEST_FILTER=f"-{CPU_TIMED}") for room in rooms))
-    for corpus in sorted(ROOT.glob("tests/fuzz/corpus/*")):
-        tier.step(f"corpus {corpus.name}", f"build/asan/bin/fuzz_{corpus.name}", str(corpus))
+    run_units(tier, "asan", SANITIZED_UNITS)
+    run_units(tier, "debug", [name for name in unit_programs() if name not in SANITIZED_UNITS])
 
 
 def integration(tier: Tier) -> None:
@@ -80,7 +76,11 @@ def integration(tier: Tier) -> None:
     tier.run(
         program("debug", "fault_tests", 4 * JOBS, **environment),
         program(
-            "debug", "integration_tests", 4 * JOBS, GTEST_FILTER=f"-{CPU_TIMED}", **environment
+            "debug",
+            "integration_tests",
+            4 * JOBS,
+            GTEST_FILTER=f"-{CPU_TIMED}:{REPETITIONS['integration_tests']}",
+            **environment,
         ),
         program("debug", "data_path_tests"),
         jobs=WAITING_JOBS,
@@ -150,10 +150,13 @@ def sim(tier: Tier) -> None:
             "transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts
         ),
         tier.step_beside("ledger example", "build/debug/bin/example_ledger_test"),
-        tier.step_beside("model of five", "build/debug/bin/consensus_model_of_five"),
         tier.step_beside("membership model", "build/debug/bin/membership_model"),
     ):
-        selection = {"GTEST_FILTER": f"-{FAULT_SEARCHES}", "TERN_USUAL_SEEDS": "1"}
+        selection = {
+            "GTEST_FILTER": f"-{FAULT_SEARCHES}:{REPETITIONS['sim_tests']}",
+            "TERN_USUAL_SEEDS": "1",
+            "TERN_PROVE": "0",
+        }
         tier.run(program("debug", "sim_tests", 4 * JOBS, **selection))
 
 
@@ -177,7 +180,8 @@ def interop(tier: Tier) -> None:
         "java.base/jdk.internal.misc=ALL-UNNAMED",
     ]
     tier.build_ahead()
-    tier.run(*by_suite("interop_tests", LONG_INTEROP_SUITES, environment))
+    selection = {"GTEST_FILTER": f"-{REPETITIONS['interop_tests']}"}
+    tier.run(*by_suite("interop_tests", LONG_INTEROP_SUITES, environment | selection))
     tier.step(
         "prometheus",
         "tests/metrics/metrics_test.py",
@@ -192,8 +196,9 @@ def interop(tier: Tier) -> None:
 
 TIERS = [sim, integration, bindings, clients, install, interop, unit, release, lint]
 LATE_WORK = {
-    "unit": ["asan", *room_tests(), "fuzz_targets"],
-    "release": ["release", "tern"],
+    "unit": ["build", "asan", *SANITIZED_UNITS],
+    "release": ["build", "release", "tern"],
+    "lint": ["lint", "tidy"],
 }
 
 if __name__ == "__main__":

@@ -82,14 +82,15 @@ class Shard:
         self._begin = self._heard = time.monotonic()
         self._told = 0  # bytes of the log that have been looked at
         self.finished = 0  # tests that have ended so far
-        chosen = {"GTEST_FILTER": f"{program.suite}.*"} if program.suite else {}
+        chosen = dict(program.environment)
+        if program.suite:  # A filter in its environment can only exclude tests.
+            chosen["GTEST_FILTER"] = f"{program.suite}.*{chosen.get('GTEST_FILTER', '')}"
         environment = dict(
             os.environ,
             GTEST_TOTAL_SHARDS=str(program.shards),
             GTEST_SHARD_INDEX=str(index),
             GTEST_OUTPUT=f"xml:{self._report}",
             **chosen,
-            **program.environment,
         )
         # A file and not a pipe: a process that a failed test left behind would hold a pipe open.
         with self.log.open("wb") as log:

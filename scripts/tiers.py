@@ -2,9 +2,11 @@
 
 import os
 import pathlib
+import re
 import subprocess
 import sys
 import time
+from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
@@ -29,6 +31,18 @@ CPU_TIMED = (
     ":*/ManyPublications.TenTimes*:ManySessions.OpenAsCheaply*"
 )
 FAULT_SEARCHES = "*Planted*"
+# By program: further combinations of what `./dev test` covers, for `./dev release-check repetitions`.
+REPETITIONS = {
+    "sim_tests": "*IsTheSameForTheSameSeed*",
+    "integration_tests": (
+        "Threading/Restart.*/dedicated:Threading/ClusterClientTest.*/?edicated"
+        ":Threading/NodeOfAStuckService.*/Dedicated"
+    ),
+    "interop_tests": (
+        "Archives/ArchiveClientCloses.*/JavaUdp:Driver/Streams.*/DEDICATED"
+        ":Mdc_*/Matrix.*/java_*:Response/Matrix.*/java_*"
+    ),
+}
 
 
 class Tier:
@@ -102,6 +116,33 @@ class Tier:
 
 def program(preset: str, name: str, shards: int = 1, **environment: str) -> Program:
     return Program(ROOT / "build" / preset / "bin" / name, shards, environment)
+
+
+def room_tests() -> list[str]:
+    """The test program of each room that has tests; the largest first, so that it is not left over."""
+    files = (path.relative_to(ROOT / "tern").parts[0] for path in ROOT.glob("tern/**/*_test.cpp"))
+    rooms = [room for room, _ in Counter(files).most_common()]
+    rooms.sort(key=lambda room: room != "testing")  # Its few tests simulate whole clusters.
+    return [f"{room}_tests" for room in rooms]
+
+
+def unit_programs() -> dict[str, str]:
+    """The unit test programs and the fuzz targets, each with the highest layer that it links."""
+    build = (ROOT / "CMakeLists.txt").read_text()
+    fuzzers = re.findall(r"tern_fuzz_target\((\w+) +USES tern_(\w+)", build)
+    extended = re.findall(r"target_link_libraries\((\w+_tests) PRIVATE tern_(\w+)", build)
+    tests = {name: name.removesuffix("_tests") for name in room_tests()}
+    return tests | dict(extended) | {f"fuzz_{name}": layer for name, layer in fuzzers}
+
+
+def run_units(tier: Tier, preset: str, names: Sequence[str]) -> None:
+    """Runs test programs, and fuzz targets on their corpus."""
+    tier.build(preset, *names)
+    tests = [name for name in names if name.endswith("_tests")]
+    tier.run(*(program(preset, name, GTEST_FILTER=f"-{CPU_TIMED}") for name in tests))
+    for corpus in sorted(ROOT.glob("tests/fuzz/corpus/*")):
+        if (name := f"fuzz_{corpus.name}") in names:
+            tier.step(f"corpus {corpus.name}", f"build/{preset}/bin/{name}", str(corpus))
 
 
 def java(*packages: str) -> dict[str, str]:
