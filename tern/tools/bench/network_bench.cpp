@@ -164,9 +164,10 @@ class NetworkRound {
         const std::string messages = fmt::to_string(count);
         start(subscriber, kFar, joined(ours("subscribe", subscriber), {"-m", messages}));
         start(publisher, kNear,
-              joined(ours("publish", publisher), {"-m", messages, "-L", fmt::to_string(length)}));
+              joined(ours("publish", publisher),
+                     {"-m", messages, "-L", fmt::to_string(length), "--linger", "30"}));
         subscriber.await_end();
-        publisher.stop();
+        publisher.kill();  // It lingers, because a slow subscriber may still need its data.
         return summary_of(subscriber);
     }
 
