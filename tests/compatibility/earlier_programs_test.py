@@ -10,7 +10,7 @@ import re
 import subprocess
 import sys
 
-from members import PATIENCE_SECONDS, TERN, running_cluster
+from members import PATIENCE_SECONDS, Cluster, Member, running_cluster, wait_for
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RELEASE = "18747f8"
@@ -32,6 +32,11 @@ def build_c_example() -> None:
     run("gcc", "-I.", "-Wl,-z,now", "examples/visitors.c", "symbols.so", "-o", "visitors")
 
 
+def make_leader(cluster: Cluster, member: Member) -> None:
+    wait_for("the transfer", lambda: cluster.leader().tool("transfer-leadership", str(member.id)))
+    assert cluster.leader() is member
+
+
 def main(library_directory: str) -> None:
     archive = os.path.abspath("earlier.tar")
     run(
@@ -50,8 +55,7 @@ def main(library_directory: str) -> None:
             assert member.await_exit() == 0
             member.start()
             member.await_output(": ready")
-            run(str(TERN), "admin", "transfer-leadership", str(member.id), "-e", cluster.endpoints)
-            assert cluster.leader() is member
+            make_leader(cluster, member)
             for client in clients:
                 count += 1
                 reply = run(*client, cluster.endpoints, "Ada")

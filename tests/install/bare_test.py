@@ -17,7 +17,9 @@ from link_test import ROOT, run
 
 BUILD_S = 4 * 3600
 FIRST_REPLY_S = 60  # This is a promise to users, and several times what the steps take.
-APT_INSTALL = "DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends >/dev/null"
+APT_INSTALL = (
+    "DEBIAN_FRONTEND=noninteractive apt-get install -qq --no-install-recommends >/dev/null"
+)
 
 INSTALL_WHEEL = """
 for compiler in cc gcc g++ clang; do command -v $compiler && exit 1; done

@@ -51,7 +51,9 @@ def use_libraries(dist: pathlib.Path, scratch: pathlib.Path) -> None:
 
 
 def use_crate(dist: pathlib.Path, scratch: pathlib.Path) -> None:
-    os.environ["PKG_CONFIG_PATH"] = str(only(unpack_debs(dist, scratch), "**/pkgconfig"))
+    libraries = only(unpack_debs(dist, scratch), "**/libtern.so.1").parent
+    os.environ["PKG_CONFIG_PATH"] = str(libraries / "pkgconfig")
+    os.environ["RUSTFLAGS"] = f"-Clink-arg=-Wl,-rpath,{libraries}"  # It is not a system directory.
     run(ROOT / "bindings/rust/check", "install", only(dist, "*.crate"))
 
 
