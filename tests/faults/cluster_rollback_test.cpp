@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "tern/base/duration.hpp"
+#include "tern/node/embedded_client.hpp"
 #include "tern/test_paths.hpp"
 #include "tests/support/cluster_rig.hpp"
 
@@ -80,6 +81,27 @@ TEST_F(ClusterRollback, DISABLED_MembersAreUpgradedAndRolledBackUnderLoad) {
     check("member 1 leads with the earlier build");
     restart(1, Build::current);
     rig_.shut_down();
+}
+
+TEST_F(ClusterRollback, DISABLED_TheEarlierBuildStopsBeforeACallThatItWouldSkip) {
+    const auto with_calls = [](RigMember member) {
+        member.files.set("tern.cluster.builtin.exactly.once", "true");
+        return ClusterRig::launch_tern(member);
+    };
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.start(id, with_calls);
+    const std::int32_t absent = (rig_.await_all_in_office() + 1) % ClusterRig::kMembers;
+    rig_.terminate(absent);
+    constexpr std::int64_t kOne = 1;
+    cluster::ClusterClientContext context;
+    context.ingress_endpoints = rig_.user().ingress_endpoints();
+    node::exactly_once_client(context)->call(as_text(std::as_bytes(std::span(&kOne, 1))),
+                                             {.key = "first"});
+
+    start(absent, Build::earlier);
+    EXPECT_NE(rig_.await_end(absent), 0);
+    EXPECT_THAT(rig_.output(absent), ::testing::HasSubstr("incompatible version"));
+    rig_.start(absent, with_calls);
+    rig_.expect_same_snapshots();
 }
 
 TEST_F(ClusterRollback, DISABLED_ExactlyOnceCallsAreUsedOnlyBetweenUpgradeAndRollback) {
