@@ -108,6 +108,11 @@ class DefaultsRound {
         properties.set("aeron.shared.idle.strategy", "sleep-ms");
         const node::ClientDriver driver(properties, platform_);
         auto crowd = cluster_.connect(driver, options_.sessions - 1);
+        // The streams to the followers, which redirected the clients, linger for several seconds.
+        constexpr std::int64_t kSettlingNsPerSession = 12 * kNanosPerMilli;
+        const auto settled_ns =
+            platform_.clock.nano_time() + options_.sessions * kSettlingNsPerSession;
+        while (platform_.clock.nano_time() < settled_ns) median_call(*client, crowd);
         figures_["one client beside idle sessions: p50, us"].push_back(median_call(*client, crowd));
     }
 
