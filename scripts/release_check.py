@@ -9,7 +9,18 @@ import secrets
 import subprocess
 import sys
 
-from tiers import CPU_TIMED, JOBS, ROOT, Tier, java, program, run_tiers
+from tiers import (
+    CPU_TIMED,
+    JOBS,
+    REPETITIONS,
+    ROOT,
+    Tier,
+    java,
+    program,
+    run_tiers,
+    run_units,
+    unit_programs,
+)
 
 FIRST_SEED = os.environ.pop("TERN_FIRST_SEED", None) or str(secrets.randbelow(2**31))
 SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "500")
@@ -37,7 +48,20 @@ def unit_tests_with(word: str) -> list[str]:
     return sorted({f"{path.relative_to(ROOT / 'tern').parts[0]}_tests" for path in paths})
 
 
+def repetitions(tier: Tier) -> None:
+    environment = java()
+    tier.build("debug", "consensus_model_of_five", *REPETITIONS)
+    tier.run(
+        *(
+            program("debug", name, JOBS, GTEST_FILTER=tests, **environment)
+            for name, tests in REPETITIONS.items()
+        )
+    )
+    tier.step("model of five", "build/debug/bin/consensus_model_of_five")
+
+
 def sanitizers(tier: Tier) -> None:
+    run_units(tier, "asan", list(unit_programs()))
     tier.build("asan", "sim_tests")
     tier.build("tsan", "thread_tests")
     tier.run(
@@ -191,6 +215,7 @@ PARTS = [
     prove,
     scripts,
     files,
+    repetitions,
     sanitizers,
     same,
     packages,
