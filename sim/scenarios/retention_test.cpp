@@ -39,8 +39,11 @@ TEST(Retention, BoundsTheFilesAndLetsAnAbsentMemberReturn) {
         trio.lose(*trio.second, true);
         write_log(run, trio, 1500 * 1024);
         run.await("ten snapshots", kStoryPatienceNs, [&] { return taken_by(*trio.leader) >= 10; });
-        EXPECT_FALSE(std::ranges::count(segment_files(*trio.leader), "0-0.rec"));
-        EXPECT_LT(segment_files(*trio.leader).size(), 20U);
+        // The log is kept for five heartbeat timeouts for a member that was last seen joining.
+        run.await("the old files to be deleted", 3 * kNanosPerSecond, [&] {
+            const auto files = segment_files(*trio.leader);
+            return files.size() < 20 && !std::ranges::count(files, "0-0.rec");
+        });
         // These clients write faster than snapshots may follow each other, so one is often overdue.
         for (auto& client : trio.clients()) client->set_max_value_length(10);
         run.await("the disk use to be reported as bounded", kStoryPatienceNs, [&] {
