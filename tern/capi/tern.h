@@ -161,7 +161,7 @@ typedef struct tern_service {
     uint64_t max_bytes;             ///< default: 256 MiB
 
     /// Not 0: equal states always give byte-identical snapshots, so a member whose snapshot differs
-    /// from a quorum's restarts from theirs.
+    /// from a quorum's restarts from theirs. Saving must then not change the state.
     int64_t canonical_snapshots;
 
     /// Optional, for a member whose options are known only to an instance. It is called after

@@ -40,7 +40,7 @@ pub trait StateMachine: 'static {
     const EVENTS: &'static [EventOptions] = &[];
 
     /// Whether equal states always give byte-identical snapshots. A member whose snapshot differs
-    /// from a quorum's then restarts from theirs.
+    /// from a quorum's then restarts from theirs. Saving must then not change the state.
     const CANONICAL_SNAPSHOTS: bool = false;
 
     /// Whether a panic in the callback of a log entry stops the member. Otherwise only that entry

@@ -172,6 +172,7 @@ class ClusteredService {
     }
     /// Return true if equal states always give byte-identical snapshots. A member whose snapshot
     /// differs from a quorum's then restarts from theirs. It is called once, before on_start.
+    /// Taking a snapshot must then not change the state, because the leader skips large ones.
     [[nodiscard]] virtual bool canonical_snapshots() const { return false; }
     /// Cluster::service_version() has been raised. This is called in log order, and may change the
     /// state. It is not called for the version with which a log begins.

@@ -157,6 +157,7 @@ class StateMachine(abc.ABC):
     """Whether equal states always give byte-identical snapshots.
 
     A member whose snapshot differs from a quorum's then restarts from theirs.
+    save() must then not change the state, because the leader skips large snapshots.
     """
 
     stops_on_exception: ClassVar[bool] = True
