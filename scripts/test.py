@@ -74,7 +74,13 @@ def integration(tier: Tier) -> None:
     tier.run(program("debug", "cost_tests"))
     tier.build_ahead()
     tier.run(
-        program("debug", "fault_tests", 4 * JOBS, **environment),
+        program(
+            "debug",
+            "fault_tests",
+            4 * JOBS,
+            GTEST_FILTER=f"-{REPETITIONS['fault_tests']}",
+            **environment,
+        ),
         program(
             "debug",
             "integration_tests",
@@ -195,9 +201,10 @@ def interop(tier: Tier) -> None:
 
 
 TIERS = [sim, integration, bindings, clients, install, interop, unit, release, lint]
+# The release build comes first, because an interruption of its link would waste a minute.
 LATE_WORK = {
-    "unit": ["build", "asan", *SANITIZED_UNITS],
     "release": ["build", "release", "tern"],
+    "unit": ["build", "asan", *SANITIZED_UNITS],
     "lint": ["lint", "tidy"],
 }
 

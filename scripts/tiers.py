@@ -33,14 +33,23 @@ CPU_TIMED = (
 FAULT_SEARCHES = "*Planted*"
 # By program: further combinations of what `./dev test` covers, for `./dev release-check repetitions`.
 REPETITIONS = {
-    "sim_tests": "*IsTheSameForTheSameSeed*",
+    "sim_tests": (
+        "*IsTheSameForTheSameSeed*:SevenMembers.LiveThroughAllFaults:*/CloseAtEveryStep.*/2"
+        ":*/EveryDamage.*_emptied:*/EveryDamage.*_garbage:*/EveryDamage.*_last_sector_zeroed"
+        ":*/EveryDamage.*_cut_short:*/EveryWrite.*1:*/EveryWrite.*2:*/EveryWrite.*3"
+    ),
+    "fault_tests": (
+        "ClusterRetention.UsesNoMoreResources*:*/ClusterSoak.*/any:ArchiveUnderLoad.*AMillion*"
+        ":ShutdownCyclesOnTheMachine.InProcess:ClusterBenchmarks.Snapshot*:ClusterBenchmarks.Join*"
+    ),
     "integration_tests": (
         "Threading/Restart.*/dedicated:Threading/ClusterClientTest.*/?edicated"
         ":Threading/NodeOfAStuckService.*/Dedicated"
     ),
     "interop_tests": (
         "Archives/ArchiveClientCloses.*/JavaUdp:Driver/Streams.*/DEDICATED"
-        ":Mdc_*/Matrix.*/java_*:Response/Matrix.*/java_*"
+        ":M*/Matrix.*/java_*:Response/Matrix.*/java_*:ShutdownComparison.Aeron*"
+        ":Threading/JavaContainerOnTernNode.*/dedicated"
     ),
 }
 
@@ -175,7 +184,7 @@ def run_tiers(
         print(f"unknown tier: {unknown[0]}; the tiers are: {' '.join(bodies)}", file=sys.stderr)
         return 2
     names = names or list(bodies)
-    builds = [late_work[name] for name in names if name in late_work]
+    builds = [work for name, work in late_work.items() if name in names]
     with closing(BuildAhead(ROOT, LOGS / "built-ahead.log", builds)) as ahead:
         tiers = [run_tier(name, bodies[name], ahead) for name in names]
     total = Counts()
