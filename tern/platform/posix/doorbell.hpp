@@ -28,6 +28,7 @@ class Doorbell {
     /// Whether it has rung since the last call. The owner should then poll for a while, because
     /// ring() does not order the caller's other writes.
     bool take() noexcept {
+        drain();
         return state_.load(std::memory_order_relaxed) == State::rung &&
                state_.exchange(State::quiet) == State::rung;
     }
@@ -36,9 +37,7 @@ class Doorbell {
     void park(std::int64_t duration_ns) noexcept {
         WakeSet& set = WakeSet::of_this_thread();
         if (!std::exchange(is_watched_, true)) set.add(event_.get());
-        // A write can arrive after its park has ended for another reason.
-        if (eventfd_t count = 0; unread_ > 0 && ::eventfd_read(event_.get(), &count) == 0)
-            unread_ -= count;
+        drain();
         if (!change(State::quiet, State::parked)) return;
         set.park(duration_ns);
         if (!change(State::parked, State::quiet)) ++unread_;
@@ -46,6 +45,13 @@ class Doorbell {
 
   private:
     enum class State : std::uint8_t { quiet, rung, parked };
+    /// An unread event would end every other park of this thread at once. It can also arrive after
+    /// its own park has ended for another reason.
+    void drain() noexcept {
+        if (eventfd_t count = 0; unread_ > 0 && ::eventfd_read(event_.get(), &count) == 0)
+            unread_ -= count;
+    }
+
     bool change(State from, State to) noexcept { return state_.compare_exchange_strong(from, to); }
 
     FileDescriptor event_;
