@@ -90,9 +90,8 @@ class ChangePlanner {
     [[nodiscard]] ChangePlan raise_level() const {
         if (view_.configuration.id.is_set()) return finish();
         if (const auto* absent = first_without(&MemberCondition::is_in_contact)) {
-            return refuse(
-                fmt::format("member {} is down, or runs Aeron or an earlier release of Tern",
-                            absent->member.id));
+            return refuse(fmt::format("member {} is down, or runs Aeron or Tern before 0.3",
+                                      absent->member.id));
         }
         if (const auto* other = first_without(&MemberCondition::has_same_list)) {
             return refuse(

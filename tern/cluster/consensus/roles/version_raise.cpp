@@ -61,7 +61,7 @@ void VersionRaise::check_members() {
         } else {
             obstacle = fmt::format(
                 "member {} has not said which versions it implements. It is down, still starting, "
-                "or runs Aeron or an earlier release. Start, upgrade or remove it first",
+                "or runs Aeron or Tern before 0.3. Start, upgrade or remove it first",
                 peer.id);
         }
     }
