@@ -232,6 +232,7 @@ tern_fuzz_target(queries          USES tern_cluster)
 tern_fuzz_target(member_file      USES tern_node)
 tern_fuzz_target(http             USES tern_node)
 tern_fuzz_target(restore_point    USES tern_tools)
+tern_fuzz_target(bench_hosts      USES tern_tools)
 tern_fuzz_target(peers_file       USES tern_driver)
 tern_fuzz_target(sealed_socket    USES tern_driver)
 

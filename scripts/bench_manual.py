@@ -36,9 +36,9 @@ class Section:
 
 SECTIONS = {
     "sustained": Section(
-        "cluster --only=sustained --column='calls single' --rounds=1 --json",
-        "",
-        "--sustain=3 -Dtern.cluster.snapshot.log.length=8m",
+        "cluster --only=sustained --column='calls single' --json",
+        "--rounds=5",
+        "--rounds=1 --sustain=3 -Dtern.cluster.snapshot.log.length=8m",
         tables.cluster,
     ),
     "durable": Section(

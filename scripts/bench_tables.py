@@ -27,6 +27,7 @@ THREADS = {
     "[conductor, sen": "driver",
     "archive": "archive",
     "archive-writer": "writer",
+    "log-pages": "page",
     "consensus-modul": "consensus",
     "clustered-servi": "service",
 }

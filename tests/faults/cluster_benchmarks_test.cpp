@@ -87,7 +87,7 @@ TEST_F(ClusterBenchmarks, ClusterMeasuresThroughputWithAGivenAmountInFlight) {
     const auto result = run({"bench", "cluster", "--alone", "--sync", "--only", "throughput",
                              "--in-flight", "1m", "--seconds", "0.1", "--rounds", "1"});
     for (const char* name :
-         {"tern", "tern unsynced", "bare disk", "calls single", "calls shared"}) {
+         {"tern", "tern unsynced", "bare disk", "bare quorum", "calls single", "calls shared"}) {
         EXPECT_GT(result.at(name).at("1 KiB, messages/s").at(0).get<double>(), 0) << name;
     }
 }

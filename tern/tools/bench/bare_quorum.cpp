@@ -13,11 +13,13 @@
 // Asio of Boost 1.74 needs <utility> before it.
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/udp.hpp>
+#include <future>
 
 #include "tern/base/bytes.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/node/client_driver.hpp"
+#include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 #include "tern/tools/bench/bare_syncs.hpp"
 
@@ -25,17 +27,31 @@ namespace tern::tools::bench {
 
 constexpr std::size_t kBareMembers = 3;
 
+constexpr std::size_t kMaxBareDatagram = 60 << 10;
+constexpr std::size_t kBareHeartbeatLength = 32;
+
 /// Every datagram begins with the number of commands so far, so a later one replaces a lost one.
+/// The length of a command follows, except in an acknowledgement.
 class QuorumSocket {
   public:
     using Endpoint = boost::asio::ip::udp::endpoint;
     struct Message {
         std::int64_t count = 0;
         std::size_t length = 0;
+        std::size_t command_length = 0;
         Endpoint sender;
     };
 
-    explicit QuorumSocket(const std::string& endpoint) : socket_(context_, parse(endpoint)) {}
+    explicit QuorumSocket(const std::string& endpoint) : socket_(context_, parse(endpoint)) {
+        socket_.set_option(boost::asio::socket_base::receive_buffer_size(4 * kMaxBareWrite));
+    }
+
+    /// The kernel may have granted less than was requested.
+    [[nodiscard]] std::int64_t buffer_length() const {
+        boost::asio::socket_base::receive_buffer_size option;
+        socket_.get_option(option);
+        return option.value();
+    }
 
     static Endpoint parse(const std::string& text) {
         const auto address = platform::SocketAddress::parse(text);
@@ -50,6 +66,18 @@ class QuorumSocket {
         store(buffer_.data(), count);
         socket_.send_to(boost::asio::buffer(buffer_, length), to);
     }
+    /// Sends the commands after the first `from`, up to `count`.
+    void send_commands(const Endpoint& to, std::int64_t from, std::int64_t count,
+                       std::size_t length) {
+        store(buffer_.data() + sizeof count, length);
+        while (from < count) {
+            const auto batch =
+                std::min(static_cast<std::size_t>(count - from), kMaxBareDatagram / length);
+            from += static_cast<std::int64_t>(batch);
+            send(to, from, batch * length);
+        }
+    }
+
     /// Makes receive() return on another thread.
     void wake() {
         const std::array<std::int64_t, 1> count{};
@@ -60,6 +88,9 @@ class QuorumSocket {
         Message message;
         message.length = socket_.receive_from(boost::asio::buffer(buffer_), message.sender);
         message.count = load<std::int64_t>(buffer_.data());
+        message.command_length =
+            std::clamp(load<std::size_t>(buffer_.data() + sizeof message.count), kBareLogHeaders,
+                       kMaxBareDatagram);
         return message;
     }
 
@@ -67,7 +98,7 @@ class QuorumSocket {
     boost::asio::io_context context_;
     boost::asio::ip::udp::socket socket_;
     Endpoint endpoint_ = socket_.local_endpoint();
-    std::array<std::byte, 1408> buffer_{};
+    std::array<std::byte, kMaxBareDatagram> buffer_{};
 };
 
 class BareMember {
@@ -107,23 +138,29 @@ class BareMember {
         std::int64_t synced = 0;
         std::int64_t replicated = is_leader ? 0 : INT64_MAX;
         std::int64_t reported = 0;
-        std::size_t length = 0;
+        std::size_t length = kBareLogHeaders;
         std::size_t offset = 0;
         const auto report = [&] {
             const auto count = std::min(synced, replicated);
-            if (std::exchange(reported, count) != count) socket_.send(upstream, count);
+            if (reported == count) return;
+            const auto from = std::max(std::exchange(reported, count),
+                                       count - static_cast<std::int64_t>(kMaxBareWrite / length));
+            if (is_leader) return socket_.send_commands(upstream, from, count, length);
+            socket_.send(upstream, count);
         };
         while (!is_stopping_) {
             do {
                 const auto message = socket_.receive();
                 if (message.length <= sizeof(message.count)) {
                     replicated = std::max(replicated, message.count);
+                } else if (message.length == kBareHeartbeatLength) {
+                    socket_.send(message.sender, 0, kBareHeartbeatLength);
                 } else if (message.sender == upstream) {
-                    if (message.count == received) reported = 0;  // The reply may have been lost.
+                    if (message.count == received) --reported;  // The reply may have been lost.
                     received = std::max(received, message.count);
-                    length = message.length;
+                    length = message.command_length;
                     for (std::size_t id = 1; is_leader && id < kBareMembers; ++id) {
-                        socket_.send(endpoints_.at(id), received, length);
+                        socket_.send(endpoints_.at(id), received, message.length);
                     }
                 }
                 report();
@@ -153,8 +190,9 @@ namespace {
 class BareQuorum final : public LoadClient {
   public:
     BareQuorum(const std::vector<std::string>& endpoints, const BenchDirectory& directory,
-               platform::Platform platform, RemoteHosts hosts)
+               platform::Platform platform, RemoteHosts hosts, BareLoad load)
         : LoadClient(platform.clock),
+          is_batching_(load.is_batching),
           platform_(platform),
           socket_(endpoints.back()),
           leader_(QuorumSocket::parse(endpoints.front())) {
@@ -167,8 +205,12 @@ class BareQuorum final : public LoadClient {
             }
         }
         platform::posix::WakeSet::of_this_thread().add(socket_.descriptor());
+        if (load.idle_sessions > 0)
+            heartbeats_ = std::async(std::launch::async,
+                                     [this, load] { send_heartbeats(load.idle_sessions); });
     }
     ~BareQuorum() override {
+        is_stopping_ = true;
         platform::posix::WakeSet::of_this_thread().remove(socket_.descriptor());
         for (const auto& [host, member] : remote_members_) host->release(member);
     }
@@ -178,6 +220,7 @@ class BareQuorum final : public LoadClient {
     [[nodiscard]] std::int64_t sent() const noexcept override { return sent_; }
     [[nodiscard]] std::int64_t answered() const noexcept override { return answered_; }
     void poll() override {
+        flush();
         while (socket_.has_message()) answered_ = std::max(answered_, socket_.receive().count);
     }
 
@@ -189,11 +232,29 @@ class BareQuorum final : public LoadClient {
     static constexpr std::int64_t kResendNs = kNanosPerSecond;
 
     bool offer(std::size_t length) override {
-        if (sent_ - answered_ >= kMaxInFlight) return false;
         length_ = kBareLogHeaders + length;
-        socket_.send(leader_, ++sent_, length_);
+        const std::int64_t in_flight = sent_ - answered_;
+        if (is_batching_ ? in_flight * static_cast<std::int64_t>(length_) >= buffer_length_
+                         : in_flight >= kMaxInFlight)
+            return false;
+        ++sent_;
+        if (!is_batching_) flush();
         return true;
     }
+
+    void send_heartbeats(std::int64_t sessions) {
+        constexpr std::int64_t kPerSecond = 15;  // ten heartbeats and five status messages
+        QuorumSocket socket("127.0.0.1:0");
+        for (auto due_ns = platform_.clock.nano_time(); !is_stopping_;) {
+            platform::posix::park_thread(kNanosPerMilli);
+            while (socket.has_message()) socket.receive();
+            for (const auto now_ns = platform_.clock.nano_time(); due_ns < now_ns;
+                 due_ns += kNanosPerSecond / (kPerSecond * sessions))
+                socket.send(leader_, 0, kBareHeartbeatLength);
+        }
+    }
+
+    void flush() { socket_.send_commands(leader_, std::exchange(flushed_, sent_), sent_, length_); }
 
     void poll_until(const std::function<bool()>& condition, const char* what) override {
         const auto deadline_ns = platform_.clock.nano_time() + kTimeoutNs;
@@ -202,8 +263,11 @@ class BareQuorum final : public LoadClient {
             if (platform::posix::ShutdownSignal::of_process().is_raised())
                 throw Error("interrupted");
             for (const auto& member : members_) member->check();
+            if (heartbeats_.valid() &&
+                heartbeats_.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
+                heartbeats_.get();
             if (answered_ < sent_ && platform_.clock.nano_time() > resend_ns) {
-                socket_.send(leader_, sent_, length_);
+                socket_.send_commands(leader_, sent_ - 1, sent_, length_);
                 resend_ns += kResendNs;
             }
             if (platform_.clock.nano_time() > deadline_ns) {
@@ -213,27 +277,33 @@ class BareQuorum final : public LoadClient {
         }
     }
 
+    bool is_batching_;
     platform::Platform platform_;
     QuorumSocket socket_;
+    std::int64_t buffer_length_ = socket_.buffer_length();
+    std::int64_t flushed_ = 0;
     QuorumSocket::Endpoint leader_;
     std::size_t length_ = 0;
     std::int64_t sent_ = 0;
     std::int64_t answered_ = 0;
     std::vector<std::shared_ptr<BareMember>> members_;
     std::vector<std::pair<RemoteHost*, std::int64_t>> remote_members_;
+    std::atomic<bool> is_stopping_ = false;
+    std::future<void> heartbeats_;
 };
 
 }  // namespace
 
 std::unique_ptr<LoadClient> start_bare_quorum(const BenchDirectory& directory,
-                                              platform::Platform platform, RemoteHosts hosts) {
+                                              platform::Platform platform, RemoteHosts hosts,
+                                              BareLoad load) {
     std::vector<std::string> endpoints(kBareMembers);
     for (std::size_t id = 0; id < kBareMembers; ++id)
         endpoints[id] = free_member_endpoints(hosts, id, 1, platform.network).front();
     const auto own = platform::SocketAddress::parse(
         node::egress_endpoint_for(endpoints.front(), platform.network));
     endpoints.push_back(free_endpoints(platform.network, 1, own.value()).front());
-    return std::make_unique<BareQuorum>(endpoints, directory, platform, hosts);
+    return std::make_unique<BareQuorum>(endpoints, directory, platform, hosts, load);
 }
 
 std::shared_ptr<BareMember> start_bare_member(std::size_t id,

@@ -14,11 +14,18 @@
 
 namespace tern::tools::bench {
 
-/// Starts the members and returns their client, whose destructor stops them. The client sends one
-/// datagram per command, so it is for latency and not for throughput.
+struct BareLoad {
+    /// The client puts up to 60 KiB of commands in a datagram, instead of one command.
+    bool is_batching = false;
+    /// Another thread exchanges the heartbeats and status messages of these with a local leader.
+    int idle_sessions = 0;
+};
+
+/// Starts the members and returns their client, whose destructor stops them.
 [[nodiscard]] std::unique_ptr<LoadClient> start_bare_quorum(const BenchDirectory& directory,
                                                             platform::Platform platform,
-                                                            RemoteHosts hosts = {});
+                                                            RemoteHosts hosts = {},
+                                                            BareLoad load = {});
 
 class BareMember;
 /// Runs one member until the result is destroyed. `endpoints` are those of the leader, the two

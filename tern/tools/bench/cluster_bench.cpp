@@ -241,7 +241,7 @@ void measure_calls(const std::string& threading, const ClusterBenchOptions& opti
     figures.resident_mib.push_back(in_mib(cluster.resident_bytes()));
 }
 
-/// Of three hosts, the second fastest completes a quorum.
+/// The second fastest of three hosts completes a quorum.
 SyncSummary time_disks(std::size_t length, int rate, const ClusterBenchOptions& options,
                        const platform::Platform& platform) {
     if (options.hosts.empty()) {
@@ -286,6 +286,20 @@ void measure_bare_disk(const ClusterBenchOptions& options, const platform::Platf
 void measure_bare_quorum(const ClusterBenchOptions& options, const platform::Platform& platform,
                          ClusterFigures& figures) {
     const BenchDirectory directory(options.local_directory(), platform);
+    if (options.has("throughput")) {
+        const auto batching =
+            start_bare_quorum(directory, platform, options.hosts, {.is_batching = true});
+        batching->set_bytes_in_flight(options.bytes_in_flight);
+        figures.small_per_second.push_back(
+            batching->messages_per_second(32, options.duration_ns()));
+        figures.large_per_second.push_back(
+            batching->messages_per_second(1024, options.duration_ns()));
+        constexpr std::size_t kCallLength = 64;  // with the call's header and alignment
+        batching->set_bytes_in_flight(cluster::CallOptions().max_calls *
+                                      std::int64_t{kCallLength + LoadClient::kEchoOverhead});
+        figures.like_calls_per_second.push_back(
+            batching->messages_per_second(kCallLength, options.duration_ns()));
+    }
     const auto client = start_bare_quorum(directory, platform, options.hosts);
     LoadRound load(
         *client, [] { return 0; }, options.duration_ns(), figures);

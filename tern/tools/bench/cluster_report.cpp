@@ -28,6 +28,7 @@ constexpr std::array kClusterRows{
     ClusterRow{"round trip after a pause, us", &ClusterFigures::after_pause_us, ""},
     ClusterRow{"start with a log, ms", &ClusterFigures::recovery_ms, "<= 0.33"},
     ClusterRow{"32 B, messages/s", &ClusterFigures::small_per_second, ">= 5", ">= 5"},
+    ClusterRow{"32 B, sized like calls, per s", &ClusterFigures::like_calls_per_second, ""},
     ClusterRow{"32 B, CPU time of a message, us", &ClusterFigures::small_cpu_us, ""},
     ClusterRow{"32 B, estimate with a core each", &ClusterFigures::estimated_ceiling, ""},
     ClusterRow{"1 KiB, messages/s", &ClusterFigures::large_per_second, ">= 4", ">= 5"},

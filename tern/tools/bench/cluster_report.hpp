@@ -39,6 +39,7 @@ struct ClusterFigures {
     std::vector<double> rate_p50_us;
     std::vector<double> rate_p99_us;
     std::vector<double> small_per_second;
+    std::vector<double> like_calls_per_second;
     std::vector<double> small_cpu_us;
     std::vector<double> large_per_second;
     std::vector<double> large_cpu_us;

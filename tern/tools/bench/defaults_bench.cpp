@@ -12,6 +12,7 @@
 #include "tern/node/embedded_client.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
 #include "tern/platform/posix/thread.hpp"
+#include "tern/tools/bench/bare_quorum.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/default_cluster.hpp"
@@ -183,6 +184,14 @@ class DefaultsRound {
     std::string command_ = std::string(32, 'x');
 };
 
+double bare_round_trip_us(int idle_sessions, const std::string& parent) {
+    const auto platform = platform::posix::make_platform();
+    const BenchDirectory directory(parent, platform);
+    const auto times = start_bare_quorum(directory, platform, {}, {.idle_sessions = idle_sessions})
+                           ->round_trips({.warm_up_messages = 200, .messages = 1000});
+    return static_cast<double>(times.at(times.size() / 2)) / 1e3;
+}
+
 void measure_defaults(const DefaultsOptions& options) {
     const std::vector<std::string> own{"bench", "echo-member"};
     const std::vector<std::string> built_in{"node", "--service", "echo",
@@ -198,6 +207,9 @@ void measure_defaults(const DefaultsOptions& options) {
         DefaultsRound(own, options, figures).measure_member("run_member");
         DefaultsRound(own, options, figures).measure_stopped_readers();
         DefaultsRound(own, options, figures).measure_beside_idle_sessions();
+        figures["bare quorum alone: p50, us"].push_back(bare_round_trip_us(0, options.directory));
+        figures["bare quorum beside idle sessions: p50, us"].push_back(
+            bare_round_trip_us(options.sessions, options.directory));
     }
     if (options.as_json) return fmt::print("{}\n", to_line(nlohmann::ordered_json(figures)));
     fmt::print("{:<44}{:>12}{:>12}{:>12}\n", "figure", "median", "lowest", "highest");

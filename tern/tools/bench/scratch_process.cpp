@@ -173,7 +173,7 @@ std::map<std::string, std::int64_t> ScratchProcess::thread_cpu_times_ns() const 
     return times;
 }
 
-/// Mapped anew each time: what a former process has left may still be there.
+/// The file is mapped on every call, because it may still be that of an earlier process.
 std::optional<std::int64_t> ScratchProcess::counter(std::int32_t type_id) {
     std::optional<std::int64_t> value;
     try {
