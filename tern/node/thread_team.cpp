@@ -24,14 +24,18 @@ class ThreadTeam::Idle final : public platform::IdleStrategy {
         if (quiet_ns < RestingIdle::kYieldNs) return platform::posix::yield_thread();
         if (team_.must_poll_.load(std::memory_order_relaxed))
             return bell.park(std::exchange(poll_ns_, std::min(2 * poll_ns_, kNanosPerMilli)));
-        bell.park(quiet_ns < RestingIdle::kQuietNs ? RestingIdle::kShortParkNs
-                                                   : RestingIdle::kLongParkNs);
+        if (quiet_ns < RestingIdle::kQuietNs) return bell.park(RestingIdle::kShortParkNs);
+        bell.park(kRestingParkNs[thread_]);
     }
 
     void reset() override { poll_ns_ = kFirstPollNs; }
 
   private:
     static constexpr std::int64_t kFirstPollNs = 50 * kNanosPerMicro;
+    /// The driver polls only for new clients, and the archive is always woken.
+    static constexpr std::array<std::int64_t, kThreadCount> kRestingParkNs{
+        25 * kNanosPerMilli, 100 * kNanosPerMilli, RestingIdle::kLongParkNs,
+        RestingIdle::kLongParkNs};
     /// For each thread, the threads that read what it writes.
     static constexpr std::array<unsigned, kThreadCount> kConsumers{
         1U << kArchive | 1U << kModule, 1U << kDriver | 1U << kModule,
