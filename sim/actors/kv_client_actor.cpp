@@ -129,6 +129,7 @@ int KvClientActor::send(Session& session) {
     if (!session.command.empty()) {
         if (session.cluster->offer(session.command) <= 0) return 0;
         session.command.clear();
+        ++sent_;
         session.unanswered.insert(session.next_number++);
         auto& prng = the_run().prng();
         if (prng.chance(kBurstPpm)) return 1;

@@ -45,6 +45,7 @@ class KvClientActor final : public Actor {
         : Actor(run, host, "client"), options_(std::move(options)), observer_(observer) {}
     ~KvClientActor() override { kill(); }
 
+    [[nodiscard]] std::int64_t sent() const noexcept { return sent_; }
     /// Answers, over all lives.
     [[nodiscard]] std::int64_t answered() const noexcept { return answered_; }
     /// Committed sessions that have ended though it did not want that.
@@ -77,6 +78,7 @@ class KvClientActor final : public Actor {
 
     KvClientOptions options_;
     ClientObserver& observer_;
+    std::int64_t sent_ = 0;
     std::int64_t answered_ = 0;
     std::int64_t lost_sessions_ = 0;
     bool is_quiet_ = false;

@@ -13,19 +13,20 @@ TEST(ManyIdleSessions, GetTheirNextRepliesAtOnce) {
                         .max_unanswered = 1,
                         .settings = {{"aeron.cluster.max.sessions", "100"},
                                      {"aeron.counters.buffer.length", "4m"}}});
-        const auto appended = [&] {
-            return trio.leader->node->node()->module()->status().append_position;
-        };
+
         for (auto& client : trio.clients()) client->set_quiet(true);
         run.world().network().options().link = {};  // A delay would hide the one to be found.
+        run.world().scheduler().options() = {};
         trio.pass(1300 * kNanosPerMilli);
         for (auto& client : trio.clients() | std::views::take(6)) {
             const auto answered = client->answered();
-            const auto before = appended();
+            const auto before = client->sent();
             client->set_quiet(false);
-            run.await("its command", kStoryPatienceNs, [&] { return appended() > before; });
+            run.await("its command", kStoryPatienceNs, [&] { return client->sent() > before; });
             client->set_quiet(true);
-            run.await("its reply", 30 * kNanosPerMilli,
+
+            // A client whose time was up has opened a new session, whose stream must connect first.
+            run.await("its reply", !client->is_served() ? kStoryPatienceNs : 30 * kNanosPerMilli,
                       [&] { return client->answered() > answered; });
             trio.pass(30 * kNanosPerMilli);
         }

@@ -60,6 +60,7 @@ class BurstReader final : public Actor {
             if (received == 0) first_answer_ns = the_run().now_ns();
             if (as_text(message.payload) != burst_message(received++))
                 throw Error("a gap in the responses");
+            the_run().world().scheduler().delay(100 * kNanosPerMicro);  // Unread data builds up.
         };
         client::Context aeron;
         aeron.aeron_directory = kReadersDirectory;
@@ -137,6 +138,31 @@ TEST(ALeanStream, LosesNothingWhenItChangesItsPace) {
         }
         for (const auto& client : cluster.clients()) EXPECT_EQ(client->lost_sessions(), 0);
         cluster.finish();
+    });
+}
+
+TEST(ALeanLog, KeepsWhatOneFollowerHasMissed) {
+    expect_to_depend_on(Fault::slow_receiver_not_awaited, [](sim::Run& run) {
+        Trio trio(
+            run,
+            {.max_unanswered = 8,
+             .settings = {{"aeron.cluster.log.channel", "aeron:udp?term-length=1m|rcv-wnd=32k"}},
+             .has_data_defaults = true});
+        const auto position_of = [](StagedMember* member) {
+            return member->node->node()->module()->status().commit_position;
+        };
+        auto& network = run.world().network();
+        for (const auto& client : trio.clients()) client->set_max_value_length(7000);
+        network.block_port(trio.leader->host->index(), trio.second->host->index(), kLogPort);
+        const auto goal = position_of(trio.leader) + (200 << 10);
+        run.await("more log", kStoryPatienceNs, [&] { return position_of(trio.leader) >= goal; });
+        for (const auto& client : trio.clients()) client->set_max_value_length(8);
+        network.unblock(trio.leader->host->index(), trio.second->host->index());
+        run.await("the follower", kStoryPatienceNs,
+                  [&] { return position_of(trio.second) >= goal; });
+        if (has_line(trio.second->node->findings(), "fell behind"))
+            run.violation("the log was not retransmitted");
+        trio.finish();
     });
 }
 

@@ -237,6 +237,7 @@
     X(slow_service_times_out, "cluster", "a long callback loses the connection to the driver")     \
     X(reply_overtakes_queue, "cluster", "a response overtakes those that are queued")              \
     X(sent_pages_released, "cluster", "a lean publication frees data that it must retransmit")     \
+    X(slow_receiver_not_awaited, "cluster", "a leader frees log data that one follower lacks")     \
     X(unread_pages_released, "cluster", "a lean image frees data that has not been read")          \
     X(stop_not_awaited, "cluster", "a shutdown is confirmed before it is committed")               \
     X(client_id_shared, "cluster", "two clients with one id get each other's replies")             \

@@ -76,6 +76,7 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     work += images_.track_rebuild(now_ns_);
     work += network_.update_publisher_limits();
     work += ipc_.update_publisher_limits();
+    services_.logs.poll();
     return work;
 }
 

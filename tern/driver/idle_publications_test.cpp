@@ -62,11 +62,13 @@ class IdlePublication : public ::testing::Test {
         pair_.world.counters.allocate(), pair_.world.counters.allocate(),
         pair_.world.counters.allocate(), pair_.world.counters.allocate(),
         pair_.world.counters.allocate(), pair_.world.counters.allocate()};
+    ActiveStreams<Steps> active_;
     NetworkPublication publication_{{.registration_id = 2,
                                      .session_id = kSessionId + 1,
                                      .stream_id = kStreamId,
                                      .window_length = 32 * 1024,
-                                     .is_exclusive = true},
+                                     .is_exclusive = true,
+                                     .activity = active_.flag(active_.add(steps_))},
                                     counters_,
                                     log_.view,
                                     pair_.send_endpoint,
@@ -102,17 +104,20 @@ TEST_F(IdlePublication, TheSenderPassesOneThatHasSentAll) {
 }
 
 TEST_F(IdlePublication, TheConductorLooksWhenTheSenderHasNews) {
+    const auto conduct = [&] {
+        active_.visit([&](const Steps&) { return publication_.update_publisher_limit({}); });
+    };
     hear_receiver(0);
-    publication_.update_publisher_limit({});
+    conduct();
     EXPECT_EQ(counters_.publisher_limit.get(), 32 * 1024);
     steps_ = {};
-    for (int i = 0; i < kCycles; ++i) publication_.update_publisher_limit({});
+    for (int i = 0; i < kCycles; ++i) conduct();
     EXPECT_LE(steps_.conductor, 2) << "in " << kCycles << " cycles";
 
     const std::vector<std::byte> message(1000);
     ASSERT_GT(appender_.append(counters_.publisher_limit.get(), message), 0);
     EXPECT_GT(publication_.send(pair_.world.clock.now_ns), 0);
-    publication_.update_publisher_limit({});
+    conduct();
     EXPECT_EQ(counters_.publisher_limit.get(), 32 * 1024 + 1056);
     EXPECT_EQ(counters_.publisher_position.get(), 1056);
 }

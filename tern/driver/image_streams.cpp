@@ -66,8 +66,7 @@ void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns
         free(*stream);
         throw;
     }
-    const memory::Position high_water_mark = stream->counters.receiver_high_water_mark;
-    streams_.emplace_back(std::move(stream), high_water_mark);
+    streams_.push_back(std::move(stream));
     index_.add(*streams_.back(), kUnshared, true);
     agents_.receiver_commands.execute(
         [&receiver = agents_.receiver, added = streams_.back()->image.get()] {
@@ -191,6 +190,7 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
     const std::int64_t join_position = logbuffer::compute_position(
         setup.active_term_id, setup.term_offset, logbuffer::position_shift(setup.term_length),
         setup.initial_term_id);
+    stream.activity_index = active_.add(stream);
     PublicationImageParams params{
         .correlation_id = stream.stream.correlation_id,
         .session_id = setup.session_id,
@@ -206,7 +206,8 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
         .on_loss = [this, &stream](std::int64_t bytes) { record_loss(stream, bytes); },
         .admission = first.admission,
         .peer = peer,
-        .answers = &agents_.receiver.answers()};
+        .answers = &agents_.receiver.answers(),
+        .activity = active_.flag(*stream.activity_index)};
     if (services_.security != nullptr && channel.is_manual()) {
         // An image that merges several sources has no single sender, so it gets no privileges.
         file.log.metadata().set_peer({.role = PeerRole::client});
@@ -361,30 +362,24 @@ void ImageStreams::reject(ImageStream& stream, std::string_view reason) {
 }
 
 int ImageStreams::track_rebuild(std::int64_t now_ns) {
-    int work = 0;
-    for (auto& stream : streams_) {
-        if (stream.is_resting()) continue;
-        const WorkingPositions subscribers = working(*stream);
+    return active_.visit([&](ImageStream& stream) {
+        const WorkingPositions subscribers = working(stream);
         const auto& unread = services_.context.unread_images;
-        work += stream->image->track_rebuild(
-            now_ns, subscribers, unread && unread->is_paused(stream->image->correlation_id()));
-        const std::int64_t received = stream->counters.receiver_position.get_plain();
+        const int work = stream.image->track_rebuild(
+            now_ns, subscribers, unread && unread->is_paused(stream.image->correlation_id()));
+        const std::int64_t received = stream.counters.receiver_position.get_plain();
         if (!unread || subscribers.all_reached(received)) {
-            stream->unread.reset();
-        } else if (!stream->unread) {
-            stream->unread = unread->mark(stream->image->correlation_id());
+            stream.unread.reset();
+        } else if (!stream.unread) {
+            stream.unread = unread->mark(stream.image->correlation_id());
         }
-        work += stream->pages.follow(received);
-        stream.rest_at(stream->image->resting_position());
-    }
-    return work;
+        return work + stream.pages.follow(received);
+    });
 }
 
 void ImageStreams::on_time_event(std::int64_t now_ns) {
-    round_.go_on(streams_.size(), now_ns, [&](std::size_t i) {
-        streams_[i].rest_at(streams_[i].kNowhere);  // subscribers may come back, and the image end
-        on_time_event(*streams_[i], now_ns);
-    });
+    round_.go_on(streams_.size(), now_ns,
+                 [&](std::size_t i) { on_time_event(*streams_[i], now_ns); });
 }
 
 void ImageStreams::on_time_event(ImageStream& stream, std::int64_t now_ns) {
@@ -453,6 +448,7 @@ void ImageStreams::free(ImageStream& stream) {
     index_.remove(stream, kUnshared);
     linker_.unlink_all(stream.stream);
     stream.image.reset();
+    if (stream.activity_index) active_.remove(*std::exchange(stream.activity_index, {}));
     memory::CountersManager& manager = services_.counters_manager;
     manager.free(stream.counters.receiver_high_water_mark);
     manager.free(stream.counters.receiver_position);

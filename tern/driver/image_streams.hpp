@@ -19,7 +19,7 @@
 #include "tern/driver/stream_index.hpp"
 #include "tern/driver/stream_linker.hpp"
 #include "tern/driver/stream_round.hpp"
-#include "tern/driver/watched_stream.hpp"
+
 #include "tern/memory/loss_report.hpp"
 #include "tern/memory/unread_images.hpp"
 
@@ -30,6 +30,7 @@ struct ImageStream {
     ReceiveEndpoint* endpoint = nullptr;  ///< null once the image is unavailable
     std::unique_ptr<platform::Mapping> mapping;
     PagesAhead pages;
+    std::optional<std::size_t> activity_index;
     memory::UnreadImages::Mark unread;
     PublicationImageCounters counters;
     memory::Counter cubic_rtt;     ///< null unless cc=cubic
@@ -111,7 +112,8 @@ class ImageStreams {
     StreamLinker& linker_;
     memory::LossReport& loss_report_;
     ReceiveEndpoints endpoints_;
-    std::vector<WatchedStream<ImageStream, memory::Position>> streams_;  // by their rcv-hwm
+    ActiveStreams<ImageStream> active_;
+    std::vector<std::unique_ptr<ImageStream>> streams_;
     std::vector<ImageStream*> unavailable_;  // of these, until they are freed
     std::size_t finished_ = 0;               // of these
     StreamRound round_;

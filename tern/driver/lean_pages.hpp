@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "tern/driver/huge_pages.hpp"
 #include "tern/logbuffer/position.hpp"
 #include "tern/platform/storage.hpp"
 
@@ -15,8 +16,9 @@ class LeanPages {
   public:
     /// For a log that is not lean.
     LeanPages() = default;
-    LeanPages(platform::Mapping& mapping, std::int32_t term_length) noexcept
-        : mapping_(&mapping), term_length_(term_length) {}
+    LeanPages(platform::Mapping& mapping, std::int32_t term_length,
+              std::shared_ptr<const HugePages> huge) noexcept
+        : mapping_(&mapping), term_length_(term_length), huge_(std::move(huge)) {}
 
     [[nodiscard]] bool is_releasing() const noexcept { return mapping_ != nullptr; }
     [[nodiscard]] std::int64_t log_length() const noexcept {
@@ -24,6 +26,7 @@ class LeanPages {
     }
     /// Pages are freed in whole pieces, because each call has a fixed cost.
     [[nodiscard]] std::int64_t piece_start(std::int64_t position) const noexcept {
+        if (huge_ && position < huge_->end()) return position & -HugePages::kLength;
         return position & -std::min(kPieceLength, term_length_);
     }
 
@@ -43,6 +46,7 @@ class LeanPages {
 
     platform::Mapping* mapping_ = nullptr;
     std::int64_t term_length_ = 0;
+    std::shared_ptr<const HugePages> huge_;  // may be null
 };
 
 }  // namespace tern::driver

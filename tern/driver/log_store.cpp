@@ -18,17 +18,21 @@ constexpr std::int64_t kToldStep = std::int64_t{64} << 10;
 /// Up to this many lean logs get long windows, and pages ahead of their streams.
 constexpr std::size_t kFewLogs = 20;
 
+/// Freeing a full log of this length takes about a millisecond.
+constexpr std::int64_t kSlowToFreeLength = std::int64_t{4} << 20;
+
 std::int64_t told(std::int64_t usable) {
     return std::max<std::int64_t>(usable, 0) / kToldStep * kToldStep;
 }
 
 }  // namespace
 
-LogStore::LogStore(const DriverContext& context, platform::Storage& storage,
+LogStore::LogStore(const DriverContext& context, const platform::Platform& platform,
                    const platform::Mapping& cnc, const memory::SystemCounters& counters,
                    ErrorRecorder& errors)
     : context_(context),
-      storage_(storage),
+      storage_(platform.storage),
+      clock_(platform.clock),
       cnc_(cnc),
       bytes_mapped_(counters[memory::SystemCounter::bytes_currently_mapped]),
       free_fails_(counters[memory::SystemCounter::free_fails]),
@@ -90,9 +94,14 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
     const auto log = logbuffer::LogBuffers::initialise(mapping->bytes(), parameters);
     LogFile file{std::move(mapping), log};
     if (is_lean || (is_sparse && parameters.group && context_.frees_group_pages)) {
-        file.lean = LeanPages(*file.mapping, log.term_length());
-        if (!is_lean || lean_logs_.size() <= kFewLogs)
-            file.pages = PagesAhead::endless(*file.mapping, log.term_length());
+        std::shared_ptr<HugePages> huge;
+        if (!is_lean || lean_logs_.size() <= kFewLogs) {
+            if (log.term_length() >= HugePages::kMinTermLength)
+                huge =
+                    std::make_shared<HugePages>(*file.mapping, log.term_length(), pages_, clock_);
+            file.pages = PagesAhead::endless(*file.mapping, log.term_length(), huge);
+        }
+        file.lean = LeanPages(*file.mapping, log.term_length(), huge);
     } else if (is_sparse) {
         file.pages = PagesAhead(*file.mapping, log.term_length());
     }
@@ -112,6 +121,7 @@ void LogStore::check_space(std::int64_t length) {
     const std::string& directory = context_.aeron_directory;
     std::int64_t free = storage_.free_space(directory) - lean_length_;
     if (free - promised_ < length) {
+        pages_.flush();
         review_promises();  // first, so that what is written in between is not taken for free
         free = storage_.free_space(directory) - lean_length_;
     }
@@ -140,6 +150,7 @@ void LogStore::check_crowded_out() {
     };
     std::int64_t usable = measure();
     if (usable <= needed) {
+        pages_.flush();
         review_promises();
         usable = measure();
     }
@@ -166,6 +177,7 @@ void LogStore::free(std::unique_ptr<platform::Mapping> mapping) {
         lean_length_ -= lean.mapped();
     } else {
         ordinary_length_ -= mapping->size();
+        if (mapping->size() >= kSlowToFreeLength) pages_.retire(mapping->memory());
     }
     if (const auto promise = promises_.find(mapping->path()); promise != promises_.end()) {
         promised_ -= promise->second;
@@ -175,6 +187,7 @@ void LogStore::free(std::unique_ptr<platform::Mapping> mapping) {
 }
 
 void LogStore::retry_deletions() {
+    pages_.free_unused();
     int tries = context_.resource_free_limit;
     std::erase_if(undeleted_,
                   [&](const auto& mapping) { return tries-- > 0 && try_delete(*mapping); });

@@ -23,6 +23,7 @@
 #include "tern/driver/pages_ahead.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/platform/platform.hpp"
 #include "tern/platform/storage.hpp"
 
 namespace tern::driver {
@@ -43,8 +44,9 @@ struct LogFile {
 class LogStore {
   public:
     /// `cnc` is the mapped CnC file, which says whose the directory is.
-    LogStore(const DriverContext& context, platform::Storage& storage, const platform::Mapping& cnc,
-             const memory::SystemCounters& counters, ErrorRecorder& errors);
+    LogStore(const DriverContext& context, const platform::Platform& platform,
+             const platform::Mapping& cnc, const memory::SystemCounters& counters,
+             ErrorRecorder& errors);
 
     /// <directory>/publications/<registration_id>.logbuffer, initialised. Throws Error with code
     /// STORAGE_SPACE when there is no room, Error when another driver has taken over the directory;
@@ -62,6 +64,8 @@ class LogStore {
     void free(std::unique_ptr<platform::Mapping> mapping);
     /// Once per timer tick.
     void retry_deletions();
+    /// Once per duty cycle.
+    void poll() { pages_.poll(); }
     /// Once per timer tick. This driver's own logs do not count, so that no client can cause it.
     void check_crowded_out();
     /// Any thread.
@@ -78,6 +82,8 @@ class LogStore {
 
     const DriverContext& context_;
     platform::Storage& storage_;
+    const platform::Clock& clock_;
+    PageWorker pages_{storage_};
     const platform::Mapping& cnc_;
     memory::Counter bytes_mapped_;
     memory::Counter free_fails_;

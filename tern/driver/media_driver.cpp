@@ -188,7 +188,7 @@ MediaDriver::Parts::Parts(DriverContext driver_context, const platform::Platform
       errors(error_log, system_counters[SystemCounter::errors], platform.clock,
              context.error_handler),
       client_proxy(memory::BroadcastTransmitter(cnc.to_clients()), event_log.get()),
-      logs(context, platform.storage, *cnc_mapping, system_counters, errors),
+      logs(context, platform, *cnc_mapping, system_counters, errors),
       names(make_name_resolver(
           {context, platform, counters_manager, system_counters, errors, event_log.get()})),
       services{.context = context,

@@ -27,7 +27,7 @@ NetworkPublication::NetworkPublication(const NetworkPublicationParams& params,
       flow_control_(std::move(flow_control)),
       system_counters_(system_counters),
       has_group_semantics_(endpoint.channel().has_group_semantics()),
-      news_(params.news != nullptr ? *params.news : own_news_),
+
       clean_position_(params.start_position),
       time_of_last_activity_ns_(now_ns),
       last_checked_position_(params.start_position),
@@ -51,10 +51,6 @@ NetworkPublication::NetworkPublication(const NetworkPublicationParams& params,
 // Window ----------------------------------------------------------------------------------------
 
 int NetworkPublication::update_publisher_limit(const WorkingPositions& spies) {
-    if (!has_news()) return 0;
-    // Taken back before anything is read, in one order with the sender's stores: what it changes
-    // from here on is news again.
-    news_.exchange(false, std::memory_order_seq_cst);
     if (state_ != PublicationState::active) return 0;
     const int work = move_publisher_limit(spies);
     const std::int64_t published = counters_.publisher_position.get_plain();

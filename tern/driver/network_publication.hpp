@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "tern/base/peer.hpp"
+#include "tern/driver/active_streams.hpp"
 #include "tern/driver/flow_control.hpp"
 #include "tern/driver/lean_pages.hpp"
 #include "tern/driver/repeated_nak.hpp"
@@ -63,8 +64,7 @@ struct NetworkPublicationParams {
     TimestampOffset send_timestamp = kNoTimestamp;
     const platform::Clock* clock = nullptr;  ///< for send timestamps; else not needed
     /// Set when the conductor has something to look at, by both agents; outlives the publication.
-    /// Null: it keeps its own.
-    std::atomic<bool>* news = nullptr;
+    ActivityFlag activity = {};
     /// Sender::ends(). Null: the end is told with the next heartbeat.
     std::atomic<bool>* ends = nullptr;
     Admission admission = {};
@@ -118,8 +118,7 @@ class NetworkPublication final : private RetransmitSender {
     /// Once per duty cycle: publishes pub-pos, pub-lmt and the fastest spy's position; cleans.
     /// There is something to do only when the sender has news, or the last call had.
     int update_publisher_limit(const WorkingPositions& spies);
-    /// For owners that pass over publications which have none.
-    [[nodiscard]] bool has_news() const noexcept { return news_.load(std::memory_order_relaxed); }
+
     /// Once per timer interval: advances the state machine (DRV-11.5). At most one action per call.
     [[nodiscard]] PublicationAction on_time_event(std::int64_t now_ns,
                                                   const WorkingPositions& spies);
@@ -199,11 +198,12 @@ class NetworkPublication final : private RetransmitSender {
     bool send_frame(ConstBytes frame, std::int64_t now_ns);
 
     void look_for_lost_receivers();
+    void acknowledge(std::int64_t position);
     void rest() noexcept;
     void end_rest() noexcept { rest_->until_ns = SenderRest::kNone; }
 
     // Both.
-    void wake_conductor() noexcept { news_.store(true, std::memory_order_release); }
+    void wake_conductor() const noexcept { params_.activity.set(); }
     [[nodiscard]] bool has_network_subscribers() const;
     [[nodiscard]] std::int64_t oldest_to_resend(std::int64_t sender_position) const;
     void set_connected(bool connected);
@@ -229,7 +229,6 @@ class NetworkPublication final : private RetransmitSender {
     std::unique_ptr<FlowControl> flow_control_;
     const memory::SystemCounters& system_counters_;
     const bool has_group_semantics_;
-    std::atomic<bool>& news_;
 
     // Conductor's.
     alignas(64) PublicationState state_ = PublicationState::active;
@@ -248,8 +247,6 @@ class NetworkPublication final : private RetransmitSender {
     alignas(64) std::atomic<bool> has_receivers_{false};
     std::atomic<std::int64_t> acknowledged_position_{0};
     std::atomic<bool> has_received_unicast_eos_{false};
-    // Both write: something that the publisher's limit depends on may have changed.
-    std::atomic<bool> own_news_{false};
 
     // Sender's.
     alignas(64) bool has_initial_connection_ = false;
@@ -268,6 +265,7 @@ class NetworkPublication final : private RetransmitSender {
     struct LiveReceiver {
         std::int64_t receiver_id;
         std::int64_t time_of_last_status_ns;
+        std::int64_t position;
     };
     std::vector<LiveReceiver> live_receivers_;
     RetransmitHandler retransmit_handler_;

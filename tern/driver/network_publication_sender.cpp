@@ -124,7 +124,30 @@ void NetworkPublication::note_back_pressure() {
 }
 
 std::int64_t NetworkPublication::oldest_to_resend(std::int64_t sender_position) const {
-    return sender_position - log_.term_length() / 2 - max_padding_length(log_.term_length());
+    const std::int64_t oldest =
+        sender_position - log_.term_length() / 2 - max_padding_length(log_.term_length());
+    if (!has_group_semantics_) return oldest;
+    return std::max(oldest, acknowledged_position_.load(std::memory_order_acquire));
+}
+
+/// A group's data counts as acknowledged only while every destination is known and answers. An
+/// absent receiver may return from a replay, and ask for anything that can be retransmitted.
+void NetworkPublication::acknowledge(std::int64_t position) {
+    if (has_group_semantics_) {
+        const SendDestinations* const destinations = endpoint_.destinations();
+        if (!lean_.is_releasing() || destinations == nullptr || !destinations->is_manual() ||
+            live_receivers_.size() < destinations->size())
+            return;
+        position = std::min(position, counters_.sender_position.get_plain());
+        for (const LiveReceiver& receiver : live_receivers_) {
+            if (!planted(Fault::slow_receiver_not_awaited))
+                position = std::min(position, receiver.position);
+        }
+        // A receiver that restarts has lost what it was still writing to its disk.
+        position = std::max(position - log_.term_length() / 32,
+                            acknowledged_position_.load(std::memory_order_relaxed));
+    }
+    acknowledged_position_.store(position, std::memory_order_release);
 }
 
 void NetworkPublication::resend(std::int32_t term_id, std::int32_t term_offset, std::int32_t length,
@@ -275,6 +298,9 @@ void NetworkPublication::on_status_message(const wire::StatusMessage& message, s
                                            ConductorRequests& requests) {
     const auto known =
         std::ranges::find(live_receivers_, message.receiver_id, &LiveReceiver::receiver_id);
+    const std::int64_t position =
+        logbuffer::compute_position(message.consumption_term_id, message.consumption_term_offset,
+                                    log_.shift(), log_.initial_term_id());
     const bool is_leaving = (message.flags & wire::status_flags::kEndOfStream) != 0;
     // One that comes back is lingered for again, unlike upstream: it may still have to ask.
     has_received_unicast_eos_.store(is_leaving && !has_group_semantics_, std::memory_order_release);
@@ -282,8 +308,9 @@ void NetworkPublication::on_status_message(const wire::StatusMessage& message, s
         if (known != live_receivers_.end()) live_receivers_.erase(known);
     } else if (known != live_receivers_.end()) {
         known->time_of_last_status_ns = now_ns;
+        known->position = position;
     } else if (live_receivers_.size() < kMaxLiveReceivers) {
-        live_receivers_.push_back({message.receiver_id, now_ns});
+        live_receivers_.push_back({message.receiver_id, now_ns, position});
     }
     const bool is_live = !live_receivers_.empty();
     if (!is_live) {
@@ -295,10 +322,7 @@ void NetworkPublication::on_status_message(const wire::StatusMessage& message, s
     has_initial_connection_ = true;
     end_rest();
 
-    const std::int64_t position =
-        logbuffer::compute_position(message.consumption_term_id, message.consumption_term_offset,
-                                    log_.shift(), log_.initial_term_id());
-    acknowledged_position_.store(position, std::memory_order_release);
+    acknowledge(position);
     wire::StatusMessage bounded = message;  // no receiver takes more than half a term
     bounded.receiver_window_length =
         std::min(message.receiver_window_length, log_.term_length() / 2);

@@ -232,9 +232,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
     stream.start_term_offset = log.start_term_offset;
     allocate_counters(stream, request, counts_receivers(flow_control));
 
-    stream.news_cell = news_.take();
-    StreamNews& news = news_[*stream.news_cell];
-    news.stream = &stream;
+    stream.activity_index = active_.add(stream);
     const NetworkPublicationParams publication{
         .registration_id = command.correlation_id,
         .session_id = request.session_id,
@@ -259,7 +257,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
                                       : context.max_messages_per_send,
         .send_timestamp = request.channel.timestamps().channel_send,
         .clock = &services_.platform.clock,
-        .news = &news.has_any,
+        .activity = active_.flag(*stream.activity_index),
         .ends = &agents_.sender.ends(),
         .admission = request.admission};
     const FlowControlDefaults defaults{
@@ -383,14 +381,10 @@ void NetworkStreams::unlink(const Subscription& spy, bool announce) {
 }
 
 int NetworkStreams::update_publisher_limits() {
-    int work = 0;
-    for (std::size_t i = 0; i < news_.size(); ++i) {
-        const StreamNews& news = news_[i];
-        if (!news.has_any.load(std::memory_order_relaxed)) continue;
-        work += news.stream->publication->update_publisher_limit(working(*news.stream));
-        work += news.stream->pages.follow(news.stream->counters.publisher_position.get_plain());
-    }
-    return work;
+    return active_.visit([&](NetworkStream& stream) {
+        const int work = stream.publication->update_publisher_limit(working(stream));
+        return work + stream.pages.follow(stream.counters.publisher_position.get_plain());
+    });
 }
 
 void NetworkStreams::on_time_event(std::int64_t now_ns) {
@@ -458,11 +452,7 @@ void NetworkStreams::free(NetworkStream& stream) {
     if (stream.endpoint != nullptr) index_.remove(stream, stream.endpoint->endpoint->id());
     linker_.unlink_all(stream.stream);
     stream.publication.reset();
-    if (stream.news_cell) {
-        news_[*stream.news_cell].has_any.store(false, std::memory_order_relaxed);
-        news_.give_back(*stream.news_cell);
-        stream.news_cell.reset();
-    }
+    if (stream.activity_index) active_.remove(*std::exchange(stream.activity_index, {}));
     NetworkPublicationCounters& counters = stream.counters;
     for (memory::Counter* const counter :
          {&counters.publisher_position, &counters.publisher_limit, &counters.sender_position,

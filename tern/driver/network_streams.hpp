@@ -11,8 +11,8 @@
 #include <optional>
 #include <vector>
 
+#include "tern/driver/active_streams.hpp"
 #include "tern/driver/agent_requests.hpp"
-#include "tern/driver/cell_table.hpp"
 #include "tern/driver/driver_services.hpp"
 #include "tern/driver/network_publication.hpp"
 #include "tern/driver/pages_ahead.hpp"
@@ -26,14 +26,6 @@
 
 namespace tern::driver {
 
-struct NetworkStream;
-
-/// Of one stream: whether its publication has something for the conductor.
-struct StreamNews {
-    std::atomic<bool> has_any{false};
-    NetworkStream* stream = nullptr;
-};
-
 struct NetworkStream {
     Stream stream;
     SendEndpoint* endpoint = nullptr;
@@ -41,7 +33,7 @@ struct NetworkStream {
     PagesAhead pages;
     NetworkPublicationCounters counters;
     memory::Counter flow_control_receivers;  ///< null unless the strategy counts them
-    std::optional<std::size_t> news_cell;
+    std::optional<std::size_t> activity_index;
     std::unique_ptr<NetworkPublication> publication;
     std::optional<std::int64_t> entity_tag;
     std::int32_t start_term_id = 0;
@@ -127,7 +119,7 @@ class NetworkStreams {
     StreamLinker& linker_;
     SessionIds& session_ids_;
     SendEndpoints endpoints_;
-    CellTable<StreamNews> news_;
+    ActiveStreams<NetworkStream> active_;
     std::vector<std::unique_ptr<NetworkStream>> streams_;
     std::size_t leaving_ = 0;  // of these, until the sender has let go
     StreamRound round_;

@@ -14,6 +14,7 @@ int PagesAhead::go_on(std::int64_t position) noexcept {
     const std::int64_t log_length = logbuffer::kPartitionCount * term_length_;
     // Other processes write positions: they may say anything.
     position = std::clamp<std::int64_t>(position, std::max<std::int64_t>(seen_, 0), INT64_MAX / 2);
+    if (huge_) huge_->follow(position);
     if (seen_ < 0) {
         seen_ = position;
         ready_ = align_up(position + 1, kPage);

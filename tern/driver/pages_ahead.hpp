@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "tern/driver/huge_pages.hpp"
 #include "tern/platform/storage.hpp"
 
 namespace tern::driver {
@@ -26,9 +27,10 @@ class PagesAhead {
         : mapping_(&mapping), term_length_(term_length) {}
 
     /// For a log whose pages are freed behind the stream. It needs new ones in every round.
-    [[nodiscard]] static PagesAhead endless(platform::Mapping& mapping,
-                                            std::int32_t term_length) noexcept {
+    [[nodiscard]] static PagesAhead endless(platform::Mapping& mapping, std::int32_t term_length,
+                                            std::shared_ptr<HugePages> huge) noexcept {
         PagesAhead pages(mapping, term_length);
+        pages.huge_ = std::move(huge);
         pages.is_endless_ = true;
         return pages;
     }
@@ -43,6 +45,7 @@ class PagesAhead {
     std::int64_t term_length_ = 0;
     std::int64_t lead_ = 0;
     bool is_endless_ = false;
+    std::shared_ptr<HugePages> huge_;  // may be null
     // Positions:
     std::int64_t seen_ = -1;  // at the last look
     std::int64_t ready_ = 0;  // pages before it have been seen to

@@ -41,9 +41,8 @@ PublicationImage::PublicationImage(
 
 int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions& subscribers,
                                     bool is_paused) {
-    // Before all else: what comes from here on ends the rest.
     const std::int64_t high_water_mark = counters_.receiver_high_water_mark.get();
-    resting_position_ = high_water_mark;
+
     const ImageState current = state();
     if (!subscribers.any() || (current != ImageState::active && current != ImageState::draining) ||
         log_.metadata().is_publication_revoked()) {
@@ -83,7 +82,7 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
     const bool all_is_done = subscribers.all_reached(scan.rebuild_position) &&
                              scan.rebuild_position >= high_water_mark &&
                              next_status_position_ >= consumed && !decision.is_growing;
-    if (work != 0 || !all_is_done) resting_position_ = -1;
+    if (work != 0 || !all_is_done) params_.activity.set();
     return work;
 }
 
@@ -151,6 +150,7 @@ void PublicationImage::enter(ImageState state, std::int64_t now_ns) {
 ImageAction PublicationImage::on_time_event(std::int64_t now_ns,
                                             const WorkingPositions& subscribers,
                                             bool has_subscribers) {
+    params_.activity.set();  // Subscribers may have come back, or the image may end.
     switch (state()) {
         case ImageState::active:
             if (is_over(now_ns, subscribers)) enter(ImageState::draining, now_ns);

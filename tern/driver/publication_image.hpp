@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/driver/active_streams.hpp"
 #include "tern/driver/congestion_control.hpp"
 #include "tern/driver/latest_value.hpp"
 #include "tern/driver/lean_pages.hpp"
@@ -55,6 +56,7 @@ struct PublicationImageParams {
     Admission admission = {};
     PeerIdentity peer = {};                ///< of the SETUP
     std::atomic<bool>* answers = nullptr;  ///< Receiver::answers(), or null
+    ActivityFlag activity = {};            ///< set when track_rebuild() may have work
 };
 
 /// All positions start at join_position: the image sets them.
@@ -93,9 +95,7 @@ class PublicationImage {
     /// Once per duty cycle: publishes rcv-pos, looks for loss, decides about acknowledging.
     int track_rebuild(std::int64_t now_ns, const WorkingPositions& subscribers,
                       bool is_paused = false);
-    /// All up to here has come, has been read and is acknowledged: until rcv-hwm moves on from it,
-    /// track_rebuild() has nothing to do. Negative: it may have.
-    [[nodiscard]] std::int64_t resting_position() const noexcept { return resting_position_; }
+
     /// Once per timer interval: advances the state machine (DRV-11.4). At most one action per call.
     /// `has_subscribers`: any link at all, working or not.
     [[nodiscard]] ImageAction on_time_event(std::int64_t now_ns,
@@ -257,7 +257,7 @@ class PublicationImage {
     std::int64_t time_of_next_status_ns_;  // when next_status_position_ was set
     std::int64_t time_of_last_state_change_ns_;
     std::optional<Gap> last_reported_loss_;
-    std::int64_t resting_position_ = -1;
+
     ReaderLead lead_;
     bool has_lead_ = false;
 

@@ -76,7 +76,7 @@ void PublicationImage::on_data(const wire::DataHeaderView& header, ConstBytes da
     time_of_last_packet_ns_.store(now_ns, std::memory_order_relaxed);
     track_data(position, destination, source, now_ns);
     insert(position, datagram, position - header.term_offset() + end);
-    counters_.receiver_high_water_mark.propose_max(position + length);
+    if (counters_.receiver_high_water_mark.propose_max(position + length)) params_.activity.set();
 }
 
 // `end`: of the last frame, its padding included.
@@ -154,7 +154,7 @@ void PublicationImage::on_heartbeat(std::int64_t position, std::uint8_t flags,
     Connection& connection = track_data(position, destination, source, now_ns);
     if (!planted(Fault::tail_loss_unnoticed)) {
         expect_from(position);
-        counters_.receiver_high_water_mark.propose_max(position);
+        if (counters_.receiver_high_water_mark.propose_max(position)) params_.activity.set();
     }
     // Last: whoever sees that the stream has ended also sees how far it went.
     if ((flags & wire::data_flags::kEndOfStream) != 0) {
@@ -414,9 +414,9 @@ void PublicationImage::release_read_pages(std::int64_t position) noexcept {
     };
     position = planted(Fault::unread_pages_released) ? clean_limit_ : within_log(position);
 
-    if (lean_.is_releasing())
-        lean_.release(lean_.piece_start(within_log(std::exchange(released_position_, position))),
-                      lean_.piece_start(position));
+    if (!lean_.is_releasing()) return;
+    if (const std::int64_t end = lean_.piece_start(position); end > released_position_)
+        lean_.release(within_log(std::exchange(released_position_, end)), end);
 }
 
 int PublicationImage::send_pending_loss(std::int64_t now_ns) {

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 #include <utility>
 
 #include "tern/driver/channel_sockets.hpp"
@@ -73,26 +74,38 @@ void Sender::Turn::review(std::int64_t now_ns) noexcept {
         written->exchange(next, std::memory_order_acquire);
 }
 
-std::int64_t Sender::send_publications(std::int64_t now_ns) {
-    is_waiting_for_window_ = false;
-    const std::size_t size = turns_.size();
-    if (size == 0) return 0;
+/// The heartbeats and retransmissions of an idle publication wait for the next scan.
+void Sender::choose_publications(std::int64_t now_ns, bool skips_idle) {
+    constexpr std::int64_t kScanIntervalNs = 2'000'000;
     // Taken back before anything is read: what ends from here on is looked for again.
     const bool has_any_ended =
         ends_.load(std::memory_order_relaxed) && ends_.exchange(false, std::memory_order_acquire);
+    const bool has_any_resumed = skips_idle && context_.written_publications->take_resumed();
+    if (now_ns < next_scan_ns_ && !has_any_ended && !has_any_resumed) return;
+    next_scan_ns_ = skips_idle ? now_ns + kScanIntervalNs : INT64_MAX;
+    polled_.clear();
+    for (std::size_t i = 0; i < turns_.size(); ++i) {
+        Turn& turn = turns_[i];
+        if (turn.publication == nullptr) continue;
+        if (has_any_ended) turn.rest.until_ns = SenderRest::kNone;
+        if (!skips_idle || !turn.is_idle(now_ns)) polled_.push_back(&turn);
+    }
+}
+
+std::int64_t Sender::send_publications(std::int64_t now_ns) {
+    constexpr std::size_t kManyPublications = 32;
+    const bool skips_idle = turns_.size() >= kManyPublications && context_.written_publications;
+    choose_publications(now_ns, skips_idle);
+    is_waiting_for_window_ = false;
+    const std::size_t size = polled_.size();
     // Another publication goes first each cycle.
     std::size_t index = next_turn_ < size ? next_turn_ : 0;
-    bool is_first = true;
-    constexpr std::size_t kManyPublications = 32;
-    const bool skips_idle = size >= kManyPublications;
+    next_turn_ = index + 1 < size ? index + 1 : 0;
     std::int64_t bytes = 0;
     for (std::size_t i = 0; i < size; ++i) {
-        Turn& turn = turns_[index];
+        Turn& turn = *polled_[index];
         if (++index == size) index = 0;
-        if (turn.publication == nullptr) continue;
-        if (std::exchange(is_first, false)) next_turn_ = index;
-        if (has_any_ended) turn.rest.until_ns = SenderRest::kNone;
-        if ((skips_idle && turn.is_idle(now_ns)) || !turn.rest.is_over(now_ns)) {
+        if (!turn.rest.is_over(now_ns)) {
             is_waiting_for_window_ |= turn.rest.next_frame == nullptr;
             continue;
         }
@@ -137,6 +150,8 @@ void Sender::on_remove_endpoint(SendChannelEndpoint& endpoint) {
 void Sender::on_add_publication(NetworkPublication& publication) {
     Turn& turn = turns_[turns_.take()];
     turn.publication = &publication;
+    polled_.reserve(std::bit_ceil(turns_.size()));
+    next_scan_ns_ = INT64_MIN;
     turn.moved_ns = clock_.nano_time();
     if (const auto& table = context_.written_publications)
         turn.written = table->find(publication.counters().publisher_limit.id());
@@ -151,6 +166,7 @@ void Sender::on_remove_publication(NetworkPublication& publication) {
         if (turns_[i].written != nullptr) turns_[i].written->store({});
         publication.keep_rest_in(nullptr);
         turns_.give_back(i);
+        next_scan_ns_ = INT64_MIN;
         break;
     }
     publication.endpoint().unregister_publication(publication);

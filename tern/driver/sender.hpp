@@ -55,6 +55,7 @@ class Sender final : public Agent {
     [[nodiscard]] std::atomic<bool>& ends() noexcept { return ends_; }
 
   private:
+    void choose_publications(std::int64_t now_ns, bool skips_idle);
     std::int64_t send_publications(std::int64_t now_ns);
     std::int64_t poll_control_sockets(std::int64_t now_ns);
     void check_for_re_resolution(std::int64_t now_ns);
@@ -77,6 +78,8 @@ class Sender final : public Agent {
         void review(std::int64_t now_ns) noexcept;
     };
     CellTable<Turn> turns_;
+    std::vector<Turn*> polled_;  // the turns that were not idle at the last scan
+    std::int64_t next_scan_ns_ = INT64_MIN;
     std::unique_ptr<platform::SocketPoller> poller_;
     std::size_t next_turn_ = 0;
     bool is_waiting_for_window_ = false;  // any of them, in this cycle

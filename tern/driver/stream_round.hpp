@@ -13,10 +13,14 @@ class StreamRound {
     static constexpr std::size_t kStreamsPerCycle = 64;
     /// What is left then comes at once: cycles may be few and far between.
     static constexpr std::int64_t kMaxDurationNs = 500'000'000;
+    static constexpr std::int64_t kPausePerCycleNs = 10'000'000;
 
     /// The next round, unless the last one is still on its way.
     void begin(std::size_t size, std::int64_t now_ns) noexcept {
-        if (left_ > 0) return;
+        if (left_ > 0 || now_ns < next_ns_) return;
+        // A short timer interval must not make many idle streams expensive.
+        const auto cycles = static_cast<std::int64_t>(size / kStreamsPerCycle);
+        next_ns_ = now_ns + std::min(cycles * kPausePerCycleNs, kMaxDurationNs);
         left_ = size;
         deadline_ns_ = now_ns + kMaxDurationNs;
     }
@@ -33,6 +37,7 @@ class StreamRound {
   private:
     std::size_t left_ = 0;  // from the list's beginning
     std::int64_t deadline_ns_ = 0;
+    std::int64_t next_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::driver

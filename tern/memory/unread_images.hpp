@@ -26,7 +26,12 @@ class UnreadImages {
     [[nodiscard]] Mark mark(std::int64_t image_id) noexcept {
         Count& count = counts_[slot(image_id)];
         count.fetch_add(1, std::memory_order_release);
+        marks_.fetch_add(1, std::memory_order_release);
         return Mark(&count);
+    }
+    /// While this stays the same, no image becomes unread.
+    [[nodiscard]] std::int64_t marks() const noexcept {
+        return marks_.load(std::memory_order_acquire);
     }
     /// Images can share a slot, so it can be true for an idle one.
     [[nodiscard]] bool may_contain(std::int64_t image_id) const noexcept {
@@ -49,6 +54,7 @@ class UnreadImages {
     }
 
     std::array<Count, kSlots> counts_{};
+    std::atomic<std::int64_t> marks_{0};
     std::atomic<std::int64_t> paused_id_{-1};
 };
 

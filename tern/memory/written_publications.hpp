@@ -24,12 +24,21 @@ class WrittenPublications {
     /// After the first call, the publisher must call it after every write. An unmarked write to an
     /// idle publication waits for the next heartbeat.
     void mark(std::int32_t limit_counter_id) noexcept {
-        if (auto* state = find(limit_counter_id))
-            state->store(State::written, std::memory_order_release);
+        auto* const state = find(limit_counter_id);
+        if (state != nullptr &&
+            state->exchange(State::written, std::memory_order_release) == State::idle)
+            has_resumed_.store(true, std::memory_order_release);
+    }
+
+    /// Whether an idle publication has been marked since the last call.
+    [[nodiscard]] bool take_resumed() noexcept {
+        return has_resumed_.load(std::memory_order_relaxed) &&
+               has_resumed_.exchange(false, std::memory_order_acquire);
     }
 
   private:
     std::array<std::atomic<State>, std::size_t{1} << 16> states_{};
+    std::atomic<bool> has_resumed_{false};
 };
 
 }  // namespace tern::memory

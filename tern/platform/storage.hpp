@@ -50,6 +50,8 @@ struct FileProtection {
 /// A mapped file; unmapped by the destructor. The memory is never moved.
 class Mapping {
   public:
+    static constexpr std::int64_t kHugePageLength = std::int64_t{2} << 20;
+
     virtual ~Mapping() = default;
     [[nodiscard]] virtual Bytes bytes() noexcept = 0;
     [[nodiscard]] virtual const std::string& path() const noexcept = 0;
@@ -62,6 +64,12 @@ class Mapping {
     virtual void bring_in(Bytes /*part*/) noexcept {}
     /// Sets this part of bytes() to zero, and frees its memory where that is possible.
     virtual void release(Bytes part) noexcept { std::memset(part.data(), 0, part.size()); }
+    /// Returns a job that tries to put a huge page at this aligned offset, or an empty function.
+    /// The job changes no byte, may run on any thread, and may outlive this object.
+    [[nodiscard]] virtual BackgroundJob huge_page_job(std::int64_t /*offset*/) { return {}; }
+    /// Keeps the memory mapped, together with this process's other mappings of the same file. It
+    /// may be null.
+    [[nodiscard]] virtual std::shared_ptr<void> memory() { return nullptr; }
     [[nodiscard]] std::int64_t size() noexcept { return static_cast<std::int64_t>(bytes().size()); }
 };
 

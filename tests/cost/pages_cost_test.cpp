@@ -59,6 +59,15 @@ TEST_F(PagesCost, WhatOthersHaveWrittenIsMappedManyPagesAtOnceToBeCleaned) {
     EXPECT_EQ(driver->bytes().back(), std::byte{0});
 }
 
+TEST_F(PagesCost, AHugePageThatComesAfterItsRangeWasReleasedTakesNoMemory) {
+    const auto log = storage_.create_mapped(path_, 24 << 20, {.sparse = true});
+    const auto job = log->huge_page_job(platform::Mapping::kHugePageLength);
+    if (!job) GTEST_SKIP() << "this machine has no transparent huge pages";
+    log->release(log->bytes());
+    job();
+    EXPECT_EQ(storage_.allocated_size(path_), 0);
+}
+
 /// As driver, archive, module and container of a node do with the cluster's log.
 TEST_F(PagesCost, WhatSeveralPartsOfAProcessMapIsBroughtInOnce) {
     constexpr std::int64_t kLength = 16 << 20;

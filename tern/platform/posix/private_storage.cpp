@@ -33,6 +33,9 @@ class PrivateMapping final : public Mapping {
     Bytes bytes() noexcept override { return {static_cast<std::byte*>(memory_.get()), size_}; }
     [[nodiscard]] const std::string& path() const noexcept override { return path_; }
     void sync() override {}
+    void bring_in(Bytes part) noexcept override {
+        ::madvise(part.data(), part.size(), MADV_POPULATE_WRITE);
+    }
     void release(Bytes part) noexcept override { release_pages(part, MADV_DONTNEED); }
 
   private:

@@ -27,6 +27,7 @@
 #include "tern/platform/posix/descriptor_limit.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/file_pages.hpp"
+#include "tern/platform/posix/huge_page.hpp"
 #include "tern/platform/posix/page_release.hpp"
 #include "tern/platform/posix/system.hpp"
 #include "tern/platform/posix/thread_worker.hpp"
@@ -151,7 +152,7 @@ class MappedMemory {
         : size_(static_cast<std::size_t>(size)) {
         const int protection = access == Access::read_only ? PROT_READ : PROT_READ | PROT_WRITE;
         const int flags = MAP_SHARED | (populate ? MAP_POPULATE : 0);
-        void* memory = ::mmap(nullptr, size_, protection, flags, fd, 0);
+        void* memory = ::mmap(huge_page_hint(size_), size_, protection, flags, fd, 0);
         if (memory == MAP_FAILED) fail("map", path, errno);
         memory_ = static_cast<std::byte*>(memory);
     }
@@ -236,6 +237,12 @@ class PosixMapping final : public Mapping {
         ::madvise(part.data() - before, before + part.size(), MADV_POPULATE_READ);
     }
     void release(Bytes part) noexcept override { release_pages(part, MADV_REMOVE); }
+    BackgroundJob huge_page_job(std::int64_t offset) override {
+        if (!are_huge_pages_allowed()) return {};
+        bring_in(bytes().subspan(static_cast<std::size_t>(offset), 1));
+        return [kept = memory_, offset] { make_huge_page(kept->bytes().data() + offset); };
+    }
+    std::shared_ptr<void> memory() override { return memory_; }
     void keep_open(FileDescriptor fd) noexcept { kept_ = std::move(fd); }
     bool is_in_place() const override {  // its inode is nobody else's as long as it is mapped
         struct stat info {};
