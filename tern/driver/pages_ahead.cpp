@@ -8,7 +8,7 @@
 
 namespace tern::driver {
 
-int PagesAhead::go_on(std::int64_t position) noexcept {
+int PagesAhead::go_on(std::int64_t position) {
     constexpr std::int64_t kPage = 4096;
     constexpr std::int64_t kStridesAhead = 8;  // a stride: from one look to the next
     const std::int64_t log_length = logbuffer::kPartitionCount * term_length_;

@@ -36,10 +36,10 @@ class PagesAhead {
     }
 
     /// The stream has come so far. Returns work done.
-    int follow(std::int64_t position) noexcept { return mapping_ == nullptr ? 0 : go_on(position); }
+    int follow(std::int64_t position) { return mapping_ == nullptr ? 0 : go_on(position); }
 
   private:
-    int go_on(std::int64_t position) noexcept;
+    int go_on(std::int64_t position);
 
     platform::Mapping* mapping_ = nullptr;  // null: nothing is left to do
     std::int64_t term_length_ = 0;
