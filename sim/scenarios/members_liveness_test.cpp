@@ -207,22 +207,49 @@ TEST(MembersLeader, WhoseLargeDatagramsAreDroppedStepsDown) {
     });
 }
 
+template <bool kIsOneCutOff>
+void elect_leader_whose_log_cannot_be_fetched(sim::Run& run) {
+    ServingCluster cluster(run, {.clients = 3, .max_unanswered = 8});
+    cluster.await_all_active();
+    auto& leader = cluster.await_leader();
+    for (const auto& other : cluster.members()) {
+        if (&other == &leader) continue;
+        run.world().network().block_longer_than(leader.host->index(), other.host->index(), 800);
+    }
+    // Its log becomes the longest, so it wins the election after the restart.
+    run.await("an uncommitted tail", kStoryPatienceNs, [&] {
+        return module_status(leader).append_position > module_status(leader).commit_position + 1000;
+    });
+    cluster.end_all(run);
+    if (kIsOneCutOff) {
+        const auto& other = cluster.members()[static_cast<std::size_t>((leader.id + 1) % 3)];
+        run.world().network().block(leader.host->index(), other.host->index());
+    }
+    cluster.start_all();
+    cluster.pass(3 * kNanosPerSecond);
+    cluster.serve_again("by the other members");
+    cluster.bring_back();
+    cluster.finish();
+}
+
 TEST(MembersLeader, WhoseLogCannotBeFetchedDuringItsElectionStepsDown) {
+    expect_to_work(elect_leader_whose_log_cannot_be_fetched<false>);
+    expect_to_work(elect_leader_whose_log_cannot_be_fetched<true>);
+}
+
+TEST(MembersLeader, WhoseLogDoesNotReachItsOnlyFollowerIsReplaced) {
     expect_to_work([](sim::Run& run) {
         ServingCluster cluster(run, {.clients = 3, .max_unanswered = 8});
         cluster.await_all_active();
         auto& leader = cluster.await_leader();
-        for (const auto& other : cluster.members()) {
-            if (&other == &leader) continue;
-            run.world().network().block_longer_than(leader.host->index(), other.host->index(), 800);
-        }
-        // Its log becomes the longest, so it wins the election after the restart.
-        run.await("an uncommitted tail", kStoryPatienceNs, [&] {
-            return module_status(leader).append_position >
-                   module_status(leader).commit_position + 1000;
-        });
-        cluster.end_all(run);
-        cluster.start_all();
+        const auto host_of = [&](int step) {
+            return cluster.members()[static_cast<std::size_t>((leader.id + step) % 3)]
+                .host->index();
+        };
+        run.world().network().block(host_of(0), host_of(1));
+        run.world().network().block(host_of(1), host_of(0));
+        run.world().network().block_longer_than(host_of(0), host_of(2), 800);
+        for (const auto& client : cluster.clients()) client->set_max_value_length(4000);
         cluster.pass(3 * kNanosPerSecond);
         cluster.serve_again("by the other members");
         cluster.bring_back();

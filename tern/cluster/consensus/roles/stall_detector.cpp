@@ -11,24 +11,30 @@ bool StallDetector::is_stalled(const Sample& sample, std::span<const ClusterMemb
     // The position falls while a member is silent. Its return to where it was is no progress.
     const bool has_advanced = sample.quorum_position > quorum_position_;
     quorum_position_ = std::max(quorum_position_, sample.quorum_position);
-    if (has_advanced || sample.quorum_position >= sample.log_position ||
-        !can_others_serve(sample.now_ns, members)) {
-        stalled_since_ns_.reset();
-        return false;
+    const bool is_waiting = !has_advanced && sample.quorum_position < sample.log_position;
+    std::size_t ready = 0;
+    std::size_t silent = 0;
+    for (const ClusterMember& member : members) {
+        if (member.id == leader_id_) continue;
+        // Half the heartbeat timeout separates a stall from a partition, which has its own rule.
+        if (!member.is_active(sample.now_ns, heartbeat_timeout_ns_ / 2)) {
+            ++silent;
+        } else if (!member.is_busy && !member.abstains) {
+            ++ready;
+        }
     }
-    if (!stalled_since_ns_) stalled_since_ns_ = sample.now_ns;
-    return sample.now_ns - *stalled_since_ns_ >= stall_timeout_ns_ &&
-           !planted(Fault::stalled_leader_stays);
-}
-
-/// Half the heartbeat timeout separates a stall from a partition, which has its own rule.
-bool StallDetector::can_others_serve(std::int64_t now_ns,
-                                     std::span<const ClusterMember> members) const {
-    const auto ready = std::ranges::count_if(members, [&](const ClusterMember& member) {
-        return member.id != leader_id_ && !member.is_busy && !member.abstains &&
-               member.is_active(now_ns, heartbeat_timeout_ns_ / 2);
-    });
-    return std::cmp_greater_equal(ready, quorum_threshold(members.size()));
+    const auto has_lasted = [&](std::optional<std::int64_t>& since_ns, bool holds,
+                                std::int64_t extra_ns) {
+        since_ns =
+            is_waiting && holds ? std::optional(since_ns.value_or(sample.now_ns)) : std::nullopt;
+        return since_ns && sample.now_ns - *since_ns - extra_ns >= stall_timeout_ns_;
+    };
+    const std::size_t quorum = quorum_threshold(members.size());
+    const bool can_others_serve = has_lasted(stalled_since_ns_, ready >= quorum, 0);
+    const bool may_others_serve =
+        has_lasted(doubtful_since_ns_, ready + 1 >= quorum && ready + silent >= quorum,
+                   kExtraTimeoutsWithSilentMembers * heartbeat_timeout_ns_);
+    return (can_others_serve || may_others_serve) && !planted(Fault::stalled_leader_stays);
 }
 
 }  // namespace tern::cluster

@@ -4,6 +4,7 @@
 //
 // Stepping down helps only if the other members can form a quorum by themselves. A stall therefore
 // counts only while enough of them are in contact and ready to take more of the log.
+// A member that is silent may still reach the others, so it counts too, but after a longer time.
 //
 // Pure: time is passed in. Thread safety: none.
 
@@ -33,14 +34,14 @@ class StallDetector {
     [[nodiscard]] bool is_stalled(const Sample& sample, std::span<const ClusterMember> members);
 
   private:
-    [[nodiscard]] bool can_others_serve(std::int64_t now_ns,
-                                        std::span<const ClusterMember> members) const;
+    static constexpr std::int64_t kExtraTimeoutsWithSilentMembers = 4;
 
     std::int32_t leader_id_;
     std::int64_t heartbeat_timeout_ns_;
     std::int64_t stall_timeout_ns_;
     std::int64_t quorum_position_ = 0;
     std::optional<std::int64_t> stalled_since_ns_;
+    std::optional<std::int64_t> doubtful_since_ns_;  // also counting the silent members
 };
 
 }  // namespace tern::cluster
