@@ -423,7 +423,7 @@ def use_copy(root: pathlib.Path, build: pathlib.Path, scratch: pathlib.Path) -> 
 def may_run_containers() -> bool:
     if subprocess.run([*OWN_PROCESSES, "true"], check=False, capture_output=True).returncode == 0:
         return True
-    print("skipped: only root can run a separate Debian system")
+    print("skipped: only root can run containers")
     return False
 
 

@@ -18,6 +18,7 @@ from collections.abc import Callable, Sequence
 from typing import Any
 
 import yaml
+from debian_test import SKIPPED, may_run_containers
 from link_test import PATIENCE_S, ROOT, run
 
 ISOLATED = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
@@ -194,6 +195,8 @@ def main(tern: str) -> None:
 
 
 if __name__ == "__main__":
+    if not may_run_containers():
+        sys.exit(SKIPPED)
     if os.getpid() != 1:
         sys.exit(subprocess.run([*ISOLATED, sys.executable, *sys.argv], check=False).returncode)
     main(sys.argv[1])
