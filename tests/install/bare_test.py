@@ -45,6 +45,7 @@ def as_user(
     root: pathlib.Path, user: str, script: str, seconds: float, network: Network | None = None
 ) -> str:
     become = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups", "--reset-env"]
+    become.append("--pdeathsig=keep")  # Otherwise the container would outlive an interrupted test.
     # The first process of a container has to reap orphans, so the shell must not replace itself.
     command = [*become, "bash", "-ec", f"cd\n{script}\nexit"]
     volumes = {pathlib.Path("/sys"): "/sys"}
