@@ -27,7 +27,7 @@ namespace tern::tools::bench {
 
 constexpr std::size_t kBareMembers = 3;
 
-constexpr std::size_t kMaxBareDatagram = 60 << 10;
+constexpr std::size_t kMaxQuorumBatch = 60 << 10;
 constexpr std::size_t kBareHeartbeatLength = 32;
 
 /// Every datagram begins with the number of commands so far, so a later one replaces a lost one.
@@ -72,7 +72,7 @@ class QuorumSocket {
         store(buffer_.data() + sizeof count, length);
         while (from < count) {
             const auto batch =
-                std::min(static_cast<std::size_t>(count - from), kMaxBareDatagram / length);
+                std::min(static_cast<std::size_t>(count - from), kMaxQuorumBatch / length);
             from += static_cast<std::int64_t>(batch);
             send(to, from, batch * length);
         }
@@ -90,7 +90,7 @@ class QuorumSocket {
         message.count = load<std::int64_t>(buffer_.data());
         message.command_length =
             std::clamp(load<std::size_t>(buffer_.data() + sizeof message.count), kBareLogHeaders,
-                       kMaxBareDatagram);
+                       kMaxQuorumBatch);
         return message;
     }
 
@@ -98,7 +98,7 @@ class QuorumSocket {
     boost::asio::io_context context_;
     boost::asio::ip::udp::socket socket_;
     Endpoint endpoint_ = socket_.local_endpoint();
-    std::array<std::byte, kMaxBareDatagram> buffer_{};
+    std::array<std::byte, kMaxQuorumBatch> buffer_{};
 };
 
 class BareMember {
