@@ -6,6 +6,7 @@
 
 #include "tern/client/client_conductor.hpp"
 #include "tern/memory/many_to_one_ring_buffer.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 #include "tern/wire/commands.hpp"
 
 namespace tern::client {
@@ -287,11 +288,12 @@ bool request_driver_termination(platform::Platform platform, const std::string& 
         throw InvalidArgument(fmt::format("Token too long: {}", token.size()));
     }
     const std::string path = platform::join_path(aeron_directory, memory::kCncFileName);
-    if (!platform.storage.exists(path)) return false;
-    const auto mapping = platform.storage.open_mapped(path, platform::Access::read_write);
-    if (mapping->size() < memory::kCncHeaderLength) return false;
+    const auto mapping = platform::try_open_mapped(
+        platform.storage, path, platform::Access::read_write, memory::kCncHeaderLength);
+    if (!mapping ||
+        load_acquire<std::int32_t>(mapping->bytes().data() + memory::cnc::kVersionOffset) == 0)
+        return false;
     const memory::CncFile file(mapping->bytes());
-    if (file.version() == 0) return false;
     memory::check_cnc_version(file.version(), path);
     memory::ManyToOneRingBuffer ring(file.to_driver());
     wire::TerminateDriver command;

@@ -2,6 +2,7 @@
 
 #include "tern/client/context.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 
 namespace tern::client {
 
@@ -26,8 +27,7 @@ CncReader CncReader::map_existing(platform::Platform platform, const std::string
 
 std::unique_ptr<platform::Mapping> CncReader::map_loss_report() const {
     const std::string path = platform::join_path(directory_, memory::kLossReportFileName);
-    if (!platform_.storage.exists(path)) return nullptr;
-    return platform_.storage.open_mapped(path, platform::Access::read_only);
+    return platform::try_open_mapped(platform_.storage, path, platform::Access::read_only);
 }
 
 }  // namespace tern::client

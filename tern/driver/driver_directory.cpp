@@ -16,6 +16,7 @@
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/memory/loss_report.hpp"
 #include "tern/memory/owner.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 
 namespace tern::driver {
 namespace {
@@ -30,8 +31,9 @@ struct Start {
 
 /// Of the driver that made a CnC file, ready or not; all 0 when the file is too short to tell.
 Start start_of(const std::string& path, const platform::Platform& platform) {
-    if (platform.storage.file_size(path) < memory::kCncHeaderLength) return {};
-    const auto mapping = platform.storage.open_mapped(path, platform::Access::read_only);
+    const auto mapping = platform::try_open_mapped(
+        platform.storage, path, platform::Access::read_only, memory::kCncHeaderLength);
+    if (!mapping) return {};
     const std::byte* const header = mapping->bytes().data();
     return {.pid = load<std::int64_t>(header + memory::cnc::kPidOffset),
             .timestamp_ms = load<std::int64_t>(header + memory::cnc::kStartTimestampOffset)};
@@ -39,8 +41,9 @@ Start start_of(const std::string& path, const platform::Platform& platform) {
 
 void save_errors(const DriverContext& context, const platform::Platform& platform,
                  const std::string& path) {
-    if (platform.storage.file_size(path) <= memory::kCncHeaderLength) return;
-    const auto mapping = platform.storage.open_mapped(path, platform::Access::read_only);
+    const auto mapping = platform::try_open_mapped(
+        platform.storage, path, platform::Access::read_only, memory::kCncHeaderLength + 1);
+    if (!mapping) return;
     std::string saved;
     try {
         const memory::CncFile cnc(mapping->bytes());

@@ -14,6 +14,7 @@
 #include "tern/memory/owner.hpp"
 #include "tern/memory/ring_buffer_layout.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 
 namespace tern::memory {
 
@@ -62,10 +63,8 @@ bool is_whole(Bytes file) noexcept { return sections_of(file).has_value(); }
 std::unique_ptr<platform::Mapping> try_map(platform::Storage& storage, const std::string& path,
                                            platform::Access access) {
     try {
-        if (storage.file_size(path) <= kCncHeaderLength) return nullptr;
-        return storage.open_mapped(path, access);
+        return platform::try_open_mapped(storage, path, access, kCncHeaderLength + 1);
     } catch (const platform::StorageError& error) {
-        if (error.error_number() == ENOENT) return nullptr;
         const std::string_view remedy =
             error.error_number() == EACCES
                 ? " (a client needs read and write access to its driver's files: run both as the "

@@ -14,6 +14,7 @@
 #include "tern/memory/testing/golden.hpp"
 #include "tern/platform/posix/storage.hpp"
 #include "tern/platform/sim/world.hpp"
+#include "tests/support/counted_storage.hpp"
 
 namespace tern::memory {
 namespace {
@@ -129,6 +130,29 @@ class CncFileTest : public ::testing::Test {
                      .start_timestamp_ms = 5,
                      .pid = 6};
 };
+
+TEST_F(CncFileTest, ClientWaitsForADriverThatReplacesTheFileJustAsItIsOpened) {
+    const std::string path = platform::join_path(directory_, kCncFileName);
+    testing_support::CountedStorage storage(storage_);
+    CncConnector connector(storage, clock_, directory_, kTimeoutMs);
+    for (const std::int64_t new_size : {-1, 0, 1}) {
+        (void)create_cnc_file(storage_, directory_, small_);
+        storage.before_open_mapped = [&] {
+            storage_.remove(path);
+            if (new_size == 0) (void)storage_.create(path, {});
+            if (new_size > 0) (void)storage_.create_mapped(path, new_size, {});
+        };
+        EXPECT_EQ(connector.try_step(), CncConnector::Step::awaiting_file) << new_size;
+        storage_.remove(path);
+    }
+}
+
+TEST_F(CncFileTest, ClientReportsAFileSystemThatCannotMapFiles) {
+    (void)create_cnc_file(storage_, directory_, small_);
+    testing_support::CountedStorage storage(storage_);
+    storage.before_open_mapped = [] { throw platform::StorageError("map", EINVAL); };
+    EXPECT_THROW((void)CncConnector(storage, clock_, directory_, kTimeoutMs).try_step(), Error);
+}
 
 TEST_F(CncFileTest, ClientConnectsStepByStepAsTheDriverStarts) {
     using Step = CncConnector::Step;

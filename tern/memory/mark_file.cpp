@@ -13,6 +13,7 @@
 #include "tern/base/replaceable_file.hpp"
 #include "tern/base/version.hpp"
 #include "tern/memory/distinct_error_log.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 
 namespace tern::memory {
 
@@ -175,10 +176,10 @@ MarkFile MarkFile::acquire(platform::Storage& storage, const MarkFileFormat& for
 
 MarkFile MarkFile::open_read_only(platform::Storage& storage, const MarkFileFormat& format,
                                   const std::string& path) {
-    if (!storage.exists(path) || storage.file_size(path) < kMarkHeaderLength) {
-        throw Error(fmt::format("mark file not created: {}", path));
-    }
-    return MarkFile(storage.open_mapped(path, platform::Access::read_only), format, false);
+    auto mapping =
+        platform::try_open_mapped(storage, path, platform::Access::read_only, kMarkHeaderLength);
+    if (!mapping) throw Error(fmt::format("mark file not created: {}", path));
+    return MarkFile(std::move(mapping), format, false);
 }
 
 void MarkFile::write_version(platform::Storage& storage, const MarkFileFormat& format,

@@ -12,6 +12,7 @@
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
 #include "tern/cluster/tool/snapshot_fallback.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster_mark_text.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
@@ -310,8 +311,8 @@ int ClusterTool::errors() {
         const auto directory = mark.fields().aeron_directory;
         print(fmt::format("\nAeron driver error log (directory: {}):", directory));
         const auto path = platform::join_path(directory, memory::kCncFileName);
-        if (platform_.storage.exists(path)) {
-            const auto mapping = platform_.storage.open_mapped(path, platform::Access::read_only);
+        if (const auto mapping =
+                platform::try_open_mapped(platform_.storage, path, platform::Access::read_only)) {
             const memory::CncFile cnc(mapping->bytes());
             print(error_log_text(cnc.error_log()));
             json_["logs"].push_back({{"log", path},

@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster/cluster_tool_request.hpp"
 #include "tern/tools/cluster/module_snapshot_text.hpp"
 #include "tern/tools/cluster_tool.hpp"
@@ -112,12 +113,9 @@ std::string component_name(std::int32_t service_id) {
 
 std::unique_ptr<client::Aeron> ClusterTool::connect(const std::string& aeron_directory) {
     const auto path = platform::join_path(aeron_directory, memory::kCncFileName);
-    bool is_running = platform_.storage.exists(path);
-    if (is_running) {
-        const auto mapping = platform_.storage.open_mapped(path, platform::Access::read_only);
-        is_running = memory::CncFile(mapping->bytes()).driver_heartbeat_ms() != -1;
-    }
-    if (!is_running) {
+    const auto mapping =
+        platform::try_open_mapped(platform_.storage, path, platform::Access::read_only);
+    if (!mapping || memory::CncFile(mapping->bytes()).driver_heartbeat_ms() == -1) {
         throw Error(
             fmt::format("the node is not running: there is no media driver at {}. Start the node, "
                         "or use describe, errors or recording-log, which work on a stopped node",

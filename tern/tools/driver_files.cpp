@@ -6,6 +6,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/memory/loss_report.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 
 namespace tern::tools {
 namespace {
@@ -15,12 +16,14 @@ constexpr int kMajorShift = 16;
 std::unique_ptr<platform::Mapping> map_cnc(platform::Storage& storage, const std::string& directory,
                                            const std::string& path) {
     if (!storage.exists(path)) throw Error(no_driver_text(directory));
-    if (storage.file_size(path) <= memory::kCncHeaderLength) {
+    auto mapping = platform::try_open_mapped(storage, path, platform::Access::read_only,
+                                             memory::kCncHeaderLength + 1);
+    if (!mapping) {
         throw Error(fmt::format(
             "{} has no content yet: its driver is still starting, or was killed during startup",
             path));
     }
-    return storage.open_mapped(path, platform::Access::read_only);
+    return mapping;
 }
 
 void check_version(std::int32_t version, const std::string& path) {
@@ -75,10 +78,9 @@ DriverFiles::DriverFiles(platform::Storage& storage, std::string directory)
 
 std::unique_ptr<platform::Mapping> DriverFiles::loss_report() const {
     const std::string path = platform::join_path(directory_, memory::kLossReportFileName);
-    if (!storage_.exists(path) || storage_.file_size(path) == 0) {
-        throw Error(fmt::format("Loss report does not exist: {}", path));
-    }
-    return storage_.open_mapped(path, platform::Access::read_only);
+    auto mapping = platform::try_open_mapped(storage_, path, platform::Access::read_only);
+    if (!mapping) throw Error(fmt::format("Loss report does not exist: {}", path));
+    return mapping;
 }
 
 }  // namespace tern::tools

@@ -5,6 +5,7 @@
 // Thread safety: that of the storage behind it, but for the counts: one thread.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,8 +19,9 @@ class CountedStorage final : public platform::Storage {
   public:
     explicit CountedStorage(platform::Storage& storage) : storage_(storage) {}
 
-    std::int64_t listed_names = 0;   ///< entries of directories that were read
-    std::int64_t mapping_syncs = 0;  ///< of mapped files
+    std::int64_t listed_names = 0;                     ///< entries of directories that were read
+    std::int64_t mapping_syncs = 0;                    ///< of mapped files
+    std::function<void()> before_open_mapped = [] {};  ///< lets a test act as another process
 
     std::unique_ptr<platform::Mapping> create_mapped(
         const std::string& path, std::int64_t size,
@@ -28,6 +30,7 @@ class CountedStorage final : public platform::Storage {
     }
     std::unique_ptr<platform::Mapping> open_mapped(const std::string& path,
                                                    platform::Access access) override {
+        before_open_mapped();
         return counted(storage_.open_mapped(path, access));
     }
     std::unique_ptr<platform::File> open(const std::string& path,

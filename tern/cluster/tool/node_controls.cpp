@@ -5,6 +5,7 @@
 #include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 
 namespace tern::cluster {
 
@@ -15,11 +16,12 @@ namespace {
 std::unique_ptr<platform::Mapping> map_cnc(platform::Storage& storage,
                                            const std::string& aeron_directory) {
     const auto path = platform::join_path(aeron_directory, memory::kCncFileName);
-    if (!storage.exists(path)) {
+    auto mapping = platform::try_open_mapped(storage, path, platform::Access::read_write);
+    if (!mapping) {
         throw Error(
             fmt::format("Unable to locate media driver. C`n`C file [{}] does not exist.", path));
     }
-    return storage.open_mapped(path, platform::Access::read_write);
+    return mapping;
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include "tern/memory/cnc_file.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/text.hpp"
@@ -39,10 +40,11 @@ int ClusterTool::backup_query(std::span<const std::string> arguments) {
     }
     const auto node = mark.fields();
     const auto path = platform::join_path(node.aeron_directory, memory::kCncFileName);
-    if (!platform_.storage.exists(path)) {
+    const auto mapping =
+        platform::try_open_mapped(platform_.storage, path, platform::Access::read_write);
+    if (!mapping) {
         return fail(fmt::format("the backup is not running: there is no {}", path));
     }
-    const auto mapping = platform_.storage.open_mapped(path, platform::Access::read_write);
     const memory::CncFile cnc(mapping->bytes());
     const auto id = find_query_deadline(cnc.counters(), node.cluster_id);
     if (id == memory::kNullCounterId) {

@@ -15,6 +15,7 @@
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/memory/loss_report.hpp"
+#include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/driver_files.hpp"
 #include "tern/tools/health/life.hpp"
 #include "tern/tools/metrics/counter_metrics.hpp"
@@ -293,8 +294,9 @@ void NodeMetrics::add_error_log(ConstBytes log, const Labels& labels) {
 
 void NodeMetrics::add_losses(const std::string& directory) {
     const std::string path = platform::join_path(directory, memory::kLossReportFileName);
-    if (!platform_.storage.exists(path) || platform_.storage.file_size(path) == 0) return;
-    const auto report = platform_.storage.open_mapped(path, platform::Access::read_only);
+    const auto report =
+        platform::try_open_mapped(platform_.storage, path, platform::Access::read_only);
+    if (!report) return;
     struct Loss {
         std::int64_t bytes = 0;
         std::int64_t observations = 0;
