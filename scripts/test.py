@@ -71,7 +71,7 @@ def integration(tier: Tier) -> None:
     subprocess.run(["./dev", "browser"], cwd=ROOT, check=True)
     subprocess.run(["./dev", "application"], cwd=ROOT, check=True)
     tier.build("debug", "cost_tests", "data_path_tests", "integration_tests", "fault_tests")
-    tier.run(program("debug", "cost_tests"))
+    tier.run(program("debug", "cost_tests", GTEST_FILTER=f"-{REPETITIONS['cost_tests']}"))
     tier.build_ahead()
     tier.run(
         program(

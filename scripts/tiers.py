@@ -41,15 +41,17 @@ REPETITIONS = {
     "fault_tests": (
         "ClusterRetention.UsesNoMoreResources*:*/ClusterSoak.*/any:ArchiveUnderLoad.*AMillion*"
         ":ShutdownCyclesOnTheMachine.InProcess:ClusterBenchmarks.Snapshot*:ClusterBenchmarks.Join*"
+        ":ClusterPartition.*its_only_follower*:ClusterBackupOnTheMachine.*background_snapshot"
     ),
-    "integration_tests": (
+    "cost_tests": "PagesCost.AHugePageKeeps*",  # The kernel may have no huge page to give.
+"integration_tests": (
         "Threading/Restart.*/dedicated:Threading/ClusterClientTest.*/?edicated"
         ":Threading/NodeOfAStuckService.*/Dedicated"
     ),
     "interop_tests": (
         "Archives/ArchiveClientCloses.*/JavaUdp:Driver/Streams.*/DEDICATED"
         ":M*/Matrix.*/java_*:Response/Matrix.*/java_*:ShutdownComparison.Aeron*"
-        ":Threading/JavaContainerOnTernNode.*/dedicated"
+        ":Threading/JavaContainerOnTernNode.*/dedicated:On/JavaServicesWithSnapshots.*/AllFollowers"
     ),
 }
 

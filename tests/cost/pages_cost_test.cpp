@@ -59,6 +59,20 @@ TEST_F(PagesCost, WhatOthersHaveWrittenIsMappedManyPagesAtOnceToBeCleaned) {
     EXPECT_EQ(driver->bytes().back(), std::byte{0});
 }
 
+TEST_F(PagesCost, AHugePageKeepsItsContentsAndIsWrittenWithoutPageFaults) {
+    constexpr auto kLength = platform::Mapping::kHugePageLength;
+    const auto log = storage_.create_mapped(path_, 24 << 20, {.sparse = true});
+    const auto page = log->bytes().subspan(kLength, kLength);
+    page.back() = std::byte{7};
+    const auto job = log->huge_page_job(kLength);
+    if (!job) GTEST_SKIP() << "this machine has no transparent huge pages";
+    job();
+    EXPECT_EQ(page.back(), std::byte{7});
+    const auto before = page_faults();
+    std::ranges::fill(page, std::byte{1});
+    EXPECT_LT(page_faults() - before, 16) << "this test needs Linux 6.1 and a free huge page";
+}
+
 TEST_F(PagesCost, AHugePageThatComesAfterItsRangeWasReleasedTakesNoMemory) {
     const auto log = storage_.create_mapped(path_, 24 << 20, {.sparse = true});
     const auto job = log->huge_page_job(platform::Mapping::kHugePageLength);

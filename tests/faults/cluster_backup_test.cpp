@@ -124,6 +124,33 @@ TEST_F(ClusterBackupOnTheMachine,
     rig_.count(100);
 }
 
+TEST_F(ClusterBackupOnTheMachine, a_lost_cluster_comes_back_from_a_background_snapshot) {
+    rig_.set("tern.cluster.snapshot.log.length", "512k");
+    rig_.set("tern.cluster.snapshot.background.length", "1");
+    rig_.set("tern.cluster.snapshot.read.only", "true");
+    rig_.set("tern.cluster.retention.snapshots", "1");
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.terminate(id);
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.start(id);
+    const auto leader = rig_.await_all_in_office();
+    rig_.await_output(leader, "copying the snapshot at position");
+    backup_.start();
+    backup_.await_line("newest snapshot at");
+    finish_copy();
+    const cluster::RecordingLog copy(rig_.platform().storage, backup_.files().cluster_directory(),
+                                     cluster::RecordingLog::Open::read_only, 0);
+    rig_.await_output(leader, fmt::format("the followers take the snapshot at position {}",
+                                          copy.latest_snapshots(1).at(0).log_position));
+    lose_cluster();
+
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        backup_.restore_to(rig_.member(id).files);
+        rig_.start(id);
+    }
+    rig_.await_all_in_office();
+    rig_.user().open();
+    rig_.count(1'000);
+}
+
 TEST_F(ClusterBackupOnTheMachine, one_member_alone_comes_back_from_the_copy) {
     backup_.start();
     backup_.await_line("up to date at");

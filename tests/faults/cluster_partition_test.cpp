@@ -86,6 +86,19 @@ TEST_F(ClusterPartition, a_leader_that_hears_nobody_is_replaced) {
     expect_recovery();
 }
 
+TEST_F(ClusterPartition, a_leader_whose_log_does_not_reach_its_only_follower_is_replaced) {
+    start();
+    network_->cut(leader_, follower(0));
+    network_->run_on_host(follower(1),
+                          fmt::format("nft 'table ip mtu {{ chain in {{ type filter hook input "
+                                      "priority 0; ip saddr {} ip length > 400 drop; }}; }}'",
+                                      PrivateNetwork::address(leader_)));
+    rig_->await_leader_after(leader_);
+    rig_->count(1'000);
+    network_->run_on_host(follower(1), "nft delete table ip mtu");
+    expect_recovery();
+}
+
 TEST_F(ClusterPartition, a_client_in_the_smaller_half_waits_for_the_others) {
     start();
     for (const std::int32_t other : {follower(0), follower(1)}) {

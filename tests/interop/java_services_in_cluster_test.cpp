@@ -141,15 +141,23 @@ TEST_F(JavaServicesInCluster, AServiceExitsAndIsRestartedWhenItsMemberIsBehindEv
     rig_.expect_same_snapshots();
 }
 
-class JavaServicesWithSnapshotsOnAFollower : public JavaServicesInCluster {
+class JavaServicesWithSnapshots : public JavaServicesInCluster,
+                                  public ::testing::WithParamInterface<bool> {
   protected:
-    JavaServicesWithSnapshotsOnAFollower() {
-        rig_.set("tern.cluster.snapshot.on.follower", "true");
+    JavaServicesWithSnapshots() {
+        rig_.set(
+            GetParam() ? "tern.cluster.snapshot.read.only" : "tern.cluster.snapshot.on.follower",
+            "true");
+        rig_.set("tern.cluster.snapshot.background.length", "1");
         rig_.set("tern.cluster.snapshot.interval", "2s");
     }
 };
 
-TEST_F(JavaServicesWithSnapshotsOnAFollower, OneServiceTakesItAndTheLeaderRestartsFromTheCopy) {
+INSTANTIATE_TEST_SUITE_P(On, JavaServicesWithSnapshots, ::testing::Bool(), [](const auto& test) {
+    return test.param ? "AllFollowers" : "OneFollower";
+});
+
+TEST_P(JavaServicesWithSnapshots, TheLeaderTakesNoneAndRestartsFromTheCopy) {
     const auto copies = [&] {
         return rig_.member(leader_).files.counter(memory::counter_type::kClusterSnapshotCount);
     };
