@@ -83,9 +83,9 @@ void add_cluster_tool_command(Command& tern) {
         "run the command on the leader.\n\n"
         "Exit codes: 0 success, 255 refused or not confirmed, 1 other failure, 2 usage error.\n"
         "\nExamples:\n"
-        "  tern cluster-tool /var/lib/aeron/cluster list-members\n"
-        "  tern cluster-tool /var/lib/aeron/cluster shutdown --wait 30\n"
-        "  tern cluster-tool /var/lib/aeron/cluster recovery-plan 1 --json");
+        "  tern cluster-tool /var/lib/tern/cluster list-members\n"
+        "  tern cluster-tool /var/lib/tern/cluster shutdown --wait 30\n"
+        "  tern cluster-tool /var/lib/tern/cluster recovery-plan 1 --json");
     command.run_for_code([line] {
         take_named_directory(*line);
         return run(*line);

@@ -90,7 +90,7 @@ constexpr std::string_view kErrorsHelp =
     "Examples:\n"
     "  tern errors\n"
     "  tern errors /var/lib/tern --watch 5\n"
-    "  tern errors /var/lib/aeron/archive/archive-mark.dat --json\n\n"
+    "  tern errors /var/lib/tern/archive/archive-mark.dat --json\n\n"
     "Exit codes: 0 success, 1 no log was found or its driver is not running, 2 usage error.";
 
 }  // namespace

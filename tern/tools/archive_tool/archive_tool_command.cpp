@@ -104,9 +104,9 @@ void add_command(Command& tern, const std::string& name, const std::string& desc
     command.add_flag("--progress", line->progress,
                      "Report progress even when standard error is not a terminal");
     command.footer(ArchiveTool::command_list() + "\nExamples:\n" +
-                   fmt::format("  tern {0} /var/lib/aeron/archive describe\n"
-                               "  tern {0} /var/lib/aeron/archive verify -a -checksum CRC-32C\n"
-                               "  tern {0} /var/lib/aeron/archive compact --yes --json",
+                   fmt::format("  tern {0} /var/lib/tern/archive describe\n"
+                               "  tern {0} /var/lib/tern/archive verify -a -checksum CRC-32C\n"
+                               "  tern {0} /var/lib/tern/archive compact --yes --json",
                                name));
     command.run_for_code([line, command] {
         take_words(command.words(), *line);

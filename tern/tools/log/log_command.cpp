@@ -230,7 +230,7 @@ constexpr std::string_view kLogHelp =
     "  tern log data --to 4096 --last 5       the entry at position 4096 and the four before it\n"
     "  tern log data --session 7 --json\n"
     "  tern log data --follow --last 0        only new entries\n"
-    "  tern log /var/lib/aeron/cluster --archive /mnt/archive\n\n"
+    "  tern log /var/lib/tern/cluster --archive /mnt/archive\n\n"
     "Exit codes: 0 success, 1 the log is missing or damaged, or was truncated or purged while it\n"
     "was being read, 2 usage error.";
 

@@ -56,7 +56,7 @@ constexpr std::string_view kMetricsHelp =
     "Examples:\n"
     "  tern metrics\n"
     "  tern metrics --listen 0.0.0.0:10040 /var/lib/tern\n"
-    "  tern metrics --once /var/lib/aeron/archive >/var/lib/node_exporter/aeron.prom\n"
+    "  tern metrics --once /var/lib/tern/archive >/var/lib/node_exporter/aeron.prom\n"
     "  tern metrics --print-alerts >/etc/prometheus/aeron.yml\n\n"
     "Exit codes: 0 success or stopped by a signal, 1 failure, 2 usage error.";
 

@@ -27,8 +27,8 @@ constexpr SettingMeaning kWhere[] = {
     {"aeron.print.configuration",
      "If true, the process prints its effective configuration at startup."},
     {"tern.metrics.listen",
-     "Sets the HOST:PORT on which the process serves Prometheus metrics and the web console (see "
-     "docs/monitoring.md).",
+     "Sets the HOST:PORT on which the process serves Prometheus metrics (see "
+     "docs/monitoring.md). The tern program also serves the web console there.",
      "no metrics"},
     {"tern.metrics.host.names",
      "Lists, separated by commas, additional host names that the metrics server accepts in the "
@@ -602,7 +602,7 @@ constexpr SettingMeaning kCluster[] = {
      "first pass begins an hour after the start, unless this is shorter."},
     {"tern.cluster.scrub.rate",
      "Limits the bytes per second at which a running member reads its data back. 0 turns off the "
-     "scrub, and with it the comparison of new snapshots."},
+     "scrub, and with it the comparison of new snapshots. Retention does not allow 0."},
     {"tern.cluster.new.log",
      "If true, the member starts a new log even though its archive holds a log that recording.log "
      "does not list. Otherwise it refuses to start, because recording.log may have been lost."},
