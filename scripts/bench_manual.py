@@ -73,7 +73,13 @@ SECTIONS = {
     "failover": Section(
         "failover --disk --overload=1 --json", "--rounds=3", "--rounds=1", tables.waits
     ),
-    "transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
+    "kill": Section(
+        "cluster --sync --only=kill --column=tern --json",
+        "--rounds=5",
+        "--rounds=1",
+        lambda output: [row for row in tables.cluster(output) if "memory" not in row[0]],
+    ),
+"transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
     "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),
     "transport": Section(
         "transport --json",
@@ -118,6 +124,12 @@ def describe_machine() -> str:
     )
 
 
+def stolen_seconds() -> float:
+    """How long the hypervisor has kept the average CPU waiting since the machine started."""
+    ticks = int(Path("/proc/stat").read_text().split()[8])
+    return ticks / os.sysconf("SC_CLK_TCK") / os.sysconf("SC_NPROCESSORS_ONLN")
+
+
 def describe_software(name: str) -> str:
     """Names what the section's figures depend on, other than Tern and the machine."""
     if name == "links":
@@ -153,7 +165,8 @@ def regenerate(name: str, tern: str, page: Path, is_tiny: bool) -> None:
     split_page(page, name)
     section = SECTIONS[name]
     command = f"{section.command} {section.tiny_sizes if is_tiny else section.sizes}".strip()
-    if section.table:
+    begin, stolen_before = time.monotonic(), stolen_seconds()
+if section.table:
         figures = tables.markdown(section.table(run_bench(tern, *shlex.split(command))))
     else:
         with tempfile.TemporaryDirectory() as scratch:
@@ -163,8 +176,10 @@ def regenerate(name: str, tern: str, page: Path, is_tiny: bool) -> None:
         command += " --chart=chart.svg"
         figures = f"![Latency against offered load for Aeron and Tern]({CHART})"
     source = f"`./dev bench {command.replace(' --json', '')}` on {describe_machine()}"
+    steal = 100 * (stolen_seconds() - stolen_before) / (time.monotonic() - begin)
+    source += f"{describe_software(name)}, {steal:.0f} % steal time"
     before, after = split_page(page, name)
-    page.write_text(f"{before}\n{figures}\n\nFrom {source}{describe_software(name)}.\n\n{after}")
+    page.write_text(f"{before}\n{figures}\n\nFrom {source}.\n\n{after}")
 
 
 def main() -> int:
