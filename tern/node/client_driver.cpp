@@ -87,8 +87,12 @@ class ClientIdle {
         if (work_count > 0) worked_ns_ = now_ns;
         const bool is_busy = now_ns - worked_ns_ < DriverThread::kPollingNs &&
                              now_ns - news_ns_ < DriverThread::kPollingNs;
-        if (work_count > 0 || is_busy) {
-            backoff_->idle(work_count);
+        if (work_count > 0) {
+            yields_ = 0;
+        } else if (is_busy && ++yields_ <= kMaxYields) {
+            platform::posix::yield_thread();
+        } else if (is_busy) {
+            driver_.await_news(seen_, std::min(limit_ns, kLeastSleepNs));
         } else if (now_ns - news_ns_ < kLeastSleepNs &&
                    now_ns - worked_ns_ > DriverThread::kLongestSleepNs) {
             platform::posix::park_thread(
@@ -102,9 +106,11 @@ class ClientIdle {
 
   private:
     static constexpr std::int64_t kLeastSleepNs = kNanosPerMilli;
+    /// A quick reply needs no wake-up. The driver announces a slower one.
+    static constexpr int kMaxYields = 100;
 
     DriverThread& driver_;
-    std::shared_ptr<platform::IdleStrategy> backoff_ = platform::make_idle_strategy("backoff");
+    int yields_ = 0;
     std::uint64_t seen_ = 0;  // from before the caller's last poll
     std::int64_t worked_ns_ = 0;
     std::int64_t news_ns_ = 0;
