@@ -79,7 +79,7 @@ SECTIONS = {
         "--rounds=1",
         lambda output: [row for row in tables.cluster(output) if "memory" not in row[0]],
     ),
-"transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
+    "transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
     "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),
     "transport": Section(
         "transport --json",
@@ -166,7 +166,7 @@ def regenerate(name: str, tern: str, page: Path, is_tiny: bool) -> None:
     section = SECTIONS[name]
     command = f"{section.command} {section.tiny_sizes if is_tiny else section.sizes}".strip()
     begin, stolen_before = time.monotonic(), stolen_seconds()
-if section.table:
+    if section.table:
         figures = tables.markdown(section.table(run_bench(tern, *shlex.split(command))))
     else:
         with tempfile.TemporaryDirectory() as scratch:

@@ -44,7 +44,7 @@ REPETITIONS = {
         ":ClusterPartition.*its_only_follower*:ClusterBackupOnTheMachine.*background_snapshot"
     ),
     "cost_tests": "PagesCost.AHugePageKeeps*",  # The kernel may have no huge page to give.
-"integration_tests": (
+    "integration_tests": (
         "Threading/Restart.*/dedicated:Threading/ClusterClientTest.*/?edicated"
         ":Threading/NodeOfAStuckService.*/Dedicated"
     ),
