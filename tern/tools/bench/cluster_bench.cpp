@@ -127,6 +127,8 @@ class ClusterRound {
         if (options_.has("recovery")) figures.recovery_ms.push_back(recover());
         measure_under_load(load, options_);
         figures.resident_mib.push_back(in_mib(cluster_.resident_bytes()));
+        // Only a committed session survives its leader, and a reply proves the commit.
+        (void)client_.round_trips({.warm_up_messages = 0, .messages = 1});
         if (options_.has("close")) figures.close_ms.push_back(close_leader());
         if (options_.has("kill")) {
             figures.kill_ms.push_back(
