@@ -14,7 +14,7 @@
 #include "tern/memory/testing/golden.hpp"
 #include "tern/platform/posix/storage.hpp"
 #include "tern/platform/sim/world.hpp"
-#include "tests/support/counted_storage.hpp"
+#include "tern/platform/testing/counted_storage.hpp"
 
 namespace tern::memory {
 namespace {

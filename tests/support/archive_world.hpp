@@ -18,7 +18,7 @@
 #include "tern/memory/archive_mark_file.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/platform/sim/world.hpp"
-#include "tests/support/counted_storage.hpp"
+#include "tern/platform/testing/counted_storage.hpp"
 #include "tests/support/recording_steps.hpp"
 
 namespace tern::testing_support {
