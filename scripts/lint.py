@@ -33,9 +33,7 @@ LEFT_OF["capi"] = LEFT_OF["testing"] | {"testing"}
 LEFT_OF["tools"] = LEFT_OF["node"] | {"node"}
 
 # These files of tern/tools are part of the node library, and follow its rules.
-RUNTIME_TOOLS = {
-    f"tern/tools/{name}" for name in (ROOT / "cmake/runtime_tools.txt").read_text().split()
-}
+RUNTIME_TOOLS = {f"tern/tools/{name}" for name in (ROOT / "cmake/runtime_tools.txt").read_text().split()}
 
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 MACHINE = re.compile(
@@ -51,9 +49,7 @@ CONSTANT = re.compile(
 NOTE = re.compile(r"\b(TODO|FIXME|XXX)\b(?!.*#\d+)")
 
 # Sections of docs/protocol: its README.md has what each prefix is.
-SECTION = re.compile(
-    r"\b((?:VER|TRN|DRV|DSR|SEC|CLI|ARF|ARC|CLF|CON|CST|SBY|TLG|OBS|QRY|HTP)-\d+(?:\.\d+)?)"
-)
+SECTION = re.compile(r"\b((?:VER|TRN|DRV|DSR|SEC|CLI|ARF|ARC|CLF|CON|CST|SBY|TLG|OBS|QRY|HTP)-\d+(?:\.\d+)?)")
 CITING = ("tern", "sim", "tests", "examples", "docs")
 TEXTS = (".cpp", ".hpp", ".java", ".md")
 
@@ -134,9 +130,7 @@ def findings(path: pathlib.Path):
 
 
 def faults_without_test(root: pathlib.Path) -> list[str]:
-    tests = "".join(
-        path.read_text() for top in ("sim", "tern") for path in (root / top).rglob("*_test.cpp")
-    )
+    tests = "".join(path.read_text() for top in ("sim", "tern") for path in (root / top).rglob("*_test.cpp"))
     planted = set(re.findall(r"Fault::(\w+)", tests))
     planted.update(re.findall(r"(?m)^\w+", (root / "tests/planted_faults.txt").read_text()))
     declared = re.findall(r'X\((\w+), "', (root / "tern/base/planted_fault.hpp").read_text())
