@@ -47,8 +47,9 @@ std::string node_help() {
     return fmt::format(
         "With --data, the member derives its directories and endpoints. It uses {} UDP ports,\n"
         "starting at the one in its entry of --members. It fsyncs and checksums its log, takes\n"
-        "snapshots, deletes old data, and fails over within 1 s. Properties override these\n"
-        "defaults. DIR remembers the id, the members and the service, so --data alone restarts a\n"
+        "snapshots, deletes old data, and suspects a silent leader after 0.5 s.\n"
+        "Properties override these defaults.\n"
+        "DIR remembers the id, the members and the service, so --data alone restarts a\n"
         "member. With a new DIR it starts a single-member cluster at {}. Without\n"
         "--data, properties configure everything.\n\n"
         "{}\n\n"
