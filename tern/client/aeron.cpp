@@ -288,6 +288,7 @@ bool request_driver_termination(platform::Platform platform, const std::string& 
         throw InvalidArgument(fmt::format("Token too long: {}", token.size()));
     }
     const std::string path = platform::join_path(aeron_directory, memory::kCncFileName);
+    if (!platform.storage.exists(path)) return false;
     const auto mapping = platform::try_open_mapped(
         platform.storage, path, platform::Access::read_write, memory::kCncHeaderLength);
     if (!mapping ||

@@ -685,6 +685,7 @@ TEST_F(ConnectTest, settings_that_cannot_be) {
 
 TEST_F(ConnectTest, asking_a_driver_to_end) {
     EXPECT_FALSE(request_driver_termination(platform_, "/nowhere", {}));
+    EXPECT_FALSE(request_driver_termination(platform_, "/dev/null", {}));
     EXPECT_TRUE(request_driver_termination(platform_, driver_->aeron_directory(), bytes("token")));
     const auto command = next(CommandId::terminate_driver);
     ASSERT_TRUE(command);

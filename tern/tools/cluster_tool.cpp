@@ -311,8 +311,10 @@ int ClusterTool::errors() {
         const auto directory = mark.fields().aeron_directory;
         print(fmt::format("\nAeron driver error log (directory: {}):", directory));
         const auto path = platform::join_path(directory, memory::kCncFileName);
-        if (const auto mapping =
-                platform::try_open_mapped(platform_.storage, path, platform::Access::read_only)) {
+        if (const auto mapping = platform_.storage.exists(path)
+                                     ? platform::try_open_mapped(platform_.storage, path,
+                                                                 platform::Access::read_only)
+                                     : nullptr) {
             const memory::CncFile cnc(mapping->bytes());
             print(error_log_text(cnc.error_log()));
             json_["logs"].push_back({{"log", path},
