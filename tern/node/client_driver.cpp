@@ -91,6 +91,8 @@ class ClientIdle {
             yields_ = 0;
         } else if (is_busy && ++yields_ <= kMaxYields) {
             platform::posix::yield_thread();
+            if (driver_.platform().clock.nano_time() - now_ns > kContendedYieldNs)
+                yields_ = kMaxYields;
         } else if (is_busy) {
             driver_.await_news(seen_, std::min(limit_ns, kLeastSleepNs));
         } else if (now_ns - news_ns_ < kLeastSleepNs &&
@@ -108,6 +110,8 @@ class ClientIdle {
     static constexpr std::int64_t kLeastSleepNs = kNanosPerMilli;
     /// A quick reply needs no wake-up. The driver announces a slower one.
     static constexpr int kMaxYields = 100;
+    /// A longer yield has run another thread, from which further polls would take the CPU.
+    static constexpr std::int64_t kContendedYieldNs = 5 * kNanosPerMicro;
 
     DriverThread& driver_;
     int yields_ = 0;

@@ -46,8 +46,10 @@ int DriverThread::do_work() {
     if (is_active) active_ns_ = now_ns;
     const std::int64_t quiet_ns = now_ns - active_ns_;
     if (is_active || (work > 0 && quiet_ns < PrivateDriver::kDozingNs)) announce_news();
-    if (work > 0 || quiet_ns < kPollingNs || !may_sleep_) {
+    if (work > 0 || is_active || !may_sleep_) {
         idle_->idle(is_active ? 1 : work);
+    } else if (quiet_ns < kPollingNs) {
+        doorbell_.wait([this] { idle_->idle(0); });
     } else {
         doorbell_.park(PrivateDriver::sleep_ns(quiet_ns));
     }

@@ -368,13 +368,15 @@ std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts) 
     if (parts.size() == 1 && fits_frame(*ingress_, parts.front().size())) {
         client::BufferClaim claim;
         const ConstBytes message = parts.front();
-        const std::int64_t result = try_claim(static_cast<std::int32_t>(message.size()), claim);
+        const std::int64_t result =
+            claim_with_header(static_cast<std::int32_t>(message.size()), claim);
         if (result > 0 && !message.empty()) {
             std::memcpy(claim.payload().data() + kSessionHeaderLength, message.data(),
                         message.size());
         }
         claim.commit();
-        return result;
+        ingress_->wake_driver();
+        return track_ingress_result(result);
     }
     parts_.assign(1, ConstBytes(session_header_));
     parts_.insert(parts_.end(), parts.begin(), parts.end());
@@ -383,10 +385,16 @@ std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts) 
 
 std::int64_t AsyncClusterClient::Impl::try_claim(std::int32_t length, client::BufferClaim& claim) {
     if (!may_send()) return is_connecting() ? client::kNotConnected : client::kPublicationClosed;
+    ingress_->wake_driver();  // It then polls until the caller commits.
+    return track_ingress_result(claim_with_header(length, claim));
+}
+
+std::int64_t AsyncClusterClient::Impl::claim_with_header(std::int32_t length,
+                                                         client::BufferClaim& claim) {
     const std::int64_t result =
         ingress_->try_claim(length + static_cast<std::int32_t>(kSessionHeaderLength), claim);
     if (result > 0) std::ranges::copy(session_header_, claim.payload().begin());
-    return track_ingress_result(result);
+    return result;
 }
 
 template <typename Message>

@@ -88,6 +88,7 @@ class AsyncClusterClient::Impl {
     void check_deadline(std::int64_t now_ns);
     void on_disconnected();
     std::int64_t track_ingress_result(std::int64_t result);
+    std::int64_t claim_with_header(std::int32_t length, client::BufferClaim& claim);
     template <typename Message>
     std::int64_t send_once(const Message& message);
     template <typename Message>

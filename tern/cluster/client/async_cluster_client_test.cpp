@@ -50,6 +50,19 @@ TEST_F(AsyncClusterClientTest, sends_with_the_session_header) {
     EXPECT_THROW((void)client_->try_claim(client::testing::FakeDriver::kMtuLength, claim), Error);
 }
 
+TEST_F(AsyncClusterClientTest, AnOfferWakesAnEmbeddedDriverOnlyWhenItsMessageCanBeSent) {
+    const auto found = std::make_shared<std::optional<int>>();
+    auto embedded = context();
+    embedded.wake_driver = [this, found] {
+        if (*found == 0) *found = ingress_->poll([](ConstBytes, const client::Header&) {}, 1);
+    };
+    aeron_ = client::Aeron::connect(embedded, platform_);
+    connect_to_leader();
+    *found = 0;
+    EXPECT_GT(client_->offer(bytes("one")), 0);
+    EXPECT_EQ(std::exchange(*found, std::nullopt), 1);
+}
+
 TEST_F(AsyncClusterClientTest, delivers_only_what_is_for_its_session) {
     connect_to_leader();
     say_text(2, "mine");

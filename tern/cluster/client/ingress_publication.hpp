@@ -50,7 +50,7 @@ class IngressPublication {
     /// As a publication's; kNotConnected while it is being added, kPublicationClosed when closed.
     std::int64_t offer(std::span<const ConstBytes> parts) {
         const std::int64_t result = offer_without_waking(parts);
-        if (wake_driver_) wake_driver_();
+        wake_driver();
         return result;
     }
     /// An embedded driver sends the message when its next heartbeat is due.
@@ -58,9 +58,12 @@ class IngressPublication {
         if (!is_present()) return absent();
         return is_exclusive_ ? exclusive_.get()->offer(parts) : shared_.get()->offer(parts);
     }
+    void wake_driver() const {
+        if (wake_driver_) wake_driver_();
+    }
+    /// The caller must wake the driver.
     std::int64_t try_claim(std::int32_t length, client::BufferClaim& claim) {
         if (!is_present()) return absent();
-        if (wake_driver_) wake_driver_();
         return is_exclusive_ ? exclusive_.get()->try_claim(length, claim)
                              : shared_.get()->try_claim(length, claim);
     }

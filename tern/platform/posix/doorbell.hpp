@@ -35,11 +35,16 @@ class Doorbell {
 
     /// Also ends for the thread's sockets, and at once if take() would return true.
     void park(std::int64_t duration_ns) noexcept {
-        WakeSet& set = WakeSet::of_this_thread();
-        if (!std::exchange(is_watched_, true)) set.add(event_.get());
+        wait([&] { WakeSet::of_this_thread().park(duration_ns); });
+    }
+
+    /// Calls `idle`, unless take() would return true. Ringing ends any park of the thread's WakeSet
+    /// during the call.
+    void wait(const auto& idle) noexcept {
+        if (!std::exchange(is_watched_, true)) WakeSet::of_this_thread().add(event_.get());
         drain();
         if (!change(State::quiet, State::parked)) return;
-        set.park(duration_ns);
+        idle();
         if (!change(State::parked, State::quiet)) ++unread_;
     }
 

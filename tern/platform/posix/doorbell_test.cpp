@@ -23,5 +23,18 @@ TEST(Doorbell, LetsItsThreadSleepAgainOnceTheRingIsTaken) {
     }).join();
 }
 
+TEST(Doorbell, EndsAParkThatAnIdleStrategyMakes) {
+    std::jthread([] {
+        Doorbell bell;
+        bool was_woken = false;
+        bell.wait([&] {
+            bell.ring();
+            was_woken = WakeSet::of_this_thread().park(1);
+        });
+        EXPECT_TRUE(was_woken);
+        EXPECT_TRUE(bell.take());
+    }).join();
+}
+
 }  // namespace
 }  // namespace tern::platform::posix
