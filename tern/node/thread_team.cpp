@@ -21,7 +21,7 @@ class ThreadTeam::Idle final : public platform::IdleStrategy {
         const std::int64_t now_ns = team_.clock_.nano_time();
         if (thread_ == kModule) team_.observe(now_ns);
         const std::int64_t quiet_ns = now_ns - team_.active_ns_.load(std::memory_order_relaxed);
-        if (quiet_ns < RestingIdle::kYieldNs) return platform::posix::yield_thread();
+        if (quiet_ns < RestingIdle::kYieldNs) return yield(bell, now_ns);
         if (team_.must_poll_.load(std::memory_order_relaxed))
             return bell.park(std::exchange(poll_ns_, std::min(2 * poll_ns_, kNanosPerMilli)));
         if (quiet_ns < RestingIdle::kQuietNs) return bell.park(RestingIdle::kShortParkNs);
@@ -31,11 +31,23 @@ class ThreadTeam::Idle final : public platform::IdleStrategy {
     void reset() override { poll_ns_ = kFirstPollNs; }
 
   private:
+    /// The module and the service get commands only from other threads, so they skip empty duty
+    /// cycles until their bell rings.
+    void yield(Bell& bell, std::int64_t begin_ns) const {
+        const bool awaits_bell =
+            thread_ >= kModule && !team_.must_poll_.load(std::memory_order_relaxed);
+        for (int left = awaits_bell ? kMaxYields : 1; left > 0; --left) {
+            platform::posix::yield_thread();
+            if (bell.take() || team_.clock_.nano_time() - begin_ns >= RestingIdle::kYieldNs) return;
+        }
+    }
+
+    static constexpr int kMaxYields = 20;
     static constexpr std::int64_t kFirstPollNs = 50 * kNanosPerMicro;
-    /// The driver polls only for new clients, and the archive is always woken.
+    /// These exceed a single thread's, because each of the four wakes up. The archive is always
+    /// woken.
     static constexpr std::array<std::int64_t, kThreadCount> kRestingParkNs{
-        25 * kNanosPerMilli, 100 * kNanosPerMilli, RestingIdle::kLongParkNs,
-        RestingIdle::kLongParkNs};
+        25 * kNanosPerMilli, 100 * kNanosPerMilli, 25 * kNanosPerMilli, 25 * kNanosPerMilli};
     /// For each thread, the threads that read what it writes.
     static constexpr std::array<unsigned, kThreadCount> kConsumers{
         1U << kArchive | 1U << kModule, 1U << kDriver | 1U << kModule,
