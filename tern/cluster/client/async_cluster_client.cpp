@@ -224,12 +224,18 @@ void AsyncClusterClient::Impl::go_to_new_leader(const msg::NewLeaderEvent& event
     leader_member_id_ = event.leader_member_id;
     encode_session_header();
     ingress_retry_ns_ = clock_.nano_time();
-    deadline_ns_ = ingress_retry_ns_ + context_.message_timeout_ns;
+    deadline_ns_ = ingress_retry_ns_ + reach_timeout_ns();
     set_state(State::await_new_leader_connection);
 
     ingress_ = std::make_unique<IngressPublication>(context_.is_ingress_exclusive);
     ingress_channel_ = std::move(channel);
     if (context_.listener.on_new_leader) context_.listener.on_new_leader(event);
+}
+
+/// A new leader with a certificate gets more time, because all clients queue for its handshakes.
+std::int64_t AsyncClusterClient::Impl::reach_timeout_ns() const {
+    constexpr std::int64_t kHandshakeQueueNs = 25 * kNanosPerSecond;
+    return context_.message_timeout_ns + (egress_image_->peer().is_named() ? kHandshakeQueueNs : 0);
 }
 
 std::shared_ptr<client::Image> AsyncClusterClient::Impl::image_of(
@@ -342,7 +348,7 @@ void AsyncClusterClient::Impl::check_deadline(std::int64_t now_ns) {
                           format_duration_ns(new_leader_timeout_ns_))
             : fmt::format("cluster client: the new leader, member {}, could not be reached "
                           "within {}",
-                          leader_member_id_, format_duration_ns(context_.message_timeout_ns)));
+                          leader_member_id_, format_duration_ns(reach_timeout_ns())));
 }
 
 // Sending.

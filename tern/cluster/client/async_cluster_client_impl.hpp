@@ -86,6 +86,7 @@ class AsyncClusterClient::Impl {
     int add_new_leader_ingress();
     int keep_alive_when_due(std::int64_t now_ns);
     void check_deadline(std::int64_t now_ns);
+    [[nodiscard]] std::int64_t reach_timeout_ns() const;
     void on_disconnected();
     std::int64_t track_ingress_result(std::int64_t result);
     std::int64_t claim_with_header(std::int32_t length, client::BufferClaim& claim);

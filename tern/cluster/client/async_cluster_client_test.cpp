@@ -359,6 +359,19 @@ TEST_F(AsyncClusterClientTest, new_leader_that_is_not_reached_in_time_ends_it) {
               "cluster client: the new leader, member 0, could not be reached within 5s");
 }
 
+TEST_F(AsyncClusterClientTest, WaitsLongerForASealedLeaderThatIsBusyWithHandshakes) {
+    connect_to_leader();
+    lose_leader();
+    driver_->log(egress_of(0).registration_id())
+        .metadata()
+        .set_peer({.name = "alpha", .role = PeerRole::member});
+    announce_leader(0, kTerm + 1);
+    elapse(29 * kNanosPerSecond);
+    EXPECT_EQ(client_->state(), State::await_new_leader_connection);
+    elapse(2 * kNanosPerSecond);
+    EXPECT_THAT(client_->error(), HasSubstr("could not be reached within 30s"));
+}
+
 TEST_F(AsyncClusterClientTest, new_leaders_ingress_that_the_driver_refuses_is_asked_for_again) {
     connect_to_leader();
     lose_leader();
