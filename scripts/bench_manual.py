@@ -83,7 +83,7 @@ SECTIONS = {
     "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),
     "transport": Section(
         "transport --json",
-        "--rounds=3 --warm-up=0.4 --seconds=0.2",
+        "--rounds=3 --warm-up=2 --seconds=0.3",
         "--rounds=1 --warm-up=0 --seconds=0.1",
         tables.by_row,
     ),

@@ -78,9 +78,10 @@ ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& 
                        .hosts = options.hosts};
     if (options.syncs) {
         setup.settings = production_settings(contender == Contender::tern_unsynced ? 0 : 1);
-        // This is Aeron's default. A short round would otherwise measure the first use of each
-        // page.
-        setup.settings.emplace_back("aeron.term.buffer.sparse.file=false");
+        // Aeron preallocates by default. Without that, a short round measures the first use of each
+        // page. It would slow down Tern's starts and failovers.
+        if (!options.has("recovery") && !options.has("close") && !options.has("kill"))
+            setup.settings.emplace_back("aeron.term.buffer.sparse.file=false");
         setup.data_directory = directory.path();
     }
     if (options.syncs && is_upstream) {
