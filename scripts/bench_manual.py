@@ -105,6 +105,9 @@ SECTIONS = {
         "--rounds=1 --seconds=0.1 --warm-up=0",
         None,
     ),
+    "writes": Section(
+        "snapshot --only=bare_writing_ms", "--rounds=5", "--rounds=1 --state=2m", tables.printed
+    ),
     "snapshot": Section(
         "snapshot --only=in_background_ms --only=bare_quorum_ms",
         "--rounds=5",

@@ -68,7 +68,8 @@ TEST_F(ClusterBenchmarks, JoinComparesAnInstallationWithACopyAndALoad) {
 
 TEST_F(ClusterBenchmarks, SnapshotComparesOneFollowerWithAllMembers) {
     const auto result = run({"bench", "snapshot", "--state", "2m", "--rounds", "1"});
-    for (const char* name : {"bare_quorum_ms", "in_background_ms", "on_follower_ms", "on_all_ms"}) {
+    for (const char* name :
+         {"bare_quorum_ms", "bare_writing_ms", "in_background_ms", "on_follower_ms", "on_all_ms"}) {
         EXPECT_GT(result.at(name).at(0).get<double>(), 0) << name;
     }
 }

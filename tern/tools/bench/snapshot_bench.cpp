@@ -6,6 +6,7 @@
 #include <array>
 #include <cstdio>
 #include <functional>
+#include <future>
 #include <memory>
 #include <nlohmann/json.hpp>
 #include <string>
@@ -149,6 +150,7 @@ struct SnapshotRow {
     const char* name;
     const char* mode;  // the setting that selects it; empty for the bare quorum
     double (SnapshotBench::*measure)();
+    double (*measure_bare)(const SnapshotOptions&, const platform::Platform&) = nullptr;
     std::vector<double> values{};
 };
 
@@ -162,10 +164,38 @@ double longest_bare_wait_ms(const SnapshotOptions& options, const platform::Plat
     return static_cast<double>(waits.back()) / 1e6;
 }
 
+/// Meanwhile, two threads write and sync as many bytes as the followers' snapshots have.
+double longest_bare_wait_beside_writes_ms(const SnapshotOptions& options,
+                                          const platform::Platform& platform) {
+    const BenchDirectory directory(options.directory, platform);
+    const auto quorum = start_bare_quorum(directory, platform);
+    const std::vector<std::byte> block(std::size_t{1} << 20, std::byte{1});
+    const auto write = [&](const char* name) {
+        const auto file = platform.storage.create(directory.file(name), {});
+        for (std::int64_t at = 0; at < options.state_bytes; at += std::ssize(block)) {
+            file->write_at(at, block);
+            file->sync(false);
+        }
+    };
+    std::array writers{std::async(std::launch::async, write, "first"),
+                       std::async(std::launch::async, write, "second")};
+    std::int64_t longest_ns = 0;
+    for (auto& writer : writers) {
+        do {
+            longest_ns = std::max(longest_ns,
+                                  quorum->latencies_at_rate(32, 1000, 100 * kNanosPerMilli).back());
+        } while (writer.wait_for(std::chrono::seconds(0)) != std::future_status::ready);
+        writer.get();
+    }
+    return static_cast<double>(longest_ns) / 1e6;
+}
+
 std::vector<SnapshotRow> chosen_snapshot_rows(const SnapshotOptions& options) {
     constexpr const char* kOnOne = "tern.cluster.snapshot.on.follower=true";
     std::vector<SnapshotRow> rows{
-        {"bare_quorum_ms", "the bare quorum", "", nullptr},
+        {"bare_quorum_ms", "the bare quorum", "", nullptr, longest_bare_wait_ms},
+        {"bare_writing_ms", "the bare quorum beside writes", "", nullptr,
+         longest_bare_wait_beside_writes_ms},
         {"in_background_ms", "a snapshot on all followers",
          "tern.cluster.snapshot.background.length=1", &SnapshotBench::wait_in_cycle_ms},
         {"on_follower_ms", "a snapshot on one follower", kOnOne, &SnapshotBench::wait_in_cycle_ms},
@@ -195,7 +225,7 @@ void measure_snapshots(const SnapshotOptions& options) {
         if (std::exchange(mode, row.mode) != row.mode) bench.emplace(options, row.mode, platform);
         for (int round = 1; round <= options.rounds; ++round) {
             row.values.push_back(bench ? (*bench.*row.measure)()
-                                       : longest_bare_wait_ms(options, platform));
+                                       : row.measure_bare(options, platform));
             fmt::print(stderr, "{}, round {} of {}: {:.1f} ms\n", row.name, round, options.rounds,
                        row.values.back());
         }
@@ -230,9 +260,9 @@ void add_snapshot_bench(Command& bench) {
     command.add_option("--rounds", options->rounds, "Number of snapshots of each kind")
         .positive()
         .show_default();
-    command.add_option(
-        "--only", options->only,
-        "Measure this row: bare_quorum_ms, in_background_ms, on_follower_ms or on_all_ms");
+    command.add_option("--only", options->only,
+                       "Measure this row: bare_quorum_ms, bare_writing_ms, in_background_ms, "
+                       "on_follower_ms or on_all_ms");
     command.add_flag("--json", options->json, "Print all rounds as one JSON object");
     command.footer(
         "The members run at sync level 1, and need about twenty times the state's size on disk.\n\n"
