@@ -778,7 +778,8 @@ constexpr SettingMeaning kClients[] = {
     {"aeron.cluster.egress.stream.id",
      "Sets the stream id of responses from the cluster to a client."},
     {"aeron.cluster.message.timeout",
-     "Sets how long a cluster client waits to connect, or to reach a new leader."},
+     "Sets how long a cluster client waits to connect, or to reach a new leader. A sealed client "
+     "gives a new leader 25 s more."},
     {"aeron.cluster.client.name",
      "Sets the name by which a cluster client identifies itself to the cluster, at most 100 "
      "characters."},
