@@ -90,6 +90,7 @@ def packages(tier: Tier) -> None:
         {
             "debian": ["tests/install/debian_test.py", "build/debug"],
             "source": ["tests/install/link_test.py", "build/debug", "source"],
+            "headers": ["tests/install/link_test.py", "build/debug", "headers"],
         },
         JOBS,
     )

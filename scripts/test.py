@@ -56,8 +56,9 @@ SANITIZED_UNITS = [name for name, layer in unit_programs().items() if layer in S
 
 def lint(tier: Tier) -> None:
     tier.stop_building_ahead()
-    for check in ["format", "arrows", "python", "go", "tidy"]:
-        tier.step(check, "./dev", "lint", check)
+    tier.step("format", "./dev", "lint", "format")  # This installs the linters, so it runs alone.
+    checks = ["tidy", "arrows", "python", "go"]
+    tier.steps({check: ["./dev", "lint", check] for check in checks}, JOBS)
 
 
 def unit(tier: Tier) -> None:
@@ -105,8 +106,7 @@ def install(tier: Tier) -> None:
             str(ROOT / "build/debug/bin/tern"),
         ]
     }
-    for step in ["headers", "package"]:
-        steps[step] = ["tests/install/link_test.py", "build/debug", step]
+    steps["package"] = ["tests/install/link_test.py", "build/debug", "package"]
     steps["compatibility"] = ["tests/compatibility/check_headers.py"]
     steps["compatibility rules"] = ["tests/compatibility/breaks_test.py"]
     tier.build_ahead()

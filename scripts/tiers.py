@@ -35,7 +35,7 @@ FAULT_SEARCHES = "*Planted*"
 REPETITIONS = {
     "sim_tests": (
         "*IsTheSameForTheSameSeed*:SevenMembers.LiveThroughAllFaults:*/CloseAtEveryStep.*/2"
-        ":*/EveryDamage.*_emptied:*/EveryDamage.*_garbage:*/EveryDamage.*_last_sector_zeroed"
+        ":*/EveryDamage.*_emptied:*/EveryDamage.*_garbage:*/EveryDamage.*_sector_zeroed"
         ":*/EveryDamage.*_cut_short:*/EveryWrite.*1:*/EveryWrite.*2:*/EveryWrite.*3"
     ),
     "fault_tests": (
