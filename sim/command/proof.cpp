@@ -53,7 +53,8 @@ std::optional<Finding> find(const FaultInfo& fault, const ProofOptions& options)
             if (text.empty()) return true;
             finding = {scenario_of(result.task)->name, result.task / candidates.size() + 1, text};
             return false;
-        });
+        },
+        simulation_timeout_s(options.duration_ns));
     return finding;
 }
 

@@ -130,8 +130,9 @@ void count_result(const Scenario& scenario, const Options& options, std::uint64_
     } else {
         fmt::print(
             "{} seed {}: the process died: {}\nto reproduce: tern sim --scenario {} --seed {} "
-            "--minutes {}\n\n",
-            scenario.name, seed, result.death, scenario.name, seed, options.minutes);
+            "--minutes {}{}\n\n",
+            scenario.name, seed, result.death, scenario.name, seed, options.minutes,
+            options.is_sealed ? " --sealed" : "");
     }
 }
 
@@ -159,7 +160,8 @@ bool run_batch(const Options& options, const Scenario& scenario, std::uint64_t f
             }
             std::fflush(stdout);
             return tally.failed == 0 || !options.is_stopping;
-        });
+        },
+        simulation_timeout_s(run_options(options, first_seed).duration_ns));
     for (std::uint64_t i = 0; i < tally.hashes.size(); ++i) {
         fmt::print("{} {} {}\n", scenario.name, first_seed + i, tally.hashes[i]);
     }

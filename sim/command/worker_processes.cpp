@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
 #include <csignal>
 #include <cstdio>
 #include <cstring>
@@ -39,8 +40,12 @@ void write_all(int fd, const void* data, std::size_t length) {
 
 class Workers {
   public:
-    Workers(std::uint64_t count, int jobs, const std::function<std::string(std::uint64_t)>& do_task)
-        : count_(count), step_(static_cast<std::uint64_t>(jobs)), do_task_(do_task) {
+    Workers(std::uint64_t count, int jobs, const std::function<std::string(std::uint64_t)>& do_task,
+            unsigned timeout_s)
+        : count_(count),
+          step_(static_cast<std::uint64_t>(jobs)),
+          do_task_(do_task),
+          timeout_s_(timeout_s) {
         for (std::uint64_t i = 0; i < step_ && i < count_; ++i) {
             start(workers_.emplace_back(Worker{i, -1, -1, {}}));
         }
@@ -88,7 +93,7 @@ class Workers {
     }
     [[noreturn]] void work(std::uint64_t first, int pipe) {
         for (std::uint64_t task = first; task < count_; task += step_) {
-            ::alarm(kMaxTaskSeconds);
+            ::alarm(timeout_s_);
             const std::string text = do_task_(task);
             const std::uint64_t length = text.size();
             write_all(pipe, &length, sizeof length);
@@ -117,14 +122,18 @@ class Workers {
     bool on_end(Worker& worker, const std::function<bool(const TaskResult&)>& on_result) {
         const int status = reap(worker);
         if (worker.next >= count_) return true;
-        const std::string death =
-            WIFSIGNALED(status)
-                ? fmt::format("signal {} ({})", WTERMSIG(status), ::strsignal(WTERMSIG(status)))
-                : fmt::format("exit code {}", WEXITSTATUS(status));
-        const bool goes_on = on_result({worker.next, std::nullopt, death});
+        const bool goes_on = on_result({worker.next, std::nullopt, describe_exit(status)});
         worker.next += step_;
         if (goes_on && worker.next < count_) start(worker);
         return goes_on;
+    }
+    [[nodiscard]] std::string describe_exit(int status) const {
+        if (!WIFSIGNALED(status)) return fmt::format("exit code {}", WEXITSTATUS(status));
+        if (WTERMSIG(status) == SIGALRM) {
+            return fmt::format("timeout after {} s; either it hung or the machine is overloaded",
+                               timeout_s_);
+        }
+        return fmt::format("signal {} ({})", WTERMSIG(status), ::strsignal(WTERMSIG(status)));
     }
     static int reap(Worker& worker) {
         int status = 0;
@@ -141,15 +150,22 @@ class Workers {
     std::uint64_t count_;
     std::uint64_t step_;
     const std::function<std::string(std::uint64_t)>& do_task_;
+    unsigned timeout_s_;
     std::vector<Worker> workers_;
 };
 
 }  // namespace
 
+unsigned simulation_timeout_s(std::int64_t duration_ns) {
+    const auto minutes =
+        std::chrono::ceil<std::chrono::minutes>(std::chrono::nanoseconds(duration_ns));
+    return kMaxTaskSeconds * std::max(1U, static_cast<unsigned>(minutes.count()));
+}
+
 void run_in_processes(std::uint64_t count, int jobs,
                       const std::function<std::string(std::uint64_t)>& do_task,
-                      const std::function<bool(const TaskResult&)>& on_result) {
-    Workers(count, jobs, do_task).run(on_result);
+                      const std::function<bool(const TaskResult&)>& on_result, unsigned timeout_s) {
+    Workers(count, jobs, do_task, timeout_s).run(on_result);
 }
 
 }  // namespace tern::sim

@@ -13,6 +13,9 @@ namespace tern::sim {
 /// A task that takes longer, in real time, hangs: its process is ended (SIGALRM).
 inline constexpr unsigned kMaxTaskSeconds = 300;
 
+/// The timeout of a simulation, which grows with each virtual minute after the first.
+[[nodiscard]] unsigned simulation_timeout_s(std::int64_t duration_ns);
+
 struct TaskResult {
     std::uint64_t task = 0;
     std::optional<std::string> text;  ///< nullopt: its process died in the middle of it
@@ -24,6 +27,7 @@ struct TaskResult {
 /// when no process can be made.
 void run_in_processes(std::uint64_t count, int jobs,
                       const std::function<std::string(std::uint64_t)>& do_task,
-                      const std::function<bool(const TaskResult&)>& on_result);
+                      const std::function<bool(const TaskResult&)>& on_result,
+                      unsigned timeout_s = kMaxTaskSeconds);
 
 }  // namespace tern::sim

@@ -1,6 +1,7 @@
 #include "sim/command/worker_processes.hpp"
 
 #include <gtest/gtest.h>
+#include <unistd.h>
 
 #include <cstdlib>
 #include <map>
@@ -41,6 +42,24 @@ TEST(WorkerProcesses, ACrashIsAResultAndTheOthersGoOn) {
     EXPECT_EQ(results.at(4), "died: exit code 7");
     EXPECT_EQ(results.at(6), "6");
     EXPECT_EQ(results.at(8), "8");
+}
+
+TEST(WorkerProcesses, ReportATaskThatHangsAsATimeout) {
+    std::string death;
+    run_in_processes(
+        1, 1, [](std::uint64_t) { return std::to_string(::pause()); },
+        [&](const TaskResult& result) {
+            death = result.death;
+            return true;
+        },
+        1);
+    EXPECT_TRUE(death.starts_with("timeout after 1 s;")) << death;
+}
+
+TEST(WorkerProcesses, GiveALongSimulationMoreTime) {
+    constexpr std::int64_t kMinuteNs = 60'000'000'000;
+    EXPECT_EQ(simulation_timeout_s(kMinuteNs / 100), 300U);
+    EXPECT_EQ(simulation_timeout_s(10'000 * kMinuteNs), 3'000'000U);
 }
 
 TEST(WorkerProcesses, AreEndedWhenNoMoreIsWanted) {
