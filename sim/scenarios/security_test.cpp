@@ -209,6 +209,49 @@ TEST(Security, AQueueOfClientsKeepsItsSessionsForABoundedTime) {
     expect_to_depend_on(Fault::reconnects_not_awaited, reconnect_slowly);
 }
 
+/// A client hears from the new leader, whose ingress port then ignores it for over its timeout.
+void wait_for_a_handshake(Run& run) {
+    constexpr std::uint16_t kIngressPort = 9002;
+    const std::string directory = "/dev/shm/aeron-user";
+    const Sealing sealing(run, SecurityMode::require);
+    MembersStage stage(in_fair_weather(run),
+                       {.clients = 0, .settings = {{"aeron.cluster.session.timeout", "20s"}}});
+    stage.await_all_active();
+    DriverActor driver(run, run.world().add_host("user"),
+                       make_driver_context(directory, driver::ThreadingMode::shared));
+    bool is_connected = false;
+    bool has_new_leader = false;
+    ProgramActor user(run, driver.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
+        auto context = patient_client(stage, self.host());
+        context.listener.on_new_leader = [&](const auto&) { has_new_leader = true; };
+        cluster::AsyncClusterClient client(context, aeron, self.platform());
+        while (self.pause()) {
+            client.do_work();
+            is_connected = client.is_connected();
+        }
+    });
+    auto& network = run.world().network();
+    auto& leader = stage.await_leader();
+    for (auto& member : stage.members()) {
+        if (&member != &leader)
+            network.block_port(driver.host().index(), member.host->index(), kIngressPort);
+    }
+    driver.start();
+    user.start();
+    run.await("the session", kStoryPatienceNs, [&] { return is_connected; });
+    stage.pass(100 * kNanosPerMilli);
+    stage.lose(leader, true);
+    run.await("the new leader", kStoryPatienceNs, [&] { return has_new_leader; });
+    stage.pass(6 * kNanosPerSecond);
+    if (is_connected) run.violation("the client has passed a blocked port");
+    network.heal();
+    run.await("the reconnection", 10 * kNanosPerSecond, [&] { return is_connected; });
+}
+
+TEST(Security, AQueuedClientWaitsForItsHandshake) {
+    expect_to_depend_on(Fault::reconnects_not_awaited, wait_for_a_handshake);
+}
+
 /// A user keeps its session through a failover, while another host tries to close it.
 void contest_a_users_session(Run& run) {
     const std::string directory = "/dev/shm/aeron-user";

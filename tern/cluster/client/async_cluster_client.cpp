@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/async_cluster_client_impl.hpp"
 #include "tern/cluster/session_message.hpp"
 
@@ -235,6 +236,7 @@ void AsyncClusterClient::Impl::go_to_new_leader(const msg::NewLeaderEvent& event
 /// A new leader with a certificate gets more time, because all clients queue for its handshakes.
 std::int64_t AsyncClusterClient::Impl::reach_timeout_ns() const {
     constexpr std::int64_t kHandshakeQueueNs = 25 * kNanosPerSecond;
+    if (planted(Fault::reconnects_not_awaited)) return context_.message_timeout_ns;
     return context_.message_timeout_ns + (egress_image_->peer().is_named() ? kHandshakeQueueNs : 0);
 }
 
