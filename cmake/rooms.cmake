@@ -32,7 +32,7 @@ option(TERN_UNITS "Compile many sources as one unit" ON)
 set(TERN_EDITED "" CACHE STRING "Sources that compile by themselves all the same")
 set(TERN_UNIT_SOURCES 45)  # on average; of one target: TERN_UNIT_SOURCES_target
 # The room edited most: the unit that an edited file leaves has to compile again, too.
-set(TERN_UNIT_SOURCES_tern_driver 12)
+set(TERN_UNIT_SOURCES_tern_driver 12 CACHE STRING "The average number of sources in a unity batch of the driver")
 # Built last, when there is nothing else to build: two units each, for two processors.
 set(TERN_UNIT_SOURCES_tern_tools_demo 25)
 set(TERN_UNIT_SOURCES_integration_tests 25)
