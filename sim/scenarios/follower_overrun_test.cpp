@@ -60,6 +60,10 @@ void send_burst_past_slow_followers(Run& run, const OverrunSpec& spec) {
     for (std::size_t id = 0; slow.size() < spec.slow_followers; ++id) {
         if (!members.node(id).is_serving()) slow.insert(id);
     }
+    std::int64_t term = 0;  // The first ballot may have been split.
+    for (std::size_t id = 0; id < spec.members; ++id) {
+        term = std::max(term, members.node(id).node()->module()->status().leadership_term_id);
+    }
 
     const std::int64_t busy_ns =
         (kBurstStartMs * kNanosPerMilli) + spec.pause_ns + (count * spec.message_ns);
@@ -73,7 +77,7 @@ void send_burst_past_slow_followers(Run& run, const OverrunSpec& spec) {
     for (std::size_t id = 0; id < spec.members; ++id) {
         const NodeActor& node = members.node(id);
         EXPECT_EQ(members.seen(id).messages, members.seen(*slow.begin()).messages);
-        EXPECT_EQ(node.node()->module()->status().leadership_term_id, 0);
+        EXPECT_EQ(node.node()->module()->status().leadership_term_id, term);
         EXPECT_THAT(node.findings(), ::testing::SizeIs(slow.contains(id) ? spec.rejoins : 0));
         EXPECT_THAT(node.findings(), ::testing::Each(::testing::HasSubstr("fell behind")));
     }
