@@ -85,6 +85,62 @@ TEST(FastFailover, ReleasesTheVotersOfACandidateThatHasLost) {
     });
 }
 
+/// Restarts a follower, as a rolling restart does. The leader's live log does not reach it.
+void begin_to_join(Trio& trio, StagedMember& member) {
+    trio.stop(member);
+    trio.pass(kNanosPerSecond);
+    auto& network = trio.run.world().network();
+    network.block_port(trio.leader->host->index(), member.host->index(), kLogPort);
+    member.node->start();
+    trio.run.await("the member to wait for the log", kStoryPatienceNs, [&] {
+        auto* node = member.node->node();
+        return node != nullptr && node->module() != nullptr &&
+               node->module()->status().election_state >=
+                   cluster::ElectionState::follower_catchup_await;
+    });
+}
+
+void expect_prompt_successor(Trio& trio) {
+    trio.run.await("a new leader, long before the heartbeat timeout", 4 * kNanosPerSecond, [&] {
+        return trio.first->node->is_serving() || trio.second->node->is_serving();
+    });
+    trio.serve_again("by the new leader");
+    trio.end();
+}
+
+TEST(AJoiningFollower, HelpsToReplaceAStoppedLeader) {
+    expect_to_depend_on(Fault::dead_leader_awaited, [](sim::Run& run) {
+        Trio trio(run, with_aeron_timeouts());
+        begin_to_join(trio, *trio.first);
+        run.world().network().block(trio.leader->host->index(), trio.first->host->index());
+        trio.stop(*trio.leader);
+        expect_prompt_successor(trio);
+    });
+}
+
+TEST(AJoiningFollower, NoticesAKilledLeaderByItself) {
+    expect_to_depend_on(Fault::dead_leader_awaited, [](sim::Run& run) {
+        Trio trio(run, with_aeron_timeouts());
+        run.world().network().options().unreachable = Unreachable::closed_ports;
+        for (auto& client : trio.clients()) client->set_quiet(true);
+        trio.pass(kNanosPerSecond);
+        begin_to_join(trio, *trio.first);
+        begin_to_join(trio, *trio.second);
+        trio.lose(*trio.leader, true);
+        for (auto& client : trio.clients()) client->set_quiet(false);
+        expect_prompt_successor(trio);
+    });
+}
+
+TEST(AJoiningFollower, ConfirmsThatALeaderIsSilent) {
+    expect_to_depend_on(Fault::dead_leader_awaited, [](sim::Run& run) {
+        Trio trio(run, with_aeron_timeouts({{"tern.cluster.suspicion.timeout", "500ms"}}));
+        begin_to_join(trio, *trio.first);
+        trio.lose(*trio.leader, true);
+        expect_prompt_successor(trio);
+    });
+}
+
 TEST(FastFailover, CanBeTurnedOff) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs,

@@ -16,7 +16,7 @@ constexpr std::int64_t kPainSecond = kNanosPerSecond;
 
 TEST(Pains, pain_1472_a_leader_that_closes_hands_over_at_once) {
     expect_to_work([](sim::Run& run) {
-        ServingCluster cluster(run, {.heartbeat_timeout_ns = 10 * kPainSecond});
+        ServingCluster cluster(run, with_aeron_timeouts());
         auto& leader = cluster.await_leader();
         leader.node->ask_to_end();
         run.await("the leader's end", kStoryPatienceNs, [&] { return !leader.node->is_running(); });

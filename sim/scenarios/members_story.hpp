@@ -24,6 +24,14 @@ inline Run& in_fair_weather(Run& run) {
     return run;
 }
 
+/// Aeron's defaults. MembersStage would derive longer intervals from this heartbeat timeout.
+inline MembersSpec with_aeron_timeouts(NodeSettings settings = {}) {
+    settings.insert(settings.end(), {{"aeron.cluster.leader.heartbeat.interval", "200ms"},
+                                     {"aeron.cluster.election.timeout", "1s"},
+                                     {"aeron.cluster.election.status.interval", "100ms"}});
+    return {.heartbeat_timeout_ns = 10 * kNanosPerSecond, .settings = settings};
+}
+
 struct ServingCluster : MembersStage {
     explicit ServingCluster(Run& run, const MembersSpec& spec = {})
         : MembersStage(in_fair_weather(run), spec) {

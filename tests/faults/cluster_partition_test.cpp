@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tern/base/duration.hpp"
+#include "tern/cluster/cluster_types.hpp"
 #include "tests/support/cluster_rig.hpp"
 #include "tests/support/private_network.hpp"
 
@@ -64,6 +65,28 @@ TEST_F(ClusterPartition, a_killed_leader_is_replaced_on_the_report_of_its_host) 
     rig_->kill(leader_);
     const std::int32_t successor = rig_->await_leader_after(leader_);
     rig_->await_output(successor, "is closed, so this member starts an election");
+    rig_->count(1'000);
+    EXPECT_EQ(rig_->user().lost_sessions(), "");
+}
+
+TEST_F(ClusterPartition, a_stopped_leader_is_replaced_while_a_follower_joins_it) {
+    rig_->set("aeron.cluster.leader.heartbeat.timeout", "3600s");
+    rig_->set("aeron.cluster.startup.canvass.timeout", "7200s");
+    start();
+    rig_->terminate(follower(0));
+    rig_->count(1'000);
+    network_->run_on_host(follower(0),  // These are the ports of the log and the catchup.
+                          fmt::format("nft 'table ip late {{ chain in {{ type filter hook input "
+                                      "priority 0; ip saddr {} udp dport 9004-9005 drop; }}; }}'",
+                                      PrivateNetwork::address(leader_)));
+    rig_->start(follower(0));
+    const auto state = fmt::format(
+        "election {},", static_cast<int>(cluster::ElectionState::follower_catchup_await));
+    rig_->await("the follower to request a catchup",
+                [&] { return rig_->describe().contains(state); });
+    rig_->terminate(leader_);
+    rig_->await_leader_after(leader_);
+    rig_->await_output(follower(0), "so this member stops joining it");
     rig_->count(1'000);
     EXPECT_EQ(rig_->user().lost_sessions(), "");
 }

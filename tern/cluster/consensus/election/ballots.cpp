@@ -236,6 +236,7 @@ void Election::on_vote(const msg::Vote& vote) {
 void Election::on_canvass_position(ClusterMember& member, const msg::CanvassPosition& message) {
     if (member.id == closed_leader_id_) closed_leader_id_ = -1;
     if (state_ == ElectionState::init) return;
+    if (following_ && !member.is_learner) following_->canvassed_ns = core_.now_ns();
     // A member's messages arrive in order, so the candidate has given up the ballot.
     if (state_ == ElectionState::follower_ballot &&
         core_.elections.has_voted_for(core_.terms.candidate_term(), member.id) &&

@@ -81,6 +81,7 @@ void Election::set_state(ElectionState next, std::string_view reason) {
 
 int Election::do_work() {
     check_join();
+    if (following_ && state_ != ElectionState::init) check_leader_gone();
     switch (state_) {
         case ElectionState::init:
             return init();

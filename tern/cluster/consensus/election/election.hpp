@@ -139,6 +139,7 @@ class Election {
     // Follower.
     void begin_following(ClusterMember& leader, const wire::cluster::NewLeadershipTerm& message);
     [[nodiscard]] bool is_leader_silent() const;
+    void check_leader_gone();
     [[nodiscard]] bool does_leader_replay_first() const;
     /// How far this member has to get, as far as it knows.
     [[nodiscard]] rules::Position leader_position() const;
@@ -230,6 +231,8 @@ class Election {
         std::int32_t session_id;
         bool is_startup;
         std::int64_t heard_ns;
+        std::int64_t canvassed_ns;       // when another voter last looked for a leader
+        std::int64_t unreachable_count;  // earlier reports that the leader's port was closed
         std::optional<rules::Position>
             catchup_join_position;  // empty if the log reaches the leader's position
         rules::FollowStep step;

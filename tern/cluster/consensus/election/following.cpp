@@ -70,6 +70,32 @@ bool Election::is_leader_silent() const {
            !planted(Fault::dead_leader_awaited);
 }
 
+/// A member does not vote while it joins a leader, and may not see the end of that leader's log.
+/// The others would wait for its timeout (CON-26).
+void Election::check_leader_gone() {
+    const auto now_ns = core_.now_ns();
+    const auto silent_from_ns =
+        following_->heard_ns + (kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns);
+    if (now_ns <= silent_from_ns || replay_ || !core_.may_apply() ||
+        parts_.termination.is_pending() || planted(Fault::dead_leader_awaited))
+        return;
+    // It only confirms a suspicion, because a leader may wait for its disk during an election.
+    const auto suspicion_ns = core_.ctx.suspicion_timeout_ns;
+    if (suspicion_ns > 0 && now_ns - following_->heard_ns >= suspicion_ns &&
+        core_.suspicions.count(term(), now_ns) > 0) {
+        core_.suspicions.abandon(term());
+    }
+    const auto id = following_->leader.id;
+    const bool is_port_closed = core_.links->unreachable_count(id) > following_->unreachable_count;
+    if (!is_port_closed && following_->canvassed_ns <= silent_from_ns) return;
+    const auto reason =
+        fmt::format("the leader, member {}, is silent and {}", id,
+                    is_port_closed ? "its consensus port is closed" : "another election has begun");
+    core_.notify(reason + ", so this member stops joining it");
+    closed_leader_id_ = is_port_closed ? id : -1;
+    begin_anew(reason);
+}
+
 bool Election::does_leader_replay_first() const {
     const auto* leader = core_.standing.peers().find(following_->leader.id);
     return (leader != nullptr && leader->replays_first()) ||
@@ -111,6 +137,8 @@ void Election::begin_following(ClusterMember& leader, const msg::NewLeadershipTe
                            .session_id = message.log_session_id,
                            .is_startup = wire::is_true(message.is_startup),
                            .heard_ns = core_.now_ns(),
+                           .canvassed_ns = core_.now_ns(),
+                           .unreachable_count = core_.links->unreachable_count(leader.id),
                            .catchup_join_position = log_.position < announced.log_position
                                                         ? std::optional(announced.log_position)
                                                         : std::nullopt,

@@ -11,11 +11,6 @@ namespace tern::cluster {
 
 namespace msg = wire::cluster;
 
-namespace {
-/// Of heartbeats, after which a leader that others have lost is believed to be gone.
-constexpr std::int64_t kSilentIntervals = 2;
-}  // namespace
-
 template <typename Message>
 void MemberMessages::decode_and_handle(ConstBytes bytes) {
     if (const auto message = wire::decode<Message>(bytes)) {
