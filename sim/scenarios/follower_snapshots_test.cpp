@@ -63,6 +63,8 @@ TEST(ASnapshotOnAFollower, DoesNotPauseClientsAndRestartsEveryMember) {
     expect_to_depend_on(Fault::delegated_snapshot_not_copied, [](sim::Run& run) {
         Takers takers;
         Trio trio(run, with_slow_snapshots(run, takers));
+        // A disk stall would pause the clients too, and could not be told apart.
+        for (auto& member : trio.members()) member.host->disk().options().stall_ppm = 0;
         for (auto& client : trio.clients()) client->set_max_value_length(4000);
         auto& taker = await_taker(trio, takers);
         const auto of_leader = [&] { return trio.leader->node->node()->module()->status(); };
