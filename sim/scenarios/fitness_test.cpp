@@ -149,6 +149,27 @@ TEST(AMissingFile, UnderARunningLeaderIsReplaced) {
     });
 }
 
+TEST(ADamagedLeader, HandsOverAlthoughItHasTheLongestLog) {
+    expect_to_depend_on(Fault::impaired_leader_stays, [](sim::Run& run) {
+        Trio trio(run);
+        auto& network = run.world().network();
+        trio.wipe(*trio.second);
+        flip(*trio.leader, "archive/0-0.rec", 20);  // the term id of the first frame
+        run.await("the leader to find the damage", kStoryPatienceNs, [&] {
+            trio.start_all();
+            return has_line(trio.leader->node->findings(), "data is damaged");
+        });
+        network.block_port(trio.leader->host->index(), trio.first->host->index(), kLogPort);
+        trio.pass(400 * kNanosPerMilli);
+        network.heal();
+        run.await("the wiped member to recover", 15 * kNanosPerSecond, [&] {
+            trio.start_all();
+            return trio.second->node->is_in_office();
+        });
+        trio.end();
+    });
+}
+
 TEST(MinorityScenario, IsGood) {
     for (int index = 0; index < 8; ++index)
         TestRuns("minority", RunOptions{}.duration_ns).expect_good(further_seed(index));

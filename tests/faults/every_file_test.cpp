@@ -87,5 +87,18 @@ TEST_P(EveryFile, IsRepairedUnaided) {
 
 INSTANTIATE_TEST_SUITE_P(Each, EveryFile, ::testing::ValuesIn(accidents()));
 
+using ALeadersLostSegment = support::CounterHosts;
+
+TEST_F(ALeadersLostSegment, MakesItHandOverWhileTheRepairHasToWait) {
+    scratch_.expect_damage();
+    start_three();
+    add(1);
+    const int victim = leader();
+    stop((victim + 1) % 3);
+    shell(fmt::format("rm {}/data/archive/0-0.rec", victim));
+    await_log(victim, fmt::format("handing the leadership over to member {}", (victim + 2) % 3));
+    EXPECT_EQ(add(1), "2\n");
+}
+
 }  // namespace
 }  // namespace tern::every_file

@@ -119,13 +119,31 @@ void DataIntegrity::repair() {
     if (std::cmp_greater_equal(std::ranges::count_if(peers.all(), can_serve), peers.quorum())) {
         throw DamagedData(damage_->description);
     }
+    if (core_.role() != Role::leader || core_.is_electing() ||
+        core_.now_ns() < damage_->next_transfer_ns)
+        return;
     // A follower may be waiting for the damaged part of the log, which another leader can supply.
-    const bool has_successor = std::ranges::any_of(peers.all(), can_serve);
-    if (core_.role() == Role::leader && !core_.is_electing() && has_successor &&
+    // Only a transfer ensures that this member does not win again with the longest log.
+    for (const Peer& peer : peers.all()) {
+        if (!can_serve(peer) || !can_take_over(peer)) continue;
+        damage_->next_transfer_ns = core_.now_ns() + (2 * core_.ctx.leader_heartbeat_timeout_ns);
+        (void)core_.counters.at(ModuleCounter::successor).compare_and_set(-1, peer.id);
+        return;
+    }
+    if (std::ranges::any_of(peers.all(), can_serve) &&
         !std::exchange(damage_->has_stepped_down, true)) {
         core_.stand_aside();
         core_.enter_election("the leader steps down, because its data is damaged");
     }
+}
+
+/// A less fit member would hand the leadership back.
+bool DataIntegrity::can_take_over(const Peer& peer) const {
+    const auto* member = find_member(core_.members, peer.id);
+    return member != nullptr && core_.keeps_up(*member) &&
+           core_.fitness.of(peer.id) <= core_.fitness.own() &&
+           core_.state() == ModuleState::active && core_.ctx.appointed_leader_id == -1 &&
+           !planted(Fault::impaired_leader_stays);
 }
 
 SnapshotDigest DataIntegrity::own_digest() {

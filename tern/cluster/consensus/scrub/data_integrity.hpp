@@ -42,11 +42,13 @@ class DataIntegrity {
         std::string description;
         std::int64_t found_ns;
         bool has_stepped_down = false;
+        std::int64_t next_transfer_ns = INT64_MIN;
     };
     void on_damage(const std::string& description);
     [[nodiscard]] std::string find_missing_file() const;
     void check_files();
     void repair();
+    [[nodiscard]] bool can_take_over(const Peer& peer) const;
     void compare();
     void judge(bool is_outvoted);
 
