@@ -42,7 +42,12 @@ TEST(ShortDiskSpace, MakesTheMembersSnapshotAndDeleteEarly) {
         BusyTrio trio(run, {{"aeron.archive.low.storage.space.threshold", "256k"}});
         trio.leave_free(3 * kMebibyte);
         trio.write(4 * kMebibyte);
-        trio.await_notice(*trio.first, "early, because disk space is short");
+        // One follower may have fallen behind the deletion, and then copies a snapshot.
+        run.await("a follower to delete early", kStoryPatienceNs, [&] {
+            const auto* const text = "early, because disk space is short";
+            return has_line(trio.first->node->notices, text) ||
+                   has_line(trio.second->node->notices, text);
+        });
         trio.end();
     });
 }
