@@ -233,7 +233,7 @@ void elect_leader_whose_log_cannot_be_fetched(sim::Run& run) {
 }
 
 TEST(MembersLeader, WhoseLogCannotBeFetchedDuringItsElectionStepsDown) {
-    expect_to_work(elect_leader_whose_log_cannot_be_fetched<false>);
+    expect_to_work(elect_leader_whose_log_cannot_be_fetched<false>, 3);  // Seed 3 outvotes it.
     expect_to_work(elect_leader_whose_log_cannot_be_fetched<true>);
 }
 

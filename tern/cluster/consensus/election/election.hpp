@@ -202,6 +202,7 @@ class Election {
     std::int64_t next_due_ns_ = 0;
     std::int64_t nomination_ns_ = 0;
     bool has_lost_ballot_ = false;
+    std::optional<rules::Position> outvoted_at_;  // the quorum's position when it last stepped down
 
     RecoveryPlan plan_;
     rules::Position applied_;  // committed or replayed so far

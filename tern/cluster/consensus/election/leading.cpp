@@ -160,6 +160,10 @@ bool Election::restart_if_outvoted() {
         core_.now_ns() < state_entry_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {
         return false;
     }
+    // With the longest log it could win for ever, each time too briefly to detect a stall.
+    const auto position = counted_quorum();
+    if (const auto before = std::exchange(outvoted_at_, position); before && position <= *before)
+        core_.stand_aside();
     restart("the leader steps down: no quorum has joined it, and a later term has begun");
     return true;
 }
