@@ -85,7 +85,7 @@ public final class CounterServiceContainer implements ClusteredService
         if (null != session)
         {
             buffer.putLong(0, total, ByteOrder.LITTLE_ENDIAN);
-            while (session.offer(buffer, 0, 8) < 0)
+            while (Upstream.shouldRetry(session.offer(buffer, 0, 8)))
             {
                 cluster.idleStrategy().idle();
             }

@@ -31,7 +31,7 @@ public final class EchoService implements ClusteredService
         {
             return;
         }
-        while (session.offer(buffer, offset, length) < 0)
+        while (Upstream.shouldRetry(session.offer(buffer, offset, length)))
         {
             cluster.idleStrategy().idle();
         }

@@ -1,4 +1,5 @@
 import io.aeron.AeronVersion;
+import io.aeron.Publication;
 import org.agrona.concurrent.ShutdownSignalBarrier;
 
 import java.lang.reflect.InvocationTargetException;
@@ -28,6 +29,12 @@ public final class Upstream
             }
         }
         return false;
+    }
+
+    /** A service that retried its reply to a client that has left would never apply another log entry. */
+    static boolean shouldRetry(final long offerResult)
+    {
+        return Publication.BACK_PRESSURED == offerResult || Publication.ADMIN_ACTION == offerResult;
     }
 
     /** Waits for the signal to stop, and then for as many milliseconds as {@code tern.close.delay.ms} says. */
