@@ -1,4 +1,4 @@
-// The leader stops just when a follower is joining its log.
+// The leader or a follower stops just when that follower is joining the leader's log.
 
 #include <gtest/gtest.h>
 
@@ -55,6 +55,38 @@ TEST(ARecordingThatTheArchiveHasNotConfirmed, IsStoppedWhenTheElectionStartsOver
             trio.pass(kStallNs / 2);
             trio.stop(leader);
         }
+        trio.end();
+    });
+}
+
+TEST(AnInstalledSnapshot, SurvivesKillsWhileTheRestOfItsTermIsFetched) {
+    expect_to_depend_on(Fault::replica_begun_anew, [](sim::Run& run) {
+        Trio trio(run);
+        trio.pass(kNanosPerSecond);
+        trio.snapshot(run);
+        trio.serve_again("after the snapshot");
+        trio.hand_over_to(*trio.second);
+        trio.wipe(*trio.first);
+        auto& node = *trio.first->node;
+        const auto is_fetching = [&] {
+            return node.node() != nullptr && node.node()->module() != nullptr &&
+                   node.node()->module()->status().election_state ==
+                       cluster::ElectionState::follower_log_replication;
+        };
+        int kills = 0;
+        for (auto delay_ns = kNanosPerMilli;; delay_ns += delay_ns / 2, ++kills) {
+            run.await("it to fetch the log", kStoryPatienceNs, [&] {
+                trio.start_all();
+                return is_fetching() || trio.are_all_active();
+            });
+            if (kills > 0 && has_line(node.notices, "copying the snapshot"))
+                return run.violation("the member gave up its data");
+            run.pass(delay_ns);
+            if (!is_fetching()) break;
+            node.kill();
+            node.notices.clear();
+        }
+        EXPECT_GT(kills, 0);
         trio.end();
     });
 }

@@ -49,6 +49,7 @@ constexpr Regression kRegressions[] = {
     {"members", 961088},
     {"members", 964406},
     {"members", 123000299},
+    {"membership", 235543869},
     {"persistent", 21},
     {"persistent", 27},
     {"persistent", 5038},

@@ -13,6 +13,10 @@
 
 namespace tern::archive {
 
+/// With this parameter set to true in the replication channel, an empty destination keeps its
+/// position instead of moving to the start of the source (ARC-7.3). Aeron's archive ignores it.
+inline constexpr std::string_view kKeepPositionKey = "keep-position";
+
 /// What a client asked for: its request, in whichever of the three forms it came.
 struct ReplicationRequest {
     std::int64_t correlation_id = -1;

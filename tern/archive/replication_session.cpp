@@ -321,7 +321,11 @@ void ReplicationSession::create_destination() {
                         "replication was starting",
                         recording_id_));
     }
-    if (begun->start_position == begun->stop_position || planted(Fault::replica_begun_anew)) {
+    const bool keeps_position =
+        wire::ChannelUri::parse(request_.channel).get_bool(kKeepPositionKey).value_or(false);
+    const bool is_replaced = begun->start_position == begun->stop_position &&
+                             (!keeps_position || begun->start_position == replay_position_);
+    if (is_replaced || planted(Fault::replica_begun_anew)) {
         descriptor.recording_id = recording_id_;
         services_.catalog.replace_recording(descriptor);
     } else {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <filesystem>
 #include <fstream>
@@ -10,7 +11,9 @@
 #include <sstream>
 #include <string>
 
+#include "tern/archive/tool/catalog_file.hpp"
 #include "tern/base/duration.hpp"
+#include "tern/cluster/recording_log.hpp"
 #include "tests/support/cluster_rig.hpp"
 
 namespace tern::support {
@@ -75,6 +78,26 @@ TEST_F(ClusterAccidents, AnEmptyMemberWaitsForAQuorumAndThenCopiesASnapshot) {
     EXPECT_EQ(state(first_)["identity"], state(leader_)["identity"]);
     rig_.count(100);
     rig_.expect_same_snapshots();
+}
+
+TEST_F(ClusterAccidents, AnEmptyMemberFetchesNoLogFromBeforeASnapshotOfAnEarlierTerm) {
+    start_all();
+    rig_.expect_same_snapshots();
+    rig_.count(100);
+    wipe(leader_);
+    await_line(leader_, "has caught up, and is a voter");
+    rig_.terminate(leader_);
+
+    auto& storage = rig_.platform().storage;
+    const auto& files = rig_.member(leader_).files;
+    const cluster::RecordingLog log(storage, files.cluster_directory(),
+                                    cluster::RecordingLog::Open::read_only, 0);
+    const archive::CatalogFile catalog(storage, files.archive_directory(),
+                                       platform::Access::read_only);
+    const auto recording = std::ranges::find(catalog.entries(), log.find_last_term()->recording_id,
+                                             &archive::CatalogEntry::id);
+    ASSERT_NE(recording, catalog.entries().end());
+    EXPECT_EQ(recording->summary.start_position, log.latest_snapshots(1).at(0).log_position);
 }
 
 TEST_F(ClusterAccidents, ANodeThatIsBehindEveryLogRestartsItselfAndCopiesASnapshot) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tern/archive/replication_channels.hpp"
 #include "tern/base/error.hpp"
 #include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
@@ -24,7 +25,10 @@ archive::ReplicationParams replication_params(ReplicaState& replica, const Clust
     return {
         .destination_recording_id = replica.log_recording_id(),
         .stop_position = stop_position,
-        .replication_channel = std::move(channels.replication),
+        // The log is empty after a snapshot was installed, and must never end before that snapshot.
+        .replication_channel = wire::ChannelUri::parse(channels.replication)
+                                   .put_bool(archive::kKeepPositionKey, true)
+                                   .to_string(),
         .source_response_channel = std::move(channels.response),
         // Correlation ids begin anew with the driver: one could be that of a replay before a
         // restart, which still lingers at the leader.
