@@ -15,6 +15,7 @@ struct Regression {
 };
 
 constexpr Regression kRegressions[] = {
+    {"accidents", 235544158},
     {"archive", 1},
     {"archive", 4},
     {"archive", 10},

@@ -100,6 +100,7 @@ std::string_view check_geometry(const RecordingSummary& s) {
     }
     if (s.start_position < 0) return "startPosition";
     if (s.stop_position != kNullValue && s.stop_position < s.start_position) return "stopPosition";
+    if (s.stop_position > INT64_MAX - kMaxSegmentFileLength) return "stopPosition";
     return {};
 }
 

@@ -7,6 +7,10 @@
 namespace tern::archive {
 namespace {
 
+/// A longer range is looked up in the directory, because a damaged stop position in the catalog can
+/// imply billions of segments.
+constexpr std::int64_t kMaxComputedNames = 65'536;
+
 bool holds(const RecordingSummary& recording, const SegmentFileName& file) {
     const auto geometry = recording.geometry();
     return !file.deleted && file.base_position >= geometry.segment_base(recording.start_position) &&
@@ -27,10 +31,27 @@ OutlyingSegments::OutlyingSegments(platform::Storage& storage, std::string archi
 }
 
 void OutlyingSegments::detach(const RecordingSummary& recording, std::int64_t new_start) {
-    for (auto base = recording.geometry().segment_base(recording.start_position); base < new_start;
-         base += recording.segment_file_length) {
-        add(recording.recording_id, segment_file_name(recording.recording_id, base));
+    const auto first = recording.geometry().segment_base(recording.start_position);
+    for (const auto& name : names_between(recording, first, new_start - 1)) {
+        add(recording.recording_id, name);
     }
+}
+
+std::vector<std::string> OutlyingSegments::names_between(const RecordingSummary& recording,
+                                                         std::int64_t first,
+                                                         std::int64_t last) const {
+    const auto id = recording.recording_id;
+    const std::int64_t length = recording.segment_file_length;
+    std::vector<std::string> names;
+    if ((last - first) / length < kMaxComputedNames) {
+        for (std::int64_t offset = 0; offset <= last - first; offset += length)
+            names.push_back(segment_file_name(id, first + offset));
+        return names;
+    }
+    for (const auto base : list_segments(storage_, directory_, id)) {
+        if (base >= first && base <= last) names.push_back(segment_file_name(id, base));
+    }
+    return names;
 }
 
 void OutlyingSegments::add(std::int64_t recording_id, const std::string& name) {
@@ -77,12 +98,12 @@ OutlyingSegments::Names OutlyingSegments::outlying(const RecordingSummary& recor
 std::vector<std::string> OutlyingSegments::all_files(const RecordingSummary& recording) const {
     auto names = outlying(recording);
     const std::int64_t length = recording.segment_file_length;
-    auto base = recording.geometry().segment_base(recording.start_position);
-    for (; base < recording.stop_position; base += length) {
-        auto name = segment_file_name(recording.recording_id, base);
+    const auto first = recording.geometry().segment_base(recording.start_position);
+    const auto last = recording.geometry().segment_base(recording.stop_position);
+    for (auto& name : names_between(recording, first, last)) {
         if (is_there(name)) names.insert(std::move(name));
     }
-    add_run(names, recording, base, length);
+    add_run(names, recording, last + length, length);
     return {names.begin(), names.end()};
 }
 

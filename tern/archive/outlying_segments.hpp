@@ -32,6 +32,10 @@ class OutlyingSegments {
     void remove(std::int64_t recording_id, const std::string& name);
     void forget(std::int64_t recording_id) { names_.erase(recording_id); }
 
+    /// The names of the segments whose bases are from `first` to `last`. Some may not exist.
+    [[nodiscard]] std::vector<std::string> names_between(const RecordingSummary& recording,
+                                                         std::int64_t first,
+                                                         std::int64_t last) const;
     /// Names of the files that are there of a recording, in no order.
     [[nodiscard]] std::vector<std::string> all_files(const RecordingSummary& recording) const;
     /// Of these the ones before its start.

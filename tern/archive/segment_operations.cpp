@@ -93,10 +93,12 @@ void SegmentOperations::truncate(ControlSession& session, std::int64_t correlati
     if (position == start) {
         files = outlying_.all_files(*recording);
     } else {
-        auto from = position == base ? base : base + geometry.segment_length;
+        const auto first = position == base ? base : base + geometry.segment_length;
+        files = outlying_.names_between(*recording, first, stop);
         // Behind the end there may be one that could not be made whole when the recording stopped.
         auto& storage = services_.platform.storage;
-        for (; from <= stop || storage.exists(path(segment_file_name(recording_id, from)));
+        for (auto from = geometry.segment_base(stop) + geometry.segment_length;
+             storage.exists(path(segment_file_name(recording_id, from)));
              from += geometry.segment_length) {
             files.push_back(segment_file_name(recording_id, from));
         }
@@ -304,15 +306,11 @@ void SegmentOperations::purge_segments(ControlSession& session, std::int64_t cor
     if (refuse_if_deleting(request)) return;
     const auto geometry = recording->geometry();
     services_.catalog.set_start_position(recording_id, new_start_position);
-    std::vector<std::string> files;
     const auto first = geometry.segment_base(recording->start_position);
     const auto last = planted(Fault::purge_takes_one_segment_more)
                           ? new_start_position
                           : new_start_position - geometry.segment_length;
-    for (auto base = last; base >= first; base -= geometry.segment_length) {
-        files.push_back(segment_file_name(recording_id, base));
-    }
-    schedule(request, std::move(files));
+    schedule(request, outlying_.names_between(*recording, first, last));
 }
 
 // ---- Attach ------------------------------------------------------------------------------------

@@ -100,6 +100,24 @@ TEST_F(ClusterAccidents, AnEmptyMemberFetchesNoLogFromBeforeASnapshotOfAnEarlier
     EXPECT_EQ(recording->summary.start_position, log.latest_snapshots(1).at(0).log_position);
 }
 
+TEST_F(ClusterAccidents, ASnapshotWithADamagedStopPositionIsReplacedAndDeleted) {
+    start_all();
+    rig_.expect_same_snapshots();
+    rig_.terminate(first_);
+    const auto directory = rig_.member(first_).files.archive_directory();
+    {
+        archive::CatalogFile catalog(rig_.platform().storage, directory,
+                                     platform::Access::read_write);
+        catalog.set_stop(catalog.entries().back(), std::int64_t{3} << 60, 0);
+    }
+    const auto segment = directory + "/2-0.rec";
+    ASSERT_TRUE(std::filesystem::exists(segment));
+    rig_.start(first_);
+    rig_.await("the deletion of the snapshot", [&] { return !std::filesystem::exists(segment); });
+    rig_.count(100);
+    rig_.expect_same_snapshots();
+}
+
 TEST_F(ClusterAccidents, ANodeThatIsBehindEveryLogRestartsItselfAndCopiesASnapshot) {
     start_all();
     rig_.terminate(second_);

@@ -7,6 +7,7 @@
 #include "tern/archive/error_codes.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/archive/segment_file.hpp"
+#include "tern/archive/tool/catalog_file.hpp"
 #include "tests/support/archive_world.hpp"
 
 namespace tern::testing_support {
@@ -214,6 +215,35 @@ TEST_F(ArchiveSegments, DetachedOnesAreDeletedHoweverTheyLie) {
         EXPECT_THAT(files_of(purged.id), IsEmpty());
         EXPECT_EQ(files_of(kept.id).front(), archive::segment_file_name(kept.id, 4 * segment_));
     }
+}
+
+TEST_F(ArchiveSegments, ADamagedStopPositionDoesNotStallTheirDeletion) {
+    constexpr std::int64_t kFar = std::int64_t{3} << 52;
+    start_all();
+    const auto purged = record_from(0, 2 * segment_ + 1024).id;
+    const auto truncated = record_from(0, 2 * segment_ + 1024).id;
+    const auto shortened = record_from(0, 2 * segment_ + 1024).id;
+    const auto detached = record_from(0, 2 * segment_ + 1024).id;
+    remove_clients();
+    close_archive();
+    {
+        archive::CatalogFile catalog(host_.start("tool").platform().storage, kArchiveDirectory,
+                                     platform::Access::read_write);
+        for (auto& entry : catalog.entries()) catalog.set_stop(entry, kFar, 0);
+    }
+    start_archive();
+    connect(add_client());
+
+    EXPECT_EQ(archive_client().purge_recording(purged), 3);
+    EXPECT_EQ(archive_client().truncate_recording(truncated, segment_), 2);
+    EXPECT_EQ(archive_client().purge_segments(shortened, kFar), 3);
+    archive_client().detach_segments(detached, kFar);
+    EXPECT_EQ(archive_client().delete_detached_segments(detached), 3);
+    for (const auto id : {purged, truncated, shortened, detached}) {
+        await([&] { return has_signal(kSignalDelete, id); }, "the deletion");
+        EXPECT_EQ(files_of(id).size(), id == truncated ? 1U : 0U);
+    }
+    EXPECT_TRUE(holds_frames(truncated, 0));
 }
 
 }  // namespace
