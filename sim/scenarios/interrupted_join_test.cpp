@@ -59,6 +59,37 @@ TEST(ARecordingThatTheArchiveHasNotConfirmed, IsStoppedWhenTheElectionStartsOver
     });
 }
 
+/// Kills `first` later and later in its fetch of the log, until it finishes.
+void interrupt_fetches(Trio& trio, bool must_be_voter) {
+    auto& run = trio.run;
+    auto& node = *trio.first->node;
+    const auto is_fetching = [&] {
+        return node.node() != nullptr && node.node()->module() != nullptr &&
+               node.node()->module()->status().election_state ==
+                   cluster::ElectionState::follower_log_replication;
+    };
+    const auto has_copied = [&] { return has_line(node.notices, "copying the snapshot"); };
+    run.await("it to copy the snapshot", kStoryPatienceNs, [&] {
+        trio.start_all();
+        return has_copied();
+    });
+    node.notices.clear();
+    int kills = 0;
+    for (auto delay_ns = kNanosPerMilli;; delay_ns += delay_ns / 2, ++kills) {
+        run.await("it to fetch the log", kStoryPatienceNs, [&] {
+            trio.start_all();
+            return is_fetching() || trio.are_all_active();
+        });
+        if (must_be_voter && !node.is_voter) return run.violation("the member gave up its vote");
+        if (has_copied()) return run.violation("the member gave up its data");
+        run.pass(delay_ns);
+        if (!is_fetching()) break;
+        node.kill();
+    }
+    EXPECT_GT(kills, 0);
+    trio.end();
+}
+
 TEST(AnInstalledSnapshot, SurvivesKillsWhileTheRestOfItsTermIsFetched) {
     expect_to_depend_on(Fault::replica_begun_anew, [](sim::Run& run) {
         Trio trio(run);
@@ -67,27 +98,30 @@ TEST(AnInstalledSnapshot, SurvivesKillsWhileTheRestOfItsTermIsFetched) {
         trio.serve_again("after the snapshot");
         trio.hand_over_to(*trio.second);
         trio.wipe(*trio.first);
-        auto& node = *trio.first->node;
-        const auto is_fetching = [&] {
-            return node.node() != nullptr && node.node()->module() != nullptr &&
-                   node.node()->module()->status().election_state ==
-                       cluster::ElectionState::follower_log_replication;
+        interrupt_fetches(trio, false);
+    });
+}
+
+TEST(AnInstalledSnapshot, LeavesAnInterruptedVoterItsVote) {
+    expect_to_depend_on(Fault::replica_begun_anew, [](sim::Run& run) {
+        Trio trio(run, {.settings = {{"tern.cluster.retention.snapshots", "2"},
+                                     {"aeron.archive.segment.file.length", "64k"}}});
+        trio.await_voters();
+        trio.lose(*trio.first, true);
+        const auto next_segment =
+            fmt::format("0-{}.rec", ((trio.checks().history().end_position() >> 16) + 1) << 16);
+        const auto holds_it = [&](StagedMember& member) {
+            return std::ranges::count(segment_files(member), next_segment) > 0;
         };
-        int kills = 0;
-        for (auto delay_ns = kNanosPerMilli;; delay_ns += delay_ns / 2, ++kills) {
-            run.await("it to fetch the log", kStoryPatienceNs, [&] {
-                trio.start_all();
-                return is_fetching() || trio.are_all_active();
-            });
-            if (kills > 0 && has_line(node.notices, "copying the snapshot"))
-                return run.violation("the member gave up its data");
-            run.pass(delay_ns);
-            if (!is_fetching()) break;
-            node.kill();
-            node.notices.clear();
-        }
-        EXPECT_GT(kills, 0);
-        trio.end();
+        run.await("a longer log", kStoryPatienceNs, [&] { return holds_it(*trio.leader); });
+        run.await("the purge", kStoryPatienceNs, [&] {
+            trio.snapshot(run);
+            return !holds_it(*trio.leader) && !holds_it(*trio.second);
+        });
+        trio.stop(*trio.leader);
+        trio.serve_again("in a new term");
+        trio.bring_back();
+        interrupt_fetches(trio, true);
     });
 }
 

@@ -249,6 +249,15 @@ TEST_F(CatalogTest, NeverTrustsAByte) {
     }
 }
 
+TEST_F(CatalogTest, RefusesAStopPositionWhoseNextSegmentWouldOverflow) {
+    {
+        Catalog catalog(options(), platform());
+        catalog.set_stop_position(catalog.add_recording(sample_descriptor()), INT64_MAX - 31);
+    }
+    EXPECT_THAT([&] { const Catalog reopened(options(), platform()); },
+                testing::ThrowsMessage<CatalogError>(HasSubstr("bad stopPosition")));
+}
+
 /// Each record would take a gibibyte of the disk.
 TEST_F(CatalogTest, RefusesAnAlignmentThatNoArchiveWrites) {
     auto bytes = read_file(golden_path("files/catalog-one.bin"));
