@@ -5,7 +5,7 @@
 // A directory may have a hundred thousand files of others. So it is read once, when the archive
 // starts, and from then on it is noted what comes to lie outside of its recording; the rest is
 // found by its name. That includes detached files that an operator has moved away and brought back,
-// if they join the recording without a gap.
+// if they join the recording without a gap. Only a very long range makes it read the list again.
 //
 // Errors: platform::StorageError. Thread safety: none; the conductor's.
 
