@@ -107,7 +107,8 @@ def artifacts(tier: Tier) -> None:
 
 
 def bare(tier: Tier) -> None:
-    """A build on bare Debian 13, and the README's two commands on bare Debian 12."""
+    """A build on bare Debian 13; a release and the README's two commands on bare Debian 12."""
+    tier.step("release", "tests/install/bare_test.py", "bookworm", "dev", "release")
     everything = "build library"  # the program and libtern.so, as pip builds them
     tier.step("trixie", "tests/install/bare_test.py", "trixie", "dev", "run", everything)
     tier.step("bookworm", "tests/install/bare_test.py", "bookworm", "dev", "run", "test")
