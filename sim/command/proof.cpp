@@ -15,50 +15,51 @@ namespace tern::sim {
 
 #ifdef TERN_PLANTED_FAULTS
 
-namespace {
-
-struct Finding {
-    std::string_view scenario;
-    std::uint64_t seeds;  // tried, with the one that found it
-    std::string text;
-};
-
-/// The seeds of the scenarios in turn, until one of them fails that is good without the fault.
-std::optional<Finding> find(const FaultInfo& fault, const ProofOptions& options) {
+std::optional<Finding> find_fault(const FaultInfo& fault, std::span<const Scenario> all,
+                                  const ProofOptions& options) {
     std::vector<const Scenario*> candidates;
-    for (const Scenario& scenario : scenarios()) {
+    for (const Scenario& scenario : all) {
         if (scenario.covers(fault.room)) candidates.push_back(&scenario);
     }
     if (candidates.empty()) return std::nullopt;
     const auto scenario_of = [&](std::uint64_t task) {
         return candidates[static_cast<std::size_t>(task % candidates.size())];
     };
-    const PlantedFault planted(fault.fault);
+    const auto violation_in = [&](std::uint64_t task, Fault with) -> std::string {
+        const PlantedFault planted(with);
+        RunOptions run;
+        run.seed = options.first_seed + task / candidates.size();
+        run.duration_ns = options.duration_ns;
+        const Report report = play(*scenario_of(task), run);
+        return report.is_good() ? "" : report.violations.front();
+    };
+    const unsigned timeout_s = simulation_timeout_s(options.duration_ns);
+    const auto passes = [&](std::uint64_t task, Fault with) {
+        bool has_passed = false;
+        run_in_processes(
+            1, 1, [&](std::uint64_t) { return violation_in(task, with); },
+            [&](const TaskResult& result) {
+                has_passed = result.text && result.text->empty();
+                return true;
+            },
+            timeout_s);
+        return has_passed;
+    };
     std::optional<Finding> finding;
     run_in_processes(
         options.max_seeds * candidates.size(), options.jobs,
-        [&](std::uint64_t task) -> std::string {
-            RunOptions run;
-            run.seed = options.first_seed + task / candidates.size();
-            run.duration_ns = options.duration_ns;
-            const Report report = play(*scenario_of(task), run);
-            if (report.is_good()) return "";
-            planted_fault.store(Fault::none);
-            const bool is_its_doing = play(*scenario_of(task), run).is_good();
-            planted_fault.store(fault.fault);
-            return is_its_doing ? report.violations.front() : "";
-        },
+        [&](std::uint64_t task) { return violation_in(task, fault.fault); },
         [&](const TaskResult& result) {
             const std::string text = result.text.value_or("the process died: " + result.death);
-            if (text.empty()) return true;
+            if (text.empty() || !passes(result.task, Fault::none)) return true;
+            // An overloaded machine can also kill a process, so that failure has to repeat.
+            if (!result.text && passes(result.task, fault.fault)) return true;
             finding = {scenario_of(result.task)->name, result.task / candidates.size() + 1, text};
             return false;
         },
-        simulation_timeout_s(options.duration_ns));
+        timeout_s);
     return finding;
 }
-
-}  // namespace
 
 bool prove_that_faults_are_found(const ProofOptions& options) {
     std::size_t missed = 0;
@@ -67,7 +68,7 @@ bool prove_that_faults_are_found(const ProofOptions& options) {
                "violation");
     for (const FaultInfo& fault : kFaults) {
         if (options.only && fault.fault != *options.only) continue;
-        const auto finding = find(fault, options);
+        const auto finding = find_fault(fault, scenarios(), options);
         if (finding) {
             ++found;
             fmt::print("{:<36} {:<10} {:<10} {:>5}  {:.100}\n", fault.name, fault.room,

@@ -4,7 +4,11 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
+#include <string>
+#include <string_view>
 
+#include "sim/scenarios/scenario.hpp"
 #include "tern/base/planted_fault.hpp"
 
 namespace tern::sim {
@@ -16,6 +20,21 @@ struct ProofOptions {
     int jobs = 1;
     std::optional<Fault> only;  ///< this one; nullopt: all of them
 };
+
+#ifdef TERN_PLANTED_FAULTS
+
+struct Finding {
+    std::string_view scenario;
+    std::uint64_t seeds;  // tried, with the one that found it
+    std::string text;
+};
+
+/// Searches those of `all` that cover the fault's layer for a seed that fails only with the fault.
+[[nodiscard]] std::optional<Finding> find_fault(const FaultInfo& fault,
+                                                std::span<const Scenario> all,
+                                                const ProofOptions& options);
+
+#endif
 
 /// Prints a table; true when every fault was found. Throws Error in builds without planted faults.
 [[nodiscard]] bool prove_that_faults_are_found(const ProofOptions& options);
