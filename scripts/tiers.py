@@ -5,6 +5,7 @@ import pathlib
 import re
 import subprocess
 import sys
+import threading
 import time
 from collections import Counter
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -12,7 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 
 from build_ahead import Build, BuildAhead
-from test_programs import Counts, Program, run_programs
+from test_programs import REPORT_INTERVAL_S, Counts, Program, run_programs
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 JOBS = os.cpu_count() or 1
@@ -54,6 +55,25 @@ REPETITIONS = {
         ":Threading/JavaContainerOnTernNode.*/dedicated:On/JavaServicesWithSnapshots.*/AllFollowers"
     ),
 }
+
+
+@contextmanager
+def showing_progress(name: str, log: pathlib.Path) -> Iterator[None]:
+    """Prints the last line of a running step's log at regular intervals."""
+    begin = time.monotonic()
+    finished = threading.Event()
+
+    def report() -> None:
+        while not finished.wait(REPORT_INTERVAL_S):
+            last = log.read_text(errors="replace").rstrip().rpartition("\n")[2].strip() or "running"
+            print(f"   {time.monotonic() - begin:4.0f} s: {name}: {last[:100]}", flush=True)
+
+    with ThreadPoolExecutor(1) as pool:
+        pool.submit(report)
+        try:
+            yield
+        finally:
+            finished.set()
 
 
 class Tier:
@@ -106,7 +126,8 @@ class Tier:
 
     def _run_step(self, name: str, command: Sequence[str]) -> int:
         LOGS.mkdir(parents=True, exist_ok=True)
-        with self._log(name).open("wb") as output:
+        log = self._log(name)
+        with log.open("wb") as output, showing_progress(name, log):
             return subprocess.run(
                 command, cwd=ROOT, check=False, stdout=output, stderr=subprocess.STDOUT
             ).returncode

@@ -246,6 +246,7 @@ class Container:
         self._environment = {"PATH": SEARCH_PATH, **(environment or {})}
         output, name = tempfile.mkstemp(prefix="tern-container-")
         self._output = pathlib.Path(name)
+        self._unprinted = self._output.open("rb")
         mounts = [str(word) for volume in (volumes or {}).items() for word in volume]
         outside = [*(network.entering() if network else []), *OWN_PROCESSES]
         self._process = subprocess.Popen(
@@ -263,8 +264,14 @@ class Container:
     def __exit__(self, *_: object) -> None:
         self._process.kill()  # and with it all that it runs
         self._process.wait()
-        print(self._output.read_text(), flush=True)
+        self._print_output()
+        self._unprinted.close()
         self._output.unlink()
+
+    def _print_output(self) -> None:
+        sys.stdout.flush()
+        sys.stdout.buffer.write(self._unprinted.read())
+        sys.stdout.flush()
 
     def first_process(self) -> int:
         """Of the command; raises an error when there is none any more."""
@@ -288,7 +295,11 @@ class Container:
 
     def await_end(self, patience_s: float = PATIENCE_S) -> str:
         """It has to succeed; returns what it said."""
-        status = self._process.wait(patience_s)
+        deadline = time.monotonic() + patience_s
+        while (status := self._process.poll()) is None:
+            assert time.monotonic() < deadline, f"still running after {patience_s:.0f} s"
+            self._print_output()
+            time.sleep(0.05)
         assert status == 0, f"exit code {status}"
         return self._output.read_text()
 
