@@ -66,7 +66,9 @@ def showing_progress(name: str, log: pathlib.Path) -> Iterator[None]:
     def report() -> None:
         while not finished.wait(REPORT_INTERVAL_S):
             last = log.read_text(errors="replace").rstrip().rpartition("\n")[2].strip() or "running"
-            print(f"   {time.monotonic() - begin:4.0f} s: {name}: {last[:100]}", flush=True)
+            # A single write keeps the lines of parallel steps apart.
+            sys.stdout.write(f"   {time.monotonic() - begin:4.0f} s: {name}: {last[:100]}\n")
+            sys.stdout.flush()
 
     with ThreadPoolExecutor(1) as pool:
         pool.submit(report)
