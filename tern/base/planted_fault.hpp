@@ -208,6 +208,13 @@
     X(service_request_dropped, "cluster", "a back-pressured timer request is dropped")             \
     X(kv_snapshot_loses_last_chunk, "node", "a snapshot of kv lacks its last entries")             \
     /* Exactly-once commands. */                                                                   \
+    X(program_limits_used, "cluster", "a member decides calls by its own program's limits")        \
+    X(wall_clock_expires_keys, "cluster", "keys and clients expire by the leader's wall clock")    \
+    X(other_outcomes_ignored, "cluster", "a member does not check its outcomes against the log")   \
+    X(failure_reported_alone, "cluster", "a failure is reported before a quorum has it")           \
+    X(leader_outcomes_trusted, "cluster", "the leader logs its own outcomes, whatever the votes")  \
+    X(acknowledged_call_outvoted, "cluster",                                                       \
+      "the followers' exceptions undo an acknowledged call")                                       \
     X(repeated_call_applied, "cluster", "a command that is resent is applied again")               \
     X(replies_not_in_snapshot, "cluster", "a restart loses the stored replies")                    \
     X(calls_not_resent, "cluster", "a command that was lost with the leader is never resent")      \
@@ -312,7 +319,7 @@
 
 namespace tern {
 
-enum class Fault : std::uint8_t {
+enum class Fault : std::uint16_t {
     none,
 #define TERN_FAULT(name, room, effect) name,
     TERN_FAULT_LIST(TERN_FAULT)

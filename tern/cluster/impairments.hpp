@@ -3,13 +3,14 @@
 // the metrics and the console all go by this one set.
 
 #include <array>
+#include <bit>
 #include <cstdint>
 #include <string>
 #include <string_view>
 
 namespace tern::cluster {
 
-/// A set of the bits below. A worse impairment has a higher bit, so the lower set is the fitter.
+/// A set of the bits below. Compare two sets by their severity().
 using Impairments = std::uint8_t;
 
 namespace impairment {
@@ -20,14 +21,22 @@ inline constexpr Impairments kUnreachable = 8;
 inline constexpr Impairments kCertificateExpired = 16;
 inline constexpr Impairments kDiskFull = 32;
 inline constexpr Impairments kDiverged = 64;
+inline constexpr Impairments kWrongClock = 128;
 
 /// These describe the past, or may be harmless, so they do not fail a health check.
-inline constexpr Impairments kWarnings = kSlowDisk | kDiverged;
+inline constexpr Impairments kWarnings = kSlowDisk | kDiverged | kWrongClock;
 /// A leader with one of these cannot serve a new client.
 inline constexpr Impairments kOutages = kUnreachable | kCertificateExpired | kDiskFull;
 }  // namespace impairment
 
 inline constexpr std::int32_t kImpairmentsTypeId = 286;
+/// A member's wall clock is wrong if it is further than this from those of a quorum.
+inline constexpr std::int64_t kMaxClockDifferenceMs = 10'000;
+
+/// The lower is the fitter. A worse impairment has a higher bit, but a wrong clock is the mildest.
+[[nodiscard]] constexpr std::uint8_t severity(Impairments impairments) {
+    return std::rotl(impairments, 1);
+}
 
 /// Each cause with its remedy, the worst first.
 [[nodiscard]] inline std::string describe_impairments(Impairments impairments) {
@@ -39,9 +48,10 @@ inline constexpr std::int32_t kImpairmentsTypeId = 286;
          "its ingress port cannot be reached (check the firewall, and whether the port is in use)",
          "its certificate has expired (install a new one; no restart is needed)",
          "its disk is almost full (add space or delete other files; no restart is needed)",
-         "a quorum has outvoted its snapshot (its log says how to repair it)"});
+         "a quorum has outvoted its snapshot or its outcomes (its log says how it is repaired)",
+         "its clock differs from the other members' by more than 10 s (check its time service)"});
     std::string text;
-    for (std::size_t bit = kTexts.size(); bit-- > 0;) {
+    for (const std::size_t bit : {6U, 5U, 4U, 3U, 2U, 1U, 0U, 7U}) {
         if ((impairments >> bit & 1) != 0)
             text.append(text.empty() ? "" : ", and ").append(kTexts[bit]);
     }

@@ -11,8 +11,11 @@
 
 namespace tern::cluster {
 
-/// The newest log format that this release reads. Format 1 adds extended calls.
-inline constexpr std::int32_t kLogFormat = 1;
+/// Format 1 adds extended calls, and format 2 the entries of outcome_messages.hpp.
+inline constexpr std::int32_t kExtendedCallsFormat = 1;
+inline constexpr std::int32_t kOutcomesFormat = 2;
+/// The newest log format that this release reads.
+inline constexpr std::int32_t kLogFormat = kOutcomesFormat;
 inline constexpr std::int32_t kFenceLeaderId = -2;
 
 [[nodiscard]] constexpr bool is_fence(const wire::cluster::NewLeadershipTermEvent& event) {
@@ -26,11 +29,12 @@ inline constexpr std::int32_t kFenceLeaderId = -2;
 
 /// `term` is the first entry of the current term.
 [[nodiscard]] constexpr wire::cluster::NewLeadershipTermEvent make_fence(
-    wire::cluster::NewLeadershipTermEvent term, std::int64_t timestamp) {
+    wire::cluster::NewLeadershipTermEvent term, std::int64_t timestamp,
+    std::int32_t format = kExtendedCallsFormat) {
     const bool is_high = version_major(term.app_version) > kMaxServiceVersion / 2;
     term.app_version = pack_version(is_high ? 0 : kMaxServiceVersion, 0, 1);
     term.leader_member_id = kFenceLeaderId;
-    term.log_session_id = kLogFormat;
+    term.log_session_id = format;
     term.timestamp = timestamp;
     return term;
 }

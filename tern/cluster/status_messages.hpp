@@ -5,6 +5,7 @@
 #include <string_view>
 
 #include "tern/cluster/impairments.hpp"
+#include "tern/cluster/service/call_limits.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
 namespace tern::cluster {
@@ -82,9 +83,14 @@ struct ConditionNotice {
 
     Impairments impairments = 0;
     std::string_view slow_callback{};  ///< empty unless a callback has not returned
+    std::uint8_t outcomes = 0;         ///< an OutcomeCondition
+    LimitValues limits{};              ///< that the log has put in force for the first service
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("impairments", m.impairments);
+        constexpr std::uint16_t kSinceVersion = 1;  // Earlier releases do not send these.
+        visit("outcomes", m.outcomes, kSinceVersion);
+        for (auto& limit : m.limits) visit("limit", limit, kSinceVersion);
         visit.data("slowCallback", m.slow_callback);
     }
 };

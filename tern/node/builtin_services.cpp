@@ -61,9 +61,9 @@ class BuiltinService : public ClusteredService {
                             const client::Header&) override {
         calls_->dispatch(session, message, [&](ConstBytes command) { apply(session, command); });
     }
-    /// Without exactly-once clients, the snapshot has the format of earlier releases.
+    /// Until a call arrives, the snapshot has the format of earlier releases.
     void on_take_snapshot(client::ExclusivePublication& snapshot) final {
-        if (calls_->tables().has_callers()) {
+        if (calls_->tables().has_callers() || calls_->tables().outcomes().is_on()) {
             cluster::SnapshotWriter writer(*cluster_, snapshot);
             calls_->tables().save(0, [&](ConstBytes record) { writer.write(record); });
             writer.finish();
@@ -80,7 +80,8 @@ class BuiltinService : public ClusteredService {
     cluster::ServiceInterfaces service_interfaces() final {
         return {.has_calls = true,
                 .query = [this](std::string_view /*caller*/, ConstBytes request,
-                                std::string& reply) { reply = as_text(query(request)); }};
+                                std::string& reply) { reply = as_text(query(request)); },
+                .tables = calls_ ? &calls_->tables() : nullptr};
     }
 
   protected:
@@ -94,6 +95,8 @@ class BuiltinService : public ClusteredService {
     void answer(ClientSession* session, ConstBytes message) {
         if (session != nullptr) calls_->answer(*session, message);
     }
+    /// Call it before an answer that depends on what this process has seen since it started.
+    void exempt_reply() { calls_->exempt_reply(); }
     /// To what has changed the state.
     void answer_change(ClientSession* session, ConstBytes message) {
         if (session != nullptr) answers_.add(session->id(), message);
@@ -167,6 +170,7 @@ class CounterService final : public BuiltinService {
         store(total.data(), total_);
         if (number != 0) return answer_change(session, total);
         if (session != nullptr && std::ranges::equal(message, kCounterLast)) {
+            exempt_reply();
             answers().tell(session->id(), total);
         }
         answer(session, total);
@@ -238,6 +242,7 @@ class KvService final : public BuiltinService {
     bool restore(ConstBytes message) override { return state_->load(message); }
 
     void tell_last(ClientSession& session) {
+        exempt_reply();
         std::vector<std::byte> last{static_cast<std::byte>(KvStatus::ok)};
         if (!answers().tell(session.id(), last)) {
             last.front() = static_cast<std::byte>(KvStatus::not_found);
@@ -245,6 +250,7 @@ class KvService final : public BuiltinService {
         answer(&session, last);
     }
     void begin_watch(ClientSession& session, ConstBytes request) {
+        exempt_reply();
         if (request.size() < sizeof(std::int64_t)) {
             return answer(&session, std::array{static_cast<std::byte>(KvStatus::malformed)});
         }

@@ -502,8 +502,17 @@ std::string ClusteredNode::failure() const {
 }
 
 void ClusteredNode::close() {
+    if (is_started_ && close_steps_done_ == 0 && !context_.is_owner_driven) await_last_verdict();
     while (close_next()) {
     }
+}
+
+/// The next program can then be checked against every outcome, including those of the last second.
+void ClusteredNode::await_last_verdict() {
+    const auto idle = platform::make_idle_strategy("backoff");
+    const std::int64_t deadline_ns = platform_.clock.nano_time() + kNanosPerSecond;
+    while (!ended() && !module_->prepare_to_stop() && platform_.clock.nano_time() < deadline_ns)
+        idle->idle(0);
 }
 
 std::optional<CloseStep> ClusteredNode::close_next() {

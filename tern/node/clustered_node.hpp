@@ -148,6 +148,7 @@ class ClusteredNode {
     void start_cluster();
     void start_watcher();
     [[nodiscard]] std::unique_ptr<platform::IdleStrategy> make_single_idle_strategy();
+    void await_last_verdict();
     void stop_cluster();
     void await_services();
     void close_container();

@@ -58,11 +58,13 @@ constexpr std::string_view kReplayUsage =
     "  --replay DIR     The member's data directory or cluster directory, or a copy of it\n"
     "  --until POSITION The last entry to apply; default: the last one in the log\n"
     "  --from-start     Ignore snapshots; default: load the latest one before that entry\n"
+    "  --outcomes       Print what each entry produces, to compare two programs with diff\n"
     "  --events-after CURSOR  Print the service's events after this cursor, as lines of JSON\n"
     "  --archive DIR    The archive directory; default: the one beside the cluster directory\n\n"
     "Example: stop in a debugger just before the entry at position 4096 is applied.\n"
     "  gdb -ex 'break tern_replay_break' -ex run --args PROGRAM --replay DIR --until 4096\n\n"
-    "Exit codes of a replay: 0 success, 1 failure, 2 usage error, 3 the service threw.\n";
+    "Exit codes of a replay: 0 success, 1 failure, 2 usage error, 3 the service threw,\n"
+    "4 its outcomes differ from those that the log records.\n";
 
 MemberEnd log_failure(int exit_code, const std::exception& error) {
     tools::begin_log();
@@ -73,8 +75,11 @@ MemberEnd log_failure(int exit_code, const std::exception& error) {
 ReplayOptions read_replay_options(int argc, const char* const* argv,
                                   const platform::Platform& platform) {
     std::vector<const char*> arguments(argv, argv + argc);
-    const bool from_start =
-        std::erase_if(arguments, [](std::string_view word) { return word == "--from-start"; }) > 0;
+    const auto take_switch = [&](std::string_view flag) {
+        return std::erase_if(arguments, [&](std::string_view word) { return word == flag; }) > 0;
+    };
+    const bool from_start = take_switch("--from-start");
+    const bool shows_outcomes = take_switch("--outcomes");
     constexpr std::array kFlags{cluster::SettingFlag{"--replay", "tern.replay.dir"},
                                 cluster::SettingFlag{"--until", "tern.replay.until"},
                                 cluster::SettingFlag{"--events-after", "tern.replay.events.after"},
@@ -85,7 +90,8 @@ ReplayOptions read_replay_options(int argc, const char* const* argv,
         .directory = properties.get("tern.replay.dir", ""),
         .archive_directory = properties.get("tern.replay.archive.dir", ""),
         .from_start = from_start,
-        .service_id = cluster::ServiceContainerContext::from_properties(properties).service_id};
+        .service_id = cluster::ServiceContainerContext::from_properties(properties).service_id,
+        .shows_outcomes = shows_outcomes};
     if (const auto until = properties.find("tern.replay.until")) {
         options.until = cluster::parse_typed_number("--until", *until);
     }

@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/log/entry_delivery.hpp"
 #include "tern/cluster/log/log_entry.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 #include "tern/node/replayed_events.hpp"
 #include "tern/node/stored_member.hpp"
 
@@ -104,18 +105,23 @@ std::int64_t checked_entry_position(const cluster::StoredLog& log, std::int64_t 
 class ServiceReplay {
   public:
     ServiceReplay(std::shared_ptr<cluster::ClusteredService> service, const cluster::StoredLog& log,
-                  std::int64_t until, std::optional<cluster::EventCursor> events_after)
+                  std::int64_t until, const ReplayOptions& options)
         : log_(log),
           until_(until),
-          steps_(events_after ? stderr : stdout),
-          events_(
-              events_after.transform([&](auto after) { return ReplayedEvents(*service, after); })),
+          steps_(options.events_after ? stderr : stdout),
+          shows_outcomes_(options.shows_outcomes),
+          service_(*service),
+          events_(options.events_after.transform(
+              [&](auto after) { return ReplayedEvents(*service, after); })),
           stops_on_exception_(service->stops_on_exception()),
           host_(std::move(service),
-                {.member_id = log.member_id(), .on_output = [this](const auto& output) {
-                     if (!is_at_last_) return;
-                     print_replay_line(steps_, "  the service " + describe_output(output));
-                 }}) {}
+                {.member_id = log.member_id(),
+                 .on_output =
+                     [this](const auto& output) {
+                         if (!is_shown()) return;
+                         print_replay_line(steps_, "  the service " + describe_output(output));
+                     },
+                 .service_id = options.service_id}) {}
 
     /// Starts the service, and returns the position of its state.
     std::int64_t start(const ReplayOptions& options) {
@@ -141,10 +147,12 @@ class ServiceReplay {
         return 0;
     }
 
-    /// Returns the number of exceptions.
-    std::int64_t apply_entries(std::int64_t from, const cluster::StoredRecording& recording,
-                               const platform::Clock& clock, const ReplayOptions& options) {
+    /// Returns the exit code.
+    int apply_entries(std::int64_t from, const cluster::StoredRecording& recording,
+                      const platform::Clock& clock, const ReplayOptions& options) {
         cluster::StoredLogReader reader(log_, from + 1);
+        tables_ = service_.service_interfaces().tables;
+        if (tables_ != nullptr) decided_end_ = tables_->outcomes().windows().decided_end;
         std::int64_t count = 0;
         std::int64_t next_progress_ns = clock.nano_time() + kNanosPerSecond;
         while (const auto entry = reader.next(until_)) {
@@ -153,8 +161,9 @@ class ServiceReplay {
             }
             if (events_) events_->print();
             apply(*entry, recording);
+            if (tables_ != nullptr) check_outcomes(entry->end);
             ++count;
-            if (is_at_last_ || clock.nano_time() < next_progress_ns) continue;
+            if (is_shown() || clock.nano_time() < next_progress_ns) continue;
             next_progress_ns = clock.nano_time() + kNanosPerSecond;
             print_replay_line(steps_, fmt::format("at position {} of {}", entry->end, until_));
         }
@@ -163,10 +172,62 @@ class ServiceReplay {
         print_replay_line(steps_, fmt::format("replayed to position {}: {} {}, {} {}", until_,
                                               count, count == 1 ? "entry" : "entries", exceptions_,
                                               exceptions_ == 1 ? "exception" : "exceptions"));
-        return exceptions_;
+        report_outcomes();
+        if (differing_windows_ > 0) return kExitOutcomesDiffer;
+        return exceptions_ == 0 ? 0 : kExitServiceThrew;
     }
 
   private:
+    [[nodiscard]] bool is_shown() const { return is_at_last_ || shows_outcomes_; }
+
+    /// Call it after each entry.
+    void check_outcomes(std::int64_t position) {
+        const auto* const events =
+            shows_outcomes_ ? tables_->events(host_.cluster().service_version()) : nullptr;
+        if (events != nullptr && std::exchange(cursor_, events->newest()) != events->newest())
+            print_replay_line(steps_, "  its events end at " + cursor_.to_string());
+        const std::int64_t end = tables_->outcomes().windows().decided_end;
+        const std::int64_t begin = std::exchange(decided_end_, end);
+        if (end == begin || end == position) return;  // Format 2 begins without a window.
+        ++windows_;
+        const auto& [decisions, details, disputed_end] = tables_->outcomes().findings();
+        if (disputed_end == end) ++disputed_windows_;
+        if ((decisions.last_end != end && details.last_end != end) ||
+            ++differing_windows_ > kMaxReportedExceptions)
+            return;
+        print_replay_line(
+            stderr,
+            fmt::format("{} differs from the log, for the entries after position {} and up to {}",
+                        decisions.last_end == end ? "the status of a call, an exception or an event"
+                                                  : "a reply, a timer or an offered message",
+                        begin, end));
+    }
+
+    void report_outcomes() const {
+        if (tables_ == nullptr) return;
+        const cluster::OutcomeLedger::Windows& windows = tables_->outcomes().windows();
+        if (!tables_->outcomes().is_on())
+            return print_replay_line(steps_, "the log records no outcomes to check");
+        print_replay_line(steps_, fmt::format("outcomes: {} of {} recorded windows differ",
+                                              differing_windows_, windows_));
+        if (differing_windows_ > 0) {
+            print_replay_line(steps_,
+                              "To find the entry, replay with --outcomes in this program and in "
+                              "the previous one, and compare the outputs");
+        }
+        if (disputed_windows_ > 0) {
+            print_replay_warning(fmt::format(
+                "the members did not agree on {} of the windows, which are not fully checked",
+                disputed_windows_));
+        }
+        if (windows.pending_end != 0 || windows.open != cluster::OutcomeDigest{}) {
+            print_replay_warning(fmt::format(
+                "the outcomes after position {} are not checked, because the replay ended before "
+                "their verdict",
+                windows.decided_end));
+        }
+    }
+
     /// Verifies the whole snapshot first, because a service that has loaded part of one is spoilt.
     bool load(const cluster::RecordingLogEntry& snapshot) {
         std::optional<cluster::StoredMessageReader> reader;
@@ -213,9 +274,11 @@ class ServiceReplay {
     void apply(const cluster::StoredMessage& entry, const cluster::StoredRecording& recording) {
         tern_replay_position = entry.end;
         is_at_last_ = entry.end == until_;
-        if (is_at_last_) {
+        if (is_shown()) {
             print_replay_line(
                 steps_, fmt::format("applying position {}: {}", entry.end, describe_entry(entry)));
+        }
+        if (is_at_last_) {
             // Through this pointer, no optimiser can call a renamed copy of the function.
             void (*const volatile stop_here)() = tern_replay_break;
             stop_here();
@@ -238,6 +301,7 @@ class ServiceReplay {
 
     /// Like a container, the replay continues after an exception.
     void report(const Error& error) {
+        if (shows_outcomes_) print_replay_line(steps_, "  the service throws an exception");
         if (++exceptions_ <= kMaxReportedExceptions || is_at_last_) {
             print_replay_line(stderr, error.what());
         } else if (exceptions_ == kMaxReportedExceptions + 1) {
@@ -248,6 +312,14 @@ class ServiceReplay {
     const cluster::StoredLog& log_;
     std::int64_t until_;
     std::FILE* steps_;
+    bool shows_outcomes_;
+    cluster::ClusteredService& service_;
+    cluster::ServiceTables* tables_ = nullptr;
+    cluster::EventCursor cursor_;
+    std::int64_t decided_end_ = 0;
+    std::int64_t windows_ = 0;
+    std::int64_t differing_windows_ = 0;
+    std::int64_t disputed_windows_ = 0;
     std::optional<ReplayedEvents> events_;
     bool is_at_last_ = false;
     std::int64_t exceptions_ = 0;
@@ -282,10 +354,9 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
         print_replay_warning(fmt::format(
             "the entries after position {} are not known to be committed", log.committed()));
     }
-    ServiceReplay replay(std::move(service), log, until, options.events_after);
+    ServiceReplay replay(std::move(service), log, until, options);
     const std::int64_t from = replay.start(options);
-    return replay.apply_entries(from, *recording, platform.clock, options) == 0 ? 0
-                                                                                : kExitServiceThrew;
+    return replay.apply_entries(from, *recording, platform.clock, options);
 }
 
 }  // namespace tern::node

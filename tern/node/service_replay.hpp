@@ -24,6 +24,9 @@ namespace tern::node {
 /// The replay reached its last entry, but the service threw at least one exception on the way.
 inline constexpr int kExitServiceThrew = 3;
 
+/// The service has computed other outcomes than the log records.
+inline constexpr int kExitOutcomesDiffer = 4;
+
 struct ReplayOptions {
     std::string directory;                   ///< a data directory or a cluster directory
     std::string archive_directory = {};      ///< empty: the one beside the cluster directory
@@ -34,10 +37,12 @@ struct ReplayOptions {
     /// Prints the events after this cursor on stdout, as lines of JSON, and the steps on stderr.
     /// The replay then starts as early as it can, and by default ends at the last committed entry.
     std::optional<cluster::EventCursor> events_after = {};
+    /// Prints what every entry produces, so that the replays of two programs can be compared.
+    bool shows_outcomes = false;
 };
 
 /// Prints its steps on stdout, and warnings and the service's exceptions on stderr. Returns 0 or
-/// kExitServiceThrew. Throws Error if the replay cannot start or continue.
+/// one of the exit codes above. Throws Error if the replay cannot start or continue.
 [[nodiscard]] int replay_service(std::shared_ptr<cluster::ClusteredService> service,
                                  const ReplayOptions& options, const platform::Platform& platform);
 

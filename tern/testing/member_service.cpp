@@ -33,6 +33,7 @@ class MemberService final : public cluster::ClusteredService {
     [[nodiscard]] cluster::ServiceInterfaces service_interfaces() override {
         if (replica_.service() == nullptr) return {};
         cluster::ServiceInterfaces interfaces = replica_.service()->service_interfaces();
+        interfaces.tables = nullptr;  // Only the replica's own host may change its state.
         if (!interfaces.query) return interfaces;
         // The replica's own host must know of the query, in order to refuse what it sends.
         interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {

@@ -1,5 +1,5 @@
-// Cursors, extended calls, queries and their responses, and the snapshot records of keys and
-// events.
+// Cursors, extended calls, queries and their responses, the log entries of limits and outcomes, and
+// the snapshot records of keys and events.
 
 #include <algorithm>
 #include <vector>
@@ -35,6 +35,20 @@ void parse(ConstBytes message) {
 }
 
 void serve(ServiceTables& tables, ConstBytes message) {
+    // Few random messages begin like such an entry, so the message also serves as one's body.
+    std::vector<std::byte> entry;
+    const auto byte_at = [&](std::size_t at) {
+        return at < message.size() ? static_cast<std::uint8_t>(message[at]) : std::uint8_t{0};
+    };
+    const std::string limits = tables.program_limits().encode();
+    encode_into(entry,
+                OutcomeEntry{.value = std::int64_t{byte_at(2)} << (byte_at(3) % 64),
+                             .kind = static_cast<std::uint8_t>(byte_at(0) % 8),
+                             .detail = static_cast<std::uint8_t>(byte_at(1) % 8),
+                             .data = message.size() > 4 ? message.subspan(4) : as_bytes(limits)});
+    for (const ConstBytes each : {message, ConstBytes(entry)})
+        fuzz::allow_errors([&] { tables.apply(each, 32 + byte_at(1), 0, 0); });
+    if (tables.events(0) == nullptr) return;
     EventTable& events = *tables.events(0);
     events.append(message, 0, 0);
     if (const auto request = wire::decode<ReadRequest>(message)) {
@@ -75,6 +89,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     restore(copy, records);
     fuzz::require(save(copy) == records);
 
+    if (records.empty()) return 0;
     std::string& record = records[size % records.size()];
     for (std::size_t i = 0; i < std::min(record.size(), message.size()); ++i)
         record[i] = static_cast<char>(static_cast<std::byte>(record[i]) ^ message[i]);

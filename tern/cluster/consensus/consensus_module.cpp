@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <atomic>
 #include <utility>
 
 #include "tern/base/error.hpp"
@@ -19,6 +20,7 @@
 #include "tern/cluster/consensus/membership/configuration_exchange.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/node_requests.hpp"
+#include "tern/cluster/consensus/outcomes/outcome_watch.hpp"
 #include "tern/cluster/consensus/peers/member_messages.hpp"
 #include "tern/cluster/consensus/peers/status_exchange.hpp"
 #include "tern/cluster/consensus/retention/retention.hpp"
@@ -41,6 +43,10 @@ class ConsensusModule::Impl {
         : core_(std::move(context), platform) {}
 
     int do_work();
+    bool prepare_to_stop() {
+        is_stop_near_ = true;
+        return !has_open_log_;
+    }
     void quiesce();
     void close();
     [[nodiscard]] std::string_view role_name() const { return name_; }
@@ -124,6 +130,7 @@ class ConsensusModule::Impl {
     Retention retention_{core_, integrity_.scrubber()};
     BackupSessions backups_{core_, leader_, retention_, readers_};
     NodeRequests requests_{core_};
+    OutcomeWatch outcomes_{core_, core_.standing, core_.links};
     ConsensusInvariants invariants_;
     ModuleConnection connection_{core_, handlers()};
     CloseSteps closing_{core_};
@@ -134,6 +141,8 @@ class ConsensusModule::Impl {
     bool are_services_leaving_ = false;  // they were asked to because this module closes
     bool is_quiet_ = false;
     bool is_closed_ = false;
+    std::atomic<bool> is_stop_near_ = false;
+    std::atomic<bool> has_open_log_ = false;  // It leads, and may have outcomes without a verdict.
 };
 
 // --- start
@@ -174,6 +183,7 @@ int ConsensusModule::Impl::recover() {
     connection_.watch_services(recovery.service_client_ids());
     core_.terms = {rules::Term(core_.files.node_state().candidate_term_id()),
                    rules::Term(recovery.plan().last_leadership_term_id)};
+    outcomes_.on_started(recovery.extent().start_position, recovery.plan().appended_log_position);
     start_election(recovery.plan(), -1);
     startup_.reset();
     core_.tell_of_election("node started");
@@ -283,6 +293,7 @@ int ConsensusModule::Impl::run() {
     work += begin_election();
     if (!may_do_housekeeping()) pause_housekeeping();
     work += service_messages_.poll(connection_.control());
+    work += outcomes_.poll();
     work += snapshotting_.poll(is_catching_up() && core_.committed_log().has_value());
     if (election_ != nullptr) {
         termination_.leave_if_stranded();
@@ -295,6 +306,10 @@ int ConsensusModule::Impl::run() {
     } else {
         work += leader_ ? leader_->work() : follow();
     }
+    const bool is_open =
+        leader_ && core_.outcomes.is_logged() &&
+        !(is_stop_near_.load(std::memory_order_relaxed) && leader_->prepare_to_stop());
+    has_open_log_.store(is_open, std::memory_order_relaxed);
     work += readers_.poll();
     return work + begin_election();
 }
@@ -320,6 +335,7 @@ int ConsensusModule::Impl::slow_tick() {
     report_each_second();
     if (core_.history.is_mark_due()) save_committed_position();
     integrity_.slow_tick();
+    outcomes_.tick();
     readers_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
@@ -592,6 +608,8 @@ ConsensusModule::ConsensusModule(ConsensusModuleContext context, platform::Platf
 ConsensusModule::~ConsensusModule() { impl_->close(); }
 
 int ConsensusModule::do_work() { return impl_->do_work(); }
+
+bool ConsensusModule::prepare_to_stop() { return impl_->prepare_to_stop(); }
 
 void ConsensusModule::quiesce() { impl_->quiesce(); }
 

@@ -69,6 +69,9 @@ class ConsensusModule final : public Agent {
     ConsensusModule& operator=(const ConsensusModule&) = delete;
 
     int do_work() override;
+    /// Call it from any thread before a graceful stop, until it returns true. A leader then takes
+    /// no more commands, and logs a verdict on the last outcomes.
+    [[nodiscard]] bool prepare_to_stop();
     /// On the module's thread, or while that stands still; harmless when repeated.
     void quiesce();
     void on_close() override;  ///< harmless when repeated

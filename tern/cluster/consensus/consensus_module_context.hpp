@@ -201,6 +201,9 @@ struct ConsensusModuleContext {
     /// That needs services that do not change their state while they save it, which those with
     /// canonical snapshots promise. This makes the promise for any others.
     bool is_saving_read_only = false;
+    /// The newest log format that this member lets its cluster begin. With 1, the cluster keeps the
+    /// rules of Tern 1.0 and can be rolled back to it.
+    std::int32_t log_format = 2;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

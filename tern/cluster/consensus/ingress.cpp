@@ -218,6 +218,8 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
         return ControlledAction::continue_;
     }
+    if (!core_.outcomes.prepare_for(payload, arrival().monotonic_ns, arrival().cluster_time))
+        return ControlledAction::abort;
     if (ExtendedCall::needs_decision(payload) && core_.versions.has_calls() && session != nullptr) {
         payload = decide_on_call(payload, *session, header);
         if (payload.empty()) return ControlledAction::abort;

@@ -153,8 +153,16 @@ std::optional<std::int64_t> LogPublisher::append_new_leadership_term(
 }
 
 bool LogPublisher::ensure_fence(std::int64_t timestamp) {
-    has_fence_ = has_fence_ || append_with_position(make_fence(term_, timestamp));
-    return has_fence_;
+    return has_fence_ || append_fence(timestamp, kExtendedCallsFormat);
+}
+
+bool LogPublisher::append_fence(std::int64_t timestamp, std::int32_t format) {
+    if (!append_with_position(make_fence(term_, timestamp, format))) return false;
+    return has_fence_ = true;
+}
+
+std::optional<std::int64_t> LogPublisher::append_outcome_entry(const OutcomeEntry& entry) {
+    return append(entry);
 }
 
 }  // namespace tern::cluster

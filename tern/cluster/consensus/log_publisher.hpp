@@ -15,6 +15,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/client/exclusive_publication.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -65,6 +66,8 @@ class LogPublisher {
     /// Makes sure that every replay meets a fence before the next entry, whichever snapshot it
     /// starts from. Returns false under back pressure.
     [[nodiscard]] bool ensure_fence(std::int64_t timestamp);
+    [[nodiscard]] bool append_fence(std::int64_t timestamp, std::int32_t format);
+    std::optional<std::int64_t> append_outcome_entry(const OutcomeEntry& entry);
 
   private:
     template <typename Message>

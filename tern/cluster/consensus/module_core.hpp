@@ -16,6 +16,7 @@
 #include "tern/cluster/consensus/fitness/fitness.hpp"
 #include "tern/cluster/consensus/fitness/suspicions.hpp"
 #include "tern/cluster/consensus/leader_log.hpp"
+#include "tern/cluster/consensus/outcomes/outcome_log.hpp"
 #include "tern/cluster/consensus/peers/log_extent.hpp"
 #include "tern/cluster/consensus/peers/member_links.hpp"
 #include "tern/cluster/consensus/peers/member_standing.hpp"
@@ -56,6 +57,7 @@ class ModuleCore : public ReplicaState {
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
     Fitness fitness{*this, standing};
+    OutcomeLog outcomes{*this, standing};
     Suspicions suspicions{2 * ctx.leader_heartbeat_interval_ns};
     rules::TermState terms;  ///< set when the recovery plan is known
     ElectionMemory elections{ctx, is_single_member()};

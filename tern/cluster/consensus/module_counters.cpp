@@ -59,6 +59,7 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {service_version, kServiceVersionTypeId, "Cluster service version"},
         {requested_version, kRequestedVersionTypeId, "Cluster requested service version"},
         {impairments, kImpairmentsTypeId, "Cluster member impairments"},
+        {outcomes, kOutcomesTypeId, "Cluster outcome comparison"},
     }};
 }
 
@@ -71,6 +72,24 @@ std::string describe_difference(std::int64_t member_id, std::int64_t position) {
     }
     return fmt::format("the snapshot of member {} at position {} differs from the other members'",
                        member_id, position);
+}
+
+std::string_view describe_outcomes(OutcomeCondition condition) {
+    switch (condition) {
+        case OutcomeCondition::differing:
+            return "the members' outcomes differ, and no repair can help. Check that all run the "
+                   "same build of a deterministic service";
+        case OutcomeCondition::unconfirmed:
+            return "the service has thrown an exception that no quorum has confirmed, so this "
+                   "member holds its responses. Start or remove the members that are down, and "
+                   "look for one whose service is behind";
+        case OutcomeCondition::diverged:
+            return "this member's outcomes differ from those that the log records, so it answers "
+                   "nobody until it has copied another member's snapshot. If that recurs, check "
+                   "its `tern errors` and the build of its service";
+        default:
+            return {};
+    }
 }
 
 bool has_module(const memory::CountersReader& counters, std::int32_t cluster_id) {

@@ -33,6 +33,19 @@ inline constexpr std::int32_t kDifferingMemberTypeId = 295;
 /// A clause for people. `member_id` is -1 if no quorum agrees.
 [[nodiscard]] std::string describe_difference(std::int64_t member_id, std::int64_t position);
 
+/// How the outcomes of a member's log entries compare with the others'. The values are those of a
+/// counter.
+enum class OutcomeCondition : std::uint8_t {
+    not_logged,
+    agreed,
+    differing,    ///< The members differ, but this one goes on serving.
+    unconfirmed,  ///< Its responses have long been waiting for a verdict on an exception.
+    diverged,     ///< It answers nobody until it has repaired itself.
+};
+inline constexpr std::int32_t kOutcomesTypeId = 283;
+/// What has happened and what to do about it. It is empty if all is well.
+[[nodiscard]] std::string_view describe_outcomes(OutcomeCondition condition);
+
 /// Whether a member's disk use is bounded. The values are those of a counter.
 enum class RetentionState : std::uint8_t { off, bounded, growing };
 inline constexpr std::int32_t kRetentionTypeId = 296;
@@ -72,8 +85,9 @@ enum class ModuleCounter : std::uint8_t {
     service_version,         ///< Tern's own: the version in force, or -1
     requested_version,       ///< Tern's own: the version that an operator wants, or -1
     impairments,             ///< Tern's own: a set of Impairments
+    outcomes,                ///< Tern's own: an OutcomeCondition
 };
-inline constexpr std::size_t kModuleCounterCount = 28;
+inline constexpr std::size_t kModuleCounterCount = 29;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

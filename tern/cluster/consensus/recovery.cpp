@@ -8,6 +8,7 @@
 #include "tern/base/error.hpp"
 #include "tern/cluster/archive_refusal.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
+#include "tern/cluster/log_fence.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -226,6 +227,13 @@ void Recovery::await_services() {
     if (!all_started) throw AgentTermination("failed to start clustered service(s)", false);
     check_services_are_there();
     core_.versions.on_services_started(snapshot_app_version_);
+    if (const auto conflict = core_.reports.find_conflict(); !conflict.empty()) {
+        const auto text = "this member's services could apply different calls, because " + conflict;
+        if (core_.ctx.log_format >= kOutcomesFormat)
+            throw fatal_error(text +
+                              ". To keep the old rules meanwhile, set tern.cluster.log.format=1");
+        core_.errors.event(text);
+    }
     state_ = State::done;
 }
 

@@ -26,6 +26,7 @@
 #include "tern/cluster/consensus/module_errors.hpp"
 #include "tern/cluster/consensus/module_events.hpp"
 #include "tern/cluster/consensus/module_files.hpp"
+#include "tern/cluster/consensus/outcomes/outcome_reports.hpp"
 #include "tern/cluster/consensus/peers/term_history.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
 #include "tern/cluster/consensus/roles/version_state.hpp"
@@ -88,6 +89,7 @@ class ReplicaState {
     LogPublisher log_publisher;  ///< connected while this node leads
     SessionManager sessions;
     VersionState versions{ctx.app_version, ctx.service_count};
+    OutcomeReports reports{ctx.service_count};
 
     [[nodiscard]] std::size_t own_index() const { return own_index_; }
     [[nodiscard]] ClusterMember& own_member() { return members[own_index_]; }

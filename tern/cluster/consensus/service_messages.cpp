@@ -78,6 +78,11 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
                 core_.versions.declare_interfaces(m.service_id, m.has_calls != 0, m.has_reads != 0);
             });
             break;
+        case OutcomeReport::kId:
+            with.operator()<OutcomeReport>([&](const auto& m) {
+                if (!core_.reports.on_report(m)) report_malformed(OutcomeReport::kId.id);
+            });
+            break;
         case CanonicalSnapshotsNotice::kId:
             with.operator()<CanonicalSnapshotsNotice>(
                 [&](const auto& m) { core_.versions.declare_canonical(m.service_id); });

@@ -8,6 +8,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/call_limits.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -16,7 +17,7 @@ constexpr std::size_t kMaxKnownRequests = 32;
 constexpr std::int64_t kLastAnswerNs = 500 * kNanosPerMilli;
 
 /// In the order of Operation.
-constexpr std::array<std::string_view, 12> kOperationTexts{"raise the cluster's level",
+constexpr std::array<std::string_view, 13> kOperationTexts{"raise the cluster's level",
                                                            "add member {0} ({1:.200})",
                                                            "promote member {0}",
                                                            "remove member {0}",
@@ -27,7 +28,8 @@ constexpr std::array<std::string_view, 12> kOperationTexts{"raise the cluster's 
                                                            "shut the cluster down",
                                                            "abort the cluster",
                                                            "raise the service version to {0}",
-                                                           "move member {0} to {1:.200}"};
+                                                           "move member {0} to {1:.200}",
+                                                           "set {2} to {1:.200}"};
 
 ChangeAnswer refuse_while_suspended() {
     return {ChangeState::refused, "the cluster is suspended. Run `tern cluster-tool DIR resume`"};
@@ -55,6 +57,8 @@ ChangeAnswer ControlDispatcher::on_request(const ControlRequest& request, std::s
             return stop(known, ControlToggle::abort, facts);
         case Operation::raise_version:
             return leader_.raise_version(request);
+        case Operation::set_limit:
+            return leader_.set_limit(request);
         default:
             return leader_.change_membership(request);
     }
@@ -62,9 +66,10 @@ ChangeAnswer ControlDispatcher::on_request(const ControlRequest& request, std::s
 
 ControlDispatcher::Known& ControlDispatcher::recall(const ControlRequest& request,
                                                     std::string_view caller) {
-    const auto action =
-        fmt::format(fmt::runtime(kOperationTexts.at(std::to_underlying(request.operation))),
-                    request.number, request.endpoints);
+    const auto limit = static_cast<std::size_t>(request.number);
+    const auto action = fmt::format(
+        fmt::runtime(kOperationTexts.at(std::to_underlying(request.operation))), request.number,
+        request.endpoints, limit < kLimits.size() ? kLimits.at(limit).name : "an unknown limit");
     auto line = fmt::format("{} asks to {}; request {:x}", caller, action,
                             static_cast<std::uint64_t>(request.id));
     if (const auto found = std::ranges::find(known_, line, &Known::line); found != known_.end())

@@ -24,7 +24,8 @@ enum class Operation : std::uint8_t {
     shutdown,
     abort,
     raise_version,
-    move
+    move,
+    set_limit
 };
 
 [[nodiscard]] constexpr bool stops_cluster(Operation operation) {
@@ -34,8 +35,8 @@ enum class Operation : std::uint8_t {
 /// It names the desired result, so a tool repeats it until the leader has reached that result.
 struct ControlRequest {
     Operation operation = Operation::snapshot;
-    std::int32_t number = -1;  ///< a member's id, or a service version
-    std::string endpoints{};   ///< of a member to add
+    std::int32_t number = -1;  ///< a member's id, a service version, or an index of kLimits
+    std::string endpoints{};   ///< of a member to add, or a limit's new value
     std::int64_t id = -1;      ///< random, and the same in each repetition
 };
 

@@ -7,6 +7,7 @@
 #include "tern/client/header.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
 #include "tern/cluster/log_fence.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -86,6 +87,10 @@ void deliver_entry(OfflineHost& host, const StoredMessage& entry, const StoredRe
                  term.log_session_id, time_unit_of(term.time_unit), term.app_version});
             break;
         }
+        case OutcomeEntry::kId:
+            site = {"its tables of calls"};
+            host.apply_outcome_entry(entry.end, entry.bytes);
+            break;
         default:
             break;
     }

@@ -5,6 +5,7 @@
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
 #include "tern/cluster/log_fence.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -44,6 +45,31 @@ LogEntry action_entry(const wire::cluster::ClusterActionRequest& action) {
         entry.details.push_back({"member", taker_of(action.flags)});
     }
     return entry;
+}
+
+LogEntry outcome_entry(const OutcomeEntry& entry) {
+    const auto action = [&](std::initializer_list<LogEntry::Detail> details) {
+        return log_entry_of(LogEntryType::action, entry, details);
+    };
+    switch (static_cast<OutcomeEntry::Kind>(entry.kind)) {
+        case OutcomeEntry::Kind::limits:
+            return action({{"action", "LIMITS"}});
+        case OutcomeEntry::Kind::limit_change:
+            if (entry.detail >= kLimits.size()) break;
+            return action({{"action", "SET_LIMIT"}, {kLimits.at(entry.detail).name, entry.value}});
+        case OutcomeEntry::Kind::elapsed:
+            return action({{"action", "ELAPSED"}, {"ns", entry.value}});
+        case OutcomeEntry::Kind::window_end:
+            return action({{"action", "WINDOW_END"}});
+        case OutcomeEntry::Kind::verdict: {
+            constexpr std::array kAgreements{"none", "decisions", "all"};
+            if (entry.detail >= kAgreements.size()) break;
+            return action({{"action", "VERDICT"},
+                           {"window_end", entry.value},
+                           {"agreement", kAgreements.at(entry.detail)}});
+        }
+    }
+    return action({{"action", "UNKNOWN"}});
 }
 
 }  // namespace
@@ -94,6 +120,7 @@ LogEntry decode_log_entry(ConstBytes bytes) {
         }
         return log_entry_of(LogEntryType::new_term, *term, {{"leader", term->leader_member_id}});
     }
+    if (const auto entry = wire::decode<OutcomeEntry>(bytes)) return outcome_entry(*entry);
     return {.payload = bytes};
 }
 

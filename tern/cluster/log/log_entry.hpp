@@ -18,7 +18,7 @@ enum class LogEntryType : std::uint8_t {
     timer,
     session_open,
     session_close,
-    action,  ///< snapshot, suspend or resume
+    action,  ///< snapshot, suspend or resume, or an entry that Tern adds
     new_term,
     unknown,  ///< a type that this release does not know, or a malformed entry
 };

@@ -25,8 +25,9 @@ std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
                                                      const CallEnvelope& request,
                                                      ConstBytes payload) {
     const std::int64_t time_ns = now_ns();
-    tables_.keys().expire(time_ns);
-    const auto decision = tables_.replies().decide(request, sender.id(), time_ns);
+    const std::int64_t age_clock_ns = tables_.age_clock_ns(time_ns);
+    tables_.keys().expire(age_clock_ns);
+    const auto decision = tables_.replies().decide(request, sender.id(), age_clock_ns, time_ns);
     if (decision.is_new_command) {
         caller_ = &sender;
         has_reply_ = false;
@@ -59,12 +60,14 @@ std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& req
     }
     if (!attributes.key.empty()) {
         const auto [refusal, earlier] = tables_.keys().decide(
-            attributes.principal.value_or(as_text(caller_->encoded_principal())), *call, now_ns());
+            attributes.principal.value_or(as_text(caller_->encoded_principal())), *call,
+            tables_.age_clock_ns(now_ns()));
         if (refusal != CallRefusal::none) return settle(request, refusal);
         if (earlier != nullptr) {
             answer(*caller_, as_bytes(earlier->reply));
-            end_call(request.response(earlier->has_failed ? CallEnvelope::Kind::failed
-                                                          : CallEnvelope::Kind::applied));
+            using enum CallEnvelope::Kind;
+            const auto success = earlier->is_reply_lost ? reply_lost : applied;
+            end_call(request.response(earlier->has_failed ? failed : success));
             return std::nullopt;
         }
     }
@@ -101,6 +104,11 @@ void CallDispatcher::end_call(const CallEnvelope& outcome) {
     outcome.write(response_);
     if (own_principal_) caller.swap_principal(*own_principal_);
     own_principal_.reset();
+    tables_.outcomes().add_status(std::to_underlying(outcome.kind));
+    if (!std::exchange(is_reply_exempt_, false)) {
+        tables_.outcomes().add_detail(OutcomeLedger::Detail::reply,
+                                      ConstBytes(response_).subspan(CallEnvelope::kLength));
+    }
     if (std::exchange(has_key_, false)) {
         tables_.keys().store(outcome.kind == CallEnvelope::Kind::failed,
                              ConstBytes(response_).subspan(CallEnvelope::kLength));

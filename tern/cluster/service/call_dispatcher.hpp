@@ -34,7 +34,7 @@ class CallDispatcher {
                   bool stops_on_exception = false) {
         const auto request = sender == nullptr ? std::nullopt : CallEnvelope::read(message);
         if (!request) {
-            if (tables_.has_callers()) expire(now_ns());
+            if (tables_.has_callers()) expire(tables_.age_clock_ns(now_ns()));
             handle(message);
             return;
         }
@@ -51,6 +51,7 @@ class CallDispatcher {
                 throw;
             }
             response_.resize(CallEnvelope::kLength);
+            tables_.outcomes().add_failure(cluster_.log_position());
             end_call(request->response(CallEnvelope::Kind::failed));
             throw;
         }
@@ -59,6 +60,9 @@ class CallDispatcher {
 
     /// The handler's last answer to the caller is the reply. Any other is sent as a plain message.
     void answer(ClientSession& receiver, ConstBytes message);
+
+    /// The reply to the current call may differ between members, and is not compared.
+    void exempt_reply() noexcept { is_reply_exempt_ = caller_ != nullptr; }
 
   private:
     void expire(std::int64_t now_ns);
@@ -80,6 +84,7 @@ class CallDispatcher {
     bool is_announced_;
     ClientSession* caller_ = nullptr;  // while the handler applies a command
     bool has_reply_ = false;
+    bool is_reply_exempt_ = false;
     bool has_key_ = false;
     std::optional<std::string> own_principal_;  // the caller's, while it acts for another
     std::vector<std::byte> response_;           // room for the envelope, and the reply so far

@@ -118,6 +118,7 @@ class Cluster {
 };
 
 class EventTable;
+class ServiceTables;
 
 /// What a service offers besides plain messages. StateMachine fills it in.
 struct ServiceInterfaces {
@@ -125,6 +126,7 @@ struct ServiceInterfaces {
     std::function<void(std::string_view caller, ConstBytes request, std::string& reply)> query{};
     /// Returns null while the service's version has no events.
     std::function<const EventTable*()> events{};
+    ServiceTables* tables = nullptr;  ///< for Tern's own use
 };
 
 /// Sends a message to a client, or queues it if the client is behind. A negative result needs no

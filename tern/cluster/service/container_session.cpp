@@ -34,14 +34,16 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
 
 [[gnu::noinline]] std::int64_t ContainerSession::send(std::span<const ConstBytes> parts) {
     if (!publication_) return client::kNotConnected;
-    const bool may_queue = std::exchange(may_queue_, false);
+    const auto stamp = host_.stamp();
+    const bool is_held = stamp.unconfirmed != 0;
+    if (is_held && !publication_->is_connected()) return client::kNotConnected;
+    const bool may_queue = std::exchange(may_queue_, false) || is_held;
     if (has_backlog_) {
         const auto standing = host_.backlog().catch_up(id_);
         if (standing == ResponseBacklog::Standing::dropped) return client::kNotConnected;
         has_backlog_ = standing == ResponseBacklog::Standing::behind;
         if (has_backlog_ && !may_queue) return client::kBackPressured;
     }
-    const auto stamp = host_.stamp();
     const wire::cluster::SessionMessageHeader header{.leadership_term_id = stamp.leadership_term_id,
                                                      .cluster_session_id = id_,
                                                      .timestamp = stamp.cluster_time};
@@ -64,11 +66,11 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
     (void)wire::encode(Bytes(encoded), header);
     parts_.assign(1, ConstBytes(encoded));
     parts_.insert(parts_.end(), parts.begin(), parts.end());
-    const std::int64_t result = has_backlog_
+    const std::int64_t result = has_backlog_ || is_held
                                     ? client::kBackPressured
                                     : publication_->offer(std::span<const ConstBytes>(parts_));
     if (!may_queue || result != client::kBackPressured) return result;
-    host_.backlog().add(id_, *publication_, parts_);
+    host_.backlog().add(id_, *publication_, parts_, stamp.unconfirmed);
     has_backlog_ = true;
     return kMockedOffer;  // as on the followers
 }

@@ -32,6 +32,7 @@ class SessionHost {
     struct Stamp {
         std::int64_t leadership_term_id;
         std::int64_t cluster_time;
+        std::int64_t unconfirmed = 0;  ///< as in OutcomeLedger
     };
 
     virtual ~SessionHost() = default;

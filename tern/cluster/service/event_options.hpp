@@ -1,5 +1,5 @@
-// How a service keeps its events. The options decide which commands are applied, so they must be
-// the same on every member and in every replay.
+// How a service keeps its events. The options decide which commands are applied, so the log
+// records them. A change takes effect once every voter's program has it.
 #pragma once
 
 #include <cstdint>
@@ -17,8 +17,8 @@ struct EventOptions {
     std::vector<std::string> consumers{};
     /// Drop unacknowledged events at the limit, instead of refusing calls.
     bool drops_when_full = false;
-    /// The options apply from this service version on. A cluster that has already run needs a new
-    /// version to enable events or to change their options.
+    /// The options apply from this service version on. To enable events in a cluster that has
+    /// already run, use a new version, so that they begin at a point that you choose.
     std::int32_t since_version = 0;
 };
 

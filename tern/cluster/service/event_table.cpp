@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/packed.hpp"
@@ -34,6 +35,43 @@ void EventTable::use_next_options() {
         if (consumers_.size() < kMaxEventConsumers) consumers_.try_emplace(name, oldest_);
     }
     on_consumers_changed();
+}
+
+void EventTable::replace_options(std::vector<EventOptions> options, std::int32_t service_version,
+                                 bool is_first) {
+    EventTable next(std::move(options));
+    const bool was_enabled = use_version(service_version);
+    const bool is_enabled = next.use_version(service_version);
+    if (was_enabled && !is_enabled && !is_first) return;
+    if (!was_enabled || !is_enabled) {
+        *this = std::move(next);
+        return;
+    }
+    // These two tables have only the consumers that their options list.
+    EventTable before(options_);
+    before.use_version(service_version);
+    if (is_first) {
+        std::erase_if(consumers_, [&](const auto& consumer) {
+            return before.consumers_.contains(consumer.first) &&
+                   !next.consumers_.contains(consumer.first);
+        });
+    }
+    for (const auto& [name, cursor] : next.consumers_) {
+        if (!before.consumers_.contains(name) && consumers_.size() < kMaxEventConsumers)
+            consumers_.try_emplace(name, oldest_);
+    }
+    const std::size_t wanted = std::exchange(next.options_[next.used_ - 1].max_bytes, SIZE_MAX);
+    options_ = std::move(next.options_);
+    used_ = next.used_;
+    on_consumers_changed();
+    options_[used_ - 1].max_bytes = is_first ? wanted : before.max_bytes();
+    set_max_bytes(wanted);
+}
+
+void EventTable::set_max_bytes(std::size_t max_bytes) {
+    const std::size_t waiting = options().drops_when_full ? 0 : status().bytes;
+    options_[used_ - 1].max_bytes = std::max(max_bytes, std::min(waiting, options().max_bytes));
+    trim();
 }
 
 void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {

@@ -26,6 +26,15 @@ class EventTable {
         return used_ > 0;
     }
 
+    /// Replaces the options with those of the log. The first time, the program's options leave no
+    /// trace. Later, events cannot be turned off. Throws ConfigurationError.
+    void replace_options(std::vector<EventOptions> options, std::int32_t service_version,
+                         bool is_first);
+    [[nodiscard]] const std::vector<EventOptions>& all_options() const noexcept { return options_; }
+    [[nodiscard]] std::size_t max_bytes() const noexcept { return options().max_bytes; }
+    /// It lowers the limit only as far as the unacknowledged events allow.
+    void set_max_bytes(std::size_t max_bytes);
+
     /// Throws Error if the event is too long.
     void append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
     [[nodiscard]] bool is_full() const noexcept {

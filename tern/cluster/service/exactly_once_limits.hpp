@@ -1,6 +1,6 @@
 #pragma once
 // The bounds of a service's table of exactly-once clients. They decide which commands are applied,
-// so they must be the same on every member and in every replay, like the rest of the service.
+// so the log records them. A change takes effect once every voter's program has it.
 
 #include <cstddef>
 #include <cstdint>
@@ -10,7 +10,7 @@
 namespace tern::cluster {
 
 struct ExactlyOnceLimits {
-    /// A client that has sent nothing for this much cluster time is evicted.
+    /// A client that has sent nothing for this long is evicted.
     std::int64_t client_timeout_ns = 600 * kNanosPerSecond;
     /// Further registrations are refused.
     std::size_t max_clients = 65'536;
@@ -18,7 +18,7 @@ struct ExactlyOnceLimits {
     /// envelope of 32 bytes, so these also limit the number of replies.
     std::size_t max_bytes_per_client = std::size_t{8} << 20;
     std::size_t max_bytes = std::size_t{256} << 20;
-    /// An idempotency key is kept for this much cluster time after its last use.
+    /// An idempotency key is kept for this long after its last use.
     std::int64_t key_timeout_ns = 600 * kNanosPerSecond;
     /// While the keys and their replies take this much, new commands with keys are refused.
     std::size_t max_key_bytes = std::size_t{256} << 20;

@@ -12,6 +12,8 @@ namespace {
 // These approximate the memory used. They decide which commands are refused, so they never change.
 constexpr std::size_t kKeyOverhead = 160;
 constexpr std::size_t kKeyResultOverhead = 64;
+/// A result's status in a snapshot, besides 0 for applied and 1 for failed.
+constexpr std::uint32_t kKeyReplyLost = 2;
 
 }  // namespace
 
@@ -19,6 +21,16 @@ KeyTable::KeyTable(const ExactlyOnceLimits& limits)
     : timeout_ns_(limits.key_timeout_ns), max_bytes_(limits.max_key_bytes) {
     if (timeout_ns_ < kNanosPerSecond)
         throw ConfigurationError("ExactlyOnceLimits: key_timeout_ns must be at least a second");
+}
+
+void KeyTable::set_limits(std::int64_t timeout_ns, std::size_t max_bytes, bool is_shared) {
+    timeout_ns_ = timeout_ns;
+    max_bytes_ = max_bytes;
+    is_shared_ = is_shared;
+}
+
+void KeyTable::restart_clock() {
+    for (Key& key : keys_) key.used_ns = 0;
 }
 
 void KeyTable::expire(std::int64_t now_ns) {
@@ -37,11 +49,11 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     name_.clear();
     append_short_text(name_, attributes.key);
     name_ += principal;
-    const bool is_full = bytes_ >= max_bytes_;
+    const bool was_full = is_full();
     if (keys_.empty() || keys_.back().name != name_) {
         if (const auto found = index_.find(name_); found != index_.end()) {
             keys_.splice(keys_.end(), keys_, found->second);
-        } else if (is_full) {
+        } else if (was_full) {
             return {CallRefusal::keys_full};
         } else {
             add({name_});
@@ -58,14 +70,21 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
         return earlier->digest == admitted_.digest ? Decision{.earlier = &*earlier}
                                                    : Decision{CallRefusal::key_reused};
     }
-    return {is_full && bytes_ >= max_bytes_ ? CallRefusal::keys_full : CallRefusal::none};
+    return {was_full && is_full() ? CallRefusal::keys_full : CallRefusal::none};
 }
 
 void KeyTable::store(bool has_failed, ConstBytes reply) {
+    const bool is_lost = is_shared_ && !reply.empty() && reply_bytes_ >= max_bytes_;
+    insert({admitted_.digest, admitted_.index, has_failed,
+            std::string(is_lost ? "" : as_text(reply)), is_lost});
+}
+
+void KeyTable::insert(Result result) {
+    bytes_ += kKeyResultOverhead;
+    reply_bytes_ += result.reply.size();
     auto& results = keys_.back().results;
-    results.insert(std::ranges::lower_bound(results, admitted_.index, {}, &Result::index),
-                   {admitted_.digest, admitted_.index, has_failed, std::string(as_text(reply))});
-    bytes_ += kKeyResultOverhead + reply.size();
+    const auto place = std::ranges::lower_bound(results, result.index, {}, &Result::index);
+    results.insert(place, std::move(result));
 }
 
 void KeyTable::add(Key key) {
@@ -75,8 +94,10 @@ void KeyTable::add(Key key) {
 }
 
 void KeyTable::clear_results(Key& key) {
-    for (const Result& result : std::exchange(key.results, {}))
-        bytes_ -= kKeyResultOverhead + result.reply.size();
+    for (const Result& result : std::exchange(key.results, {})) {
+        bytes_ -= kKeyResultOverhead;
+        reply_bytes_ -= result.reply.size();
+    }
 }
 
 void KeyTable::save(const std::function<void(ConstBytes)>& write) const {
@@ -91,7 +112,9 @@ void KeyTable::save(const std::function<void(ConstBytes)>& write) const {
             if (planted(Fault::keys_not_in_snapshot)) break;
             append_packed(record, result.digest);
             append_packed(record, result.index);
-            append_packed(record, static_cast<std::uint32_t>(result.has_failed));
+            append_packed(record, result.is_reply_lost
+                                      ? kKeyReplyLost
+                                      : static_cast<std::uint32_t>(result.has_failed));
             append_packed(record, std::uint64_t{result.reply.size()});
             record += result.reply;
         }
@@ -109,8 +132,10 @@ void KeyTable::load(ConstBytes record) {
         admitted_ = {reader.value<std::uint64_t>(), reader.value<std::uint32_t>()};
         reader.require(results.empty() || results.back().index < admitted_.index,
                        "its results are out of order");
-        const bool has_failed = reader.value<std::uint32_t>() != 0;
-        store(has_failed, reader.bytes(reader.value<std::uint64_t>()));
+        const auto status = reader.value<std::uint32_t>();
+        insert({admitted_.digest, admitted_.index, status != 0 && status != kKeyReplyLost,
+                std::string(as_text(reader.bytes(reader.value<std::uint64_t>()))),
+                status == kKeyReplyLost});
     }
 }
 

@@ -1,5 +1,6 @@
 // The idempotency keys that a service has seen, with the results of their commands. It is
-// replicated state and does no I/O. Times are cluster time in nanoseconds. Spec: chapter 54 ONC-8.
+// replicated state and does no I/O. Times are those of ServiceTables::age_clock_ns(). Spec: chapter
+// 54 ONC-8.
 #pragma once
 
 #include <functional>
@@ -21,6 +22,7 @@ class KeyTable {
         std::uint32_t index = 0;
         bool has_failed = false;
         std::string reply{};
+        bool is_reply_lost = false;  ///< The table had no room for it.
     };
     /// With neither a refusal nor an earlier result, the command is new.
     struct Decision {
@@ -34,6 +36,11 @@ class KeyTable {
     KeyTable& operator=(const KeyTable&) = delete;
 
     [[nodiscard]] std::size_t size() const noexcept { return keys_.size(); }
+    /// With `is_shared`, other services decide on the same calls. Replies then have a limit of
+    /// their own, so that their lengths decide nothing.
+    void set_limits(std::int64_t timeout_ns, std::size_t max_bytes, bool is_shared);
+    /// Times count from 0 again, and every key has just been used.
+    void restart_clock();
     void expire(std::int64_t now_ns);
     [[nodiscard]] Decision decide(std::string_view principal, const ExtendedCall& call,
                                   std::int64_t now_ns);
@@ -52,6 +59,10 @@ class KeyTable {
         std::vector<Result> results{};  // in the order of their indexes
     };
 
+    [[nodiscard]] bool is_full() const noexcept {
+        return bytes_ + (is_shared_ ? 0 : reply_bytes_) >= max_bytes_;
+    }
+    void insert(Result result);
     void add(Key key);
     void clear_results(Key& key);
 
@@ -59,7 +70,9 @@ class KeyTable {
     std::size_t max_bytes_;
     std::list<Key> keys_;  // the least recently used first
     std::map<std::string_view, std::list<Key>::iterator> index_;
-    std::size_t bytes_ = 0;
+    std::size_t bytes_ = 0;  // without the replies
+    std::size_t reply_bytes_ = 0;
+    bool is_shared_ = false;
     std::string name_;  // scratch
     Result admitted_;
 };

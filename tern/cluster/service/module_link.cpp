@@ -131,6 +131,10 @@ bool ModuleLink::cancel_timer(std::int64_t id) {
     return send(message::CancelTimer{.correlation_id = id}) > 0;
 }
 
+bool ModuleLink::report(const OutcomeReport& report) {
+    return require_usable(publication_->offer(encode_into(report_, report))) > 0;
+}
+
 bool ModuleLink::close_session(std::int64_t cluster_session_id) {
     return send(message::CloseSession{.cluster_session_id = cluster_session_id}) > 0;
 }

@@ -15,6 +15,7 @@
 #include <vector>
 
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/service/read_stream.hpp"
 #include "tern/cluster/service/service_container_context.hpp"
 #include "tern/cluster/service/versions_notice.hpp"
@@ -74,6 +75,7 @@ class ModuleLink {
     // disconnected. They throw Error when the publication can never be used again.
     [[nodiscard]] bool schedule_timer(std::int64_t id, std::int64_t deadline);
     [[nodiscard]] bool cancel_timer(std::int64_t id);
+    [[nodiscard]] bool report(const OutcomeReport& report);
     [[nodiscard]] bool close_session(std::int64_t cluster_session_id);
     [[nodiscard]] std::int64_t offer(std::int64_t leadership_term_id, ConstBytes message);
 
@@ -96,6 +98,7 @@ class ModuleLink {
     std::deque<std::vector<std::byte>> notices_;
     std::deque<wire::cluster::ServiceAck> acks_;
     std::int64_t next_ack_id_ = 0;
+    std::vector<std::byte> report_;
 };
 
 }  // namespace tern::cluster

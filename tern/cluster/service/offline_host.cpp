@@ -11,6 +11,7 @@
 #include "tern/cluster/service/memory_stream.hpp"
 #include "tern/cluster/service/query_answer.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 #include "tern/wire/cluster_snapshot_messages.hpp"
 #include "tern/wire/sbe.hpp"
 
@@ -87,14 +88,17 @@ class OfflineHost::Impl final : public Cluster {
     }
     bool schedule_timer(std::int64_t id, std::int64_t deadline) override {
         emit({.kind = ServiceOutput::Kind::schedule_timer, .id = id, .deadline = deadline});
+        if (tables_ != nullptr) tables_->outcomes().add_timer(id, deadline);
         return true;
     }
     bool cancel_timer(std::int64_t id) override {
         emit({.kind = ServiceOutput::Kind::cancel_timer, .id = id});
+        if (tables_ != nullptr) tables_->outcomes().add_timer(id, std::nullopt);
         return true;
     }
     std::int64_t offer(ConstBytes bytes) override {
         emit({.kind = ServiceOutput::Kind::offer, .message = std::string(as_text(bytes))});
+        if (tables_ != nullptr) tables_->outcomes().add_detail(OutcomeLedger::Detail::offer, bytes);
         return kMockedOffer;
     }
     void check_may_send() const override {
@@ -116,6 +120,7 @@ class OfflineHost::Impl final : public Cluster {
         if (is_started_) throw Error("the service has already been started");
         const ScopedValue<std::string_view> scope(silent_callback_, "on_start");
         service_->on_start(*this, snapshot);
+        tables_ = service_->service_interfaces().tables;
         is_started_ = true;
     }
 
@@ -183,6 +188,28 @@ class OfflineHost::Impl final : public Cluster {
         return *service_;
     }
 
+    /// Runs the callback of a log entry, whose exception is one of the entry's outcomes.
+    template <typename Action>
+    void call_logged(LogPoint point, const Action& action) {
+        ClusteredService& service = enter(point);
+        try {
+            action(service);
+        } catch (const std::exception&) {
+            if (tables_ != nullptr) tables_->outcomes().add_failure(point.position);
+            throw;
+        }
+    }
+
+    void apply_outcome_entry(std::int64_t position, ConstBytes entry) {
+        enter({position, point_.time});
+        try {
+            if (tables_ == nullptr) throw Error(std::string(kNeedsCallsText));
+            tables_->apply(entry, position, options_.service_id, service_version_);
+        } catch (const Error& error) {
+            throw AgentTermination(error.what(), false);
+        }
+    }
+
     /// Runs a callback that is not part of the log, and therefore must not send.
     template <typename Action>
     auto call_silently(std::string_view callback, const Action& action) {
@@ -198,10 +225,12 @@ class OfflineHost::Impl final : public Cluster {
     }
 
     void close_session(LogPoint point, std::int64_t id, CloseReason reason) {
-        ClusteredService& service = enter(point);
+        enter(point);
         const auto closed = sessions_.extract(id);
         if (closed.empty()) throw Error(fmt::format("session {} is not open", id));
-        service.on_session_close(closed.mapped(), point.time, reason);
+        call_logged(point, [&](auto& service) {
+            service.on_session_close(closed.mapped(), point.time, reason);
+        });
     }
 
     void set_time_unit(TimeUnit unit) { time_unit_ = unit; }
@@ -268,6 +297,7 @@ class OfflineHost::Impl final : public Cluster {
 
     std::shared_ptr<ClusteredService> service_;
     OfflineHostOptions options_;
+    ServiceTables* tables_ = nullptr;  // the service's, if it has calls
     std::map<std::int64_t, Session> sessions_;
     LogPoint point_;
     TimeUnit time_unit_ = TimeUnit::milliseconds;
@@ -303,8 +333,9 @@ void OfflineHost::start_from_recording(const MessageSource& next, std::int64_t t
 }
 
 void OfflineHost::open_session(LogPoint point, OfflineSession session) {
-    ClusteredService& service = impl_->enter(point);
-    service.on_session_open(impl_->add_session(std::move(session)), point.time);
+    impl_->enter(point);
+    ClientSession& opened = impl_->add_session(std::move(session));
+    impl_->call_logged(point, [&](auto& service) { service.on_session_open(opened, point.time); });
 }
 
 void OfflineHost::close_session(LogPoint point, std::int64_t session_id, CloseReason reason) {
@@ -321,24 +352,32 @@ void OfflineHost::deliver_message(LogPoint point, std::int64_t session_id, Const
     frame.term_offset = logbuffer::term_offset_of(point.position, 1 << kOfflineHeaderShift);
     const client::Header made_up(reinterpret_cast<const std::byte*>(&frame), 0, kOfflineHeaderShift,
                                  nullptr);
-    impl_->enter(point).on_session_message(impl_->session(session_id), point.time, bytes,
-                                           header != nullptr ? *header : made_up);
+    impl_->call_logged(point, [&](auto& service) {
+        service.on_session_message(impl_->session(session_id), point.time, bytes,
+                                   header != nullptr ? *header : made_up);
+    });
 }
 
 void OfflineHost::fire_timer(LogPoint point, std::int64_t timer_id) {
-    impl_->enter(point).on_timer_event(timer_id, point.time);
+    impl_->call_logged(point, [&](auto& service) { service.on_timer_event(timer_id, point.time); });
 }
 
 void OfflineHost::begin_term(LogPoint point, const OfflineTerm& term) {
     impl_->set_time_unit(term.time_unit);
-    ClusteredService& service = impl_->enter(point);
+    impl_->enter(point);
     const std::int32_t version = version_major(term.app_version);
     const std::int32_t previous = impl_->set_version(version, "log");
-    if (previous != kNoServiceVersion && previous != version)
-        service.on_service_version_change(previous);
-    service.on_new_leadership_term_event(term.leadership_term_id, point.position, point.time,
-                                         term.term_base_log_position, term.leader_member_id,
-                                         term.log_session_id, term.time_unit, term.app_version);
+    impl_->call_logged(point, [&](auto& service) {
+        if (previous != kNoServiceVersion && previous != version)
+            service.on_service_version_change(previous);
+        service.on_new_leadership_term_event(term.leadership_term_id, point.position, point.time,
+                                             term.term_base_log_position, term.leader_member_id,
+                                             term.log_session_id, term.time_unit, term.app_version);
+    });
+}
+
+void OfflineHost::apply_outcome_entry(std::int64_t position, ConstBytes entry) {
+    impl_->apply_outcome_entry(position, entry);
 }
 
 void OfflineHost::change_role(Role role) { impl_->change_role(role); }

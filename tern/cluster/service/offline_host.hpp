@@ -79,6 +79,7 @@ struct OfflineHostOptions {
     /// A message in a snapshot can take an eighth of the term. The defaults are a driver's.
     std::int32_t snapshot_term_length = 64 * 1024 * 1024;
     std::int32_t snapshot_mtu_length = 1408;
+    std::int32_t service_id = 0;  ///< among the services of the member whose log is replayed
 };
 
 class OfflineHost {
@@ -113,6 +114,9 @@ class OfflineHost {
     /// The major number of `term.app_version` is the service version. Like a start from a snapshot,
     /// this throws AgentTermination if the service does not implement it.
     void begin_term(LogPoint point, const OfflineTerm& term);
+    /// Applies an entry about limits, elapsed time or outcomes, as the log stores it. Throws
+    /// AgentTermination if it is malformed, or if the service has no calls.
+    void apply_outcome_entry(std::int64_t position, ConstBytes entry);
     /// Does nothing if the service already has this role.
     void change_role(Role role);
     int do_background_work(std::int64_t now_ns);

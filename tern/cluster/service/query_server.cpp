@@ -7,8 +7,8 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/reading_turn.hpp"
-#include "tern/cluster/service/event_table.hpp"
 #include "tern/cluster/service/query_answer.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -62,6 +62,8 @@ client::ControlledAction QueryServer::on_message(ConstBytes message) {
                       return each.second.waiting_bytes;
                   })->first);
         }
+    } else if (!reader->second.answered.empty()) {
+        waiting_readers_.insert(id);
     }
     return now_ns_ < turn_end_ns_ ? ControlledAction::continue_ : ControlledAction::break_;
 }
@@ -93,7 +95,10 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
                                                      std::int64_t arrival_ns) {
     const auto request = wire::decode<ReadRequest>(message);
     if (!request) return nullptr;
-    if (!has_room(reader)) return &reader.delayed;
+    const std::int64_t unconfirmed =
+        service_.tables != nullptr ? service_.tables->outcomes().unconfirmed() : 0;
+    if (!has_room(reader) || (unconfirmed != 0 && waiting_bytes_ > kMaxWaitingBytes / 2))
+        return &reader.delayed;
     auto& publication = *reader.publication.get();
     const auto max_length =
         static_cast<std::uint32_t>(static_cast<std::size_t>(publication.max_message_length()) -
@@ -120,9 +125,32 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     result.id = request->query_id;
     const ConstBytes response =
         encode_into(response_, ReadResponse::of(reader.correlation_id, result));
+    if (unconfirmed == 0) return send(reader, response) ? nullptr : &reader.delayed;
+    // Postponing the query instead could starve it, because further exceptions may follow.
+    reader.answered.push_back({std::string(as_text(response)), unconfirmed});
+    reader.waiting_bytes += sizeof(Answered) + response.size();
+    waiting_bytes_ += sizeof(Answered) + response.size();
+    return nullptr;
+}
+
+bool QueryServer::send(Reader& reader, ConstBytes response) {
+    auto& publication = *reader.publication.get();
     const bool is_sent = publication.offer(response) > 0;
     if (written_ != nullptr) written_->mark(publication.position_limit_id());
-    return is_sent ? nullptr : &reader.delayed;
+    return is_sent;
+}
+
+int QueryServer::send_confirmed(Reader& reader) {
+    int work = 0;
+    for (; !reader.answered.empty(); reader.answered.pop_front(), ++work) {
+        const auto& [response, unconfirmed] = reader.answered.front();
+        if (unconfirmed > service_.tables->outcomes().confirmed() ||
+            !send(reader, as_bytes(response)))
+            break;
+        reader.waiting_bytes -= sizeof(Answered) + response.size();
+        waiting_bytes_ -= sizeof(Answered) + response.size();
+    }
+    return work;
 }
 
 /// It goes round the readers, and continues where the last turn ran out of time.
@@ -141,6 +169,7 @@ int QueryServer::serve_waiting() {
             reader.held.pop_front();
         }
         if (now_ns_ < turn_end_ns_) next_waiting_id_ = *id + 1;
+        work += send_confirmed(reader);
         work += serve_delayed(reader);
         id = reader.waiting_bytes == 0 ? waiting_readers_.erase(id) : std::next(id);
     }

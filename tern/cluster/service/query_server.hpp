@@ -34,13 +34,18 @@ class QueryServer {
         std::string request;
         std::int64_t arrival_ns;
     };
+    struct Answered {
+        std::string response;
+        std::int64_t unconfirmed;  // as in OutcomeLedger
+    };
     struct Reader {
         std::int64_t correlation_id = 0;
         bool is_trusted = false;
         std::string principal;
         client::AsyncResource<client::Publication> publication;
-        std::deque<Waiting> delayed;  // until the client has room
-        std::deque<Waiting> held;     // until there are events
+        std::deque<Waiting> delayed;    // until the client has room
+        std::deque<Waiting> held;       // until there are events
+        std::deque<Answered> answered;  // until a quorum has confirmed an earlier exception
         std::size_t waiting_bytes = 0;
     };
 
@@ -51,6 +56,8 @@ class QueryServer {
     std::deque<Waiting>* serve(Reader& reader, ConstBytes message, std::int64_t arrival_ns);
     int serve_waiting();
     int serve_delayed(Reader& reader);
+    int send_confirmed(Reader& reader);
+    bool send(Reader& reader, ConstBytes response);
     [[nodiscard]] static bool has_room(Reader& reader);
 
     client::Aeron& aeron_;

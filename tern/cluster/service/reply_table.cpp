@@ -43,14 +43,25 @@ ReplyTable::ReplyTable(const ExactlyOnceLimits& limits) : limits_(limits) {
     }
 }
 
+void ReplyTable::set_limits(const ExactlyOnceLimits& limits, std::int64_t idle_ns, bool is_shared) {
+    limits_ = limits;
+    idle_ns_ = idle_ns;
+    is_shared_ = is_shared;
+}
+
+void ReplyTable::restart_clock() {
+    for (Client& client : clients_) client.active_ns = 0;
+}
+
 void ReplyTable::evict_idle(std::int64_t now_ns) {
-    while (!clients_.empty() && clients_.front().active_ns <= now_ns - limits_.client_timeout_ns) {
+    while (!clients_.empty() && clients_.front().active_ns <= now_ns - idle_ns_) {
         erase(clients_.begin());
     }
 }
 
 ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_t session_id,
-                                        std::int64_t now_ns) {
+                                        std::int64_t now_ns,
+                                        std::optional<std::int64_t> cluster_time_ns) {
     evict_idle(now_ns);
     if (request.version == CallEnvelope::kVersion) {
         switch (request.kind) {
@@ -63,7 +74,8 @@ ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_
             case Kind::probe:
                 return respond(request.response(Kind::supported));
             case Kind::register_client:
-                return register_client(request, session_id, now_ns);
+                return register_client(request, session_id, now_ns,
+                                       cluster_time_ns.value_or(now_ns));
             case Kind::unregister:
                 if (const auto client = find(request); client != clients_.end()) erase(client);
                 return {};
@@ -82,7 +94,8 @@ ReplyTable::Decision ReplyTable::respond(const CallEnvelope& response) {
 /// A delayed copy of a registration can arrive after the eviction. Its entry then has another
 /// registration number, so the client's commands still find none.
 ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request,
-                                                 std::int64_t session_id, std::int64_t now_ns) {
+                                                 std::int64_t session_id, std::int64_t now_ns,
+                                                 std::int64_t cluster_time_ns) {
     const auto known = index_.find(request.client);
     if (known == index_.end() && client_count() >= limits_.max_clients) {
         return respond(request.response(Kind::table_full));
@@ -90,7 +103,7 @@ ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request,
     const auto client =
         known != index_.end()
             ? known->second
-            : add(request.client, static_cast<std::uint32_t>(now_ns / kNanosPerMilli));
+            : add(request.client, static_cast<std::uint32_t>(cluster_time_ns / kNanosPerMilli));
     touch(client, now_ns);
     if (known == index_.end()) client->session_id = session_id;
     const bool may_be_other = client->session_id != session_id || client->next_sequence > 1;
@@ -141,10 +154,24 @@ void ReplyTable::store(ConstBytes response) {
         // A missing response means "applied", so a refusal can be dropped only with its client.
         const auto dropped =
             CallEnvelope::read(client.responses.empty() ? response : client.responses[0]);
-        if (dropped && dropped->kind == Kind::refused) return erase(std::prev(clients_.end()));
+        if (dropped && dropped->kind == Kind::refused) return store_behind_refusal(response);
         if (client.responses.empty()) return;
         drop_oldest_response(client);
     }
+    client.responses.push(response);
+    stored_bytes_ += response.size();
+}
+
+/// Among several services, a client is evicted only when even the envelopes alone exceed its limit,
+/// which happens to all of them at the same call.
+void ReplyTable::store_behind_refusal(ConstBytes response) {
+    Client& client = clients_.back();
+    if (!is_shared_ ||
+        client.responses.size() >= limits_.max_bytes_per_client / CallEnvelope::kLength)
+        return erase(std::prev(clients_.end()));
+    const CallEnvelope outcome = CallEnvelope::read(response).value_or(CallEnvelope{});
+    if (outcome.kind == Kind::applied && response.size() > CallEnvelope::kLength)
+        response = respond(outcome.response(Kind::reply_lost)).response;
     client.responses.push(response);
     stored_bytes_ += response.size();
 }

@@ -1,7 +1,7 @@
 #pragma once
 // The service's rules for exactly-once commands: which clients are registered, which command each
 // may send next, and the replies that it may not have received. It is replicated state and does no
-// I/O. Times are cluster time in nanoseconds. Spec: chapter 54 ONC-3 and ONC-5.
+// I/O. Times are those of ServiceTables::age_clock_ns(). Spec: chapter 54 ONC-3 and ONC-5.
 //
 // Thread safety: none.
 
@@ -35,9 +35,17 @@ class ReplyTable {
     [[nodiscard]] std::size_t client_count() const noexcept { return index_.size(); }
     [[nodiscard]] std::size_t stored_bytes() const noexcept { return stored_bytes_; }
 
+    /// Clients are evicted after `idle_ns`. With `is_shared`, other services decide on the same
+    /// calls, so no decision may depend on the length of this service's replies.
+    void set_limits(const ExactlyOnceLimits& limits, std::int64_t idle_ns, bool is_shared);
+    /// Times count from 0 again, and every client has just been active.
+    void restart_clock();
+
     void evict_idle(std::int64_t now_ns);
+    /// A new registration's number comes from `cluster_time_ns`, or else from `now_ns`.
     [[nodiscard]] Decision decide(const CallEnvelope& request, std::int64_t session_id,
-                                  std::int64_t now_ns);
+                                  std::int64_t now_ns,
+                                  std::optional<std::int64_t> cluster_time_ns = {});
     /// Stores the whole response to the command that decide() has just admitted.
     void store(ConstBytes response);
 
@@ -66,16 +74,19 @@ class ReplyTable {
 
     [[nodiscard]] Decision respond(const CallEnvelope& response);
     [[nodiscard]] Decision register_client(const CallEnvelope& request, std::int64_t session_id,
-                                           std::int64_t now_ns);
+                                           std::int64_t now_ns, std::int64_t cluster_time_ns);
     [[nodiscard]] Decision admit(const CallEnvelope& request, std::int64_t now_ns);
     [[nodiscard]] Clients::iterator find(const CallEnvelope& request);
     Clients::iterator add(std::uint64_t id, std::uint32_t registration);
     void touch(Clients::iterator client, std::int64_t now_ns);
     void erase(Clients::iterator client);
+    void store_behind_refusal(ConstBytes response);
     void drop_oldest_response(Client& client);
     void load_client(ConstBytes record);
 
     ExactlyOnceLimits limits_;
+    std::int64_t idle_ns_ = limits_.client_timeout_ns;
+    bool is_shared_ = false;
     Clients clients_;  // the least recently active first
     std::map<std::uint64_t, Clients::iterator> index_;
     std::size_t stored_bytes_ = 0;

@@ -24,13 +24,14 @@ std::int64_t queued_size(const std::string& message) {
 
 int ResponseBacklog::send(Queue& queue) {
     int count = 0;
-    while (!queue.messages.empty() &&
-           queue.publication->offer(as_bytes(queue.messages.front())) > 0) {
-        queue.bytes -= queued_size(queue.messages.front());
-        bytes_ -= queued_size(queue.messages.front());
-        queue.messages.pop_front();
-        ++count;
+    for (; !queue.messages.empty(); queue.messages.pop_front(), ++count) {
+        const auto& [message, unconfirmed] = queue.messages.front();
+        if (unconfirmed > confirmed_) queue.stalled_ns = 0;  // The client is not to blame.
+        if (unconfirmed > confirmed_ || queue.publication->offer(as_bytes(message)) <= 0) break;
+        queue.bytes -= queued_size(message);
+        bytes_ -= queued_size(message);
     }
+    if (count > 0) on_written_(*queue.publication);
     return count;
 }
 
@@ -48,6 +49,11 @@ bool ResponseBacklog::make_room(std::int64_t log_position) {
     if (std::exchange(entry_position_, log_position) != log_position) entry_bytes_ = 0;
     // Such a burst leaves room for the entries that follow it.
     if (entry_bytes_ > kMaxBytes / 2) return bytes_ <= kMaxBytes / 2;
+    drop_longest();
+    return true;
+}
+
+void ResponseBacklog::drop_longest() {
     while (bytes_ > kMaxBytes) {
         auto& [id, longest] = *std::ranges::max_element(
             queues_, {}, [](const auto& each) { return each.second.bytes; });
@@ -55,20 +61,20 @@ bool ResponseBacklog::make_room(std::int64_t log_position) {
              fmt::format("{} MiB of responses are queued, and its client is furthest behind",
                          kMaxBytes >> 20));
     }
-    return true;
 }
 
 void ResponseBacklog::add(std::int64_t session_id, client::Publication& publication,
-                          std::span<const ConstBytes> parts) {
+                          std::span<const ConstBytes> parts, std::int64_t unconfirmed) {
     std::string message;
     for (const ConstBytes part : parts) message += as_text(part);
     const std::int64_t size = queued_size(message);
     Queue& queue = queues_[session_id];
     queue.publication = &publication;
-    queue.messages.push_back(std::move(message));
+    queue.messages.push_back({std::move(message), unconfirmed});
     queue.bytes += size;
     bytes_ += size;
     entry_bytes_ += size;
+    if (unconfirmed > confirmed_) drop_longest();
 }
 
 bool ResponseBacklog::close_when_sent(std::int64_t session_id) {

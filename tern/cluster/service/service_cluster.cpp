@@ -58,11 +58,15 @@ bool ServiceContainer::Impl::hand_over(std::string_view request, const Attempt& 
 }
 
 bool ServiceContainer::Impl::schedule_timer(std::int64_t id, std::int64_t deadline) {
-    return hand_over("timer", [&] { return module_->schedule_timer(id, deadline); });
+    const bool is_sent = hand_over("timer", [&] { return module_->schedule_timer(id, deadline); });
+    outcomes_->add_timer(id, deadline);
+    return is_sent;
 }
 
 bool ServiceContainer::Impl::cancel_timer(std::int64_t id) {
-    return hand_over("timer cancellation", [&] { return module_->cancel_timer(id); });
+    const bool is_sent = hand_over("timer cancellation", [&] { return module_->cancel_timer(id); });
+    outcomes_->add_timer(id, std::nullopt);
+    return is_sent;
 }
 
 std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
@@ -80,6 +84,7 @@ std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
         result = module_->offer(leadership_term_id_, message);
         return result > 0;
     });
+    outcomes_->add_detail(OutcomeLedger::Detail::offer, message);
     return result;
 }
 

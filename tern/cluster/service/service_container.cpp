@@ -345,6 +345,7 @@ void ServiceContainer::Impl::start_service() {
         within(Callback::start,
                [&] { context_.service->on_start(*this, loader_ ? loader_->image() : nullptr); });
         declare_interfaces();
+        declare_outcomes();
     } catch (const AgentTermination&) {
         throw;
     } catch (const std::exception& error) {
@@ -428,6 +429,8 @@ int ServiceContainer::Impl::handle_requests() {
 }
 
 int ServiceContainer::Impl::do_active() {
+    // The module acts on an ack only after it has read what this service knew by then.
+    if (!report_outcomes()) return 0;
     if (module_->has_queued_acks() && !module_->flush_acks()) return 0;
     if (join_step_ != JoinStep::none) return do_join();
     const int work = log_image_ ? poll_log() : 0;
@@ -531,6 +534,7 @@ void ServiceContainer::Impl::close() noexcept {
     quiesce();
     queries_.reset();
     interfaces_ = {};
+    outcomes_ = &unused_outcomes_;
     event_counters_.close();
     if (context_.make_service) {
         const CallbackWatch::Scope watched(watch_, "its destructor", log_position_);

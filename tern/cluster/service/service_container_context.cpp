@@ -53,6 +53,8 @@ ServiceContainerContext ServiceContainerContext::from_properties(const Propertie
     duration("aeron.cluster.service.cycle.threshold", context.cycle_threshold_ns);
     duration("aeron.cluster.service.snapshot.threshold", context.snapshot_threshold_ns);
     duration("tern.cluster.service.slow.session.limit", context.slow_session_limit_ns);
+    context.accepted_outcomes_position =
+        properties.get_int("tern.cluster.accept.outcomes.until", 0, 0, INT64_MAX);
     text("aeron.cluster.idle.strategy", context.idle_strategy);
     context.threads = platform::ThreadSettings::from_properties(properties);
     context.cpu_affinity =

@@ -81,6 +81,8 @@ struct ServiceContainerContext {
     std::function<std::shared_ptr<ClusteredService>()> make_service{};
     /// A node with one service shares this with its driver.
     std::shared_ptr<memory::WrittenPublications> written_publications{};
+    /// The service goes on although its outcomes up to this log position differ from the log's.
+    std::int64_t accepted_outcomes_position = 0;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive.
     [[nodiscard]] static ServiceContainerContext from_properties(const Properties& properties);

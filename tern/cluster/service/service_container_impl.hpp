@@ -17,6 +17,7 @@
 #include "tern/cluster/service/response_backlog.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/cluster/service/service_snapshot.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/distinct_error_log.hpp"
@@ -72,9 +73,11 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void check_may_send() const override;
     [[nodiscard]] bool is_answering() const override {
         if (callback_ != Callback::none) check_may_send();
-        return is_leader();
+        return is_leader() && !outcomes_->has_diverged();
     }
-    [[nodiscard]] Stamp stamp() const override { return {leadership_term_id_, cluster_time_}; }
+    [[nodiscard]] Stamp stamp() const override {
+        return {leadership_term_id_, cluster_time_, outcomes_->unconfirmed()};
+    }
     bool request_close(std::int64_t session_id) override;
     ResponseBacklog& backlog() override { return backlog_; }
     void report(const std::exception& error) noexcept override;
@@ -162,6 +165,12 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // service_reads.cpp
     void declare_interfaces();
     void tick_reads();
+
+    // service_outcomes.cpp
+    void declare_outcomes();
+    /// Returns false while the module has no room for the report.
+    bool report_outcomes();
+    void on_outcome_entry(ConstBytes entry, std::int64_t position);
 
     // service_log.cpp
     template <typename Action>
@@ -265,11 +274,18 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     EventCounters event_counters_{context_.cluster_id, context_.service_id};
     std::int64_t event_counters_due_ns_ = INT64_MIN;
 
+    // Outcomes. A service without calls has a ledger that is never turned on.
+    OutcomeLedger unused_outcomes_;
+    OutcomeLedger* outcomes_ = &unused_outcomes_;
+    OutcomeProgress reported_;
+    bool is_report_due_ = false;
+
     // Cluster state.
     SessionMap sessions_;
     ContainerSession* last_speaker_ = nullptr;  // of these: messages come in runs
     ResponseBacklog backlog_{context_.slow_session_limit_ns,
-                             [this](const std::exception& error) { report(error); }};
+                             [this](const std::exception& error) { report(error); },
+                             [this](const client::Publication& written) { on_written(written); }};
     std::int32_t member_id_ = -1;
     Role role_ = Role::follower;
     std::int64_t log_position_ = kNullPosition;

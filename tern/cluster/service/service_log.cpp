@@ -47,6 +47,7 @@ void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action
                             poison_remedy(log_position_)),
                 false);
         }
+        if (site.callback != "on_role_change") outcomes_->add_failure(log_position_);
         report_callback_error(site, error);
     }
     if (!watch_.is_tick_overdue()) return;
@@ -151,6 +152,7 @@ int ServiceContainer::Impl::poll_log() {
         return log_image_->bounded_controlled_poll(log_assembler_, limit,
                                                    context_.log_fragment_limit);
     });
+    is_report_due_ = is_report_due_ || fragments > 0;
     if (fragments == 0 && (log_image_->position() >= max_log_position_ ||
                            log_image_->is_end_of_stream() || log_image_->is_closed())) {
         leave_log();
@@ -204,6 +206,9 @@ client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes
             return on_action(bytes);
         case message::NewLeadershipTermEvent::kId:
             on_new_term(bytes);
+            break;
+        case OutcomeEntry::kId:
+            on_outcome_entry(bytes, header.position());
             break;
         default:
             break;
@@ -306,6 +311,8 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
             .service_version = std::max(service_version_, versions_.oldest),
             .sessions = sessions_,
             .write_state = [this](client::ExclusivePublication& publication) {
+                if (outcomes_->has_diverged())
+                    throw Error("its outcomes differ from the log's, so its state is not saved");
                 const CallbackWatch::Scope watched(watch_, "on_take_snapshot", log_position_);
                 context_.service->on_take_snapshot(publication);
             }});

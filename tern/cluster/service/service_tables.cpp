@@ -2,19 +2,153 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/packed.hpp"
 
 namespace tern::cluster {
+namespace {
+
+constexpr std::uint32_t kLoggedTablesVersion = 3;
+/// About 146 years. Sums of two such durations do not overflow.
+constexpr std::int64_t kLongestAgeNs = INT64_MAX / 2;
+
+/// A call can be a step later than the logged time, so everything is kept a step longer.
+std::int64_t with_margin(std::int64_t timeout_ns) {
+    return std::min(timeout_ns, kLongestAgeNs) + kElapsedStepNs;
+}
+
+}  // namespace
+
+std::int64_t ServiceTables::age_clock_ns(std::int64_t cluster_time_ns) const noexcept {
+    if (planted(Fault::wall_clock_expires_keys)) return cluster_time_ns;
+    return elapsed_ns().value_or(cluster_time_ns);
+}
+
+void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t service_id,
+                          std::int32_t service_version) {
+    using enum OutcomeEntry::Kind;
+    const auto entry = wire::decode<OutcomeEntry>(bytes).value_or(OutcomeEntry{});
+    const auto kind = static_cast<OutcomeEntry::Kind>(entry.kind);
+    PackedReader reader(entry.data, "a log entry about limits or outcomes");
+    reader.require(kind == limits || outcomes_.is_on(), "no limits precede it");
+    const EventTable* const table = events(service_version);
+    switch (kind) {
+        case limits:
+            take_limits(reader, service_id, service_version);
+            logged_.limits_digest = entry.value;
+            logged_.limits_position = position;
+            if (outcomes_.is_on()) return;
+            replies_.restart_clock();
+            keys_.restart_clock();
+            return outcomes_.restore({.decided_end = position, .pending = {}, .open = {}});
+        case limit_change:
+            reader.require(is_valid_limit(entry.detail, entry.value), "the limit is out of range");
+            logged_.limits_position = position;
+            return change_limit(entry.detail, entry.value, service_version);
+        case elapsed:
+            reader.require(entry.value >= 0, "the time is negative");
+            return add_elapsed(entry.value);
+        case window_end:
+            reader.require(outcomes_.windows().pending_end == 0, "another window is pending");
+            // The cursor's checksum covers every event so far.
+            if (table != nullptr) outcomes_.add_status(table->newest().checksum);
+            return outcomes_.end_window(position);
+        case verdict:
+            reader.require(entry.detail <= std::to_underlying(Agreement::all),
+                           "its kind is unknown");
+            reader.bytes(static_cast<std::size_t>(service_id) * sizeof(OutcomeDigest));
+            return reader.require(outcomes_.decide(entry.value, reader.value<OutcomeDigest>(),
+                                                   static_cast<Agreement>(entry.detail)),
+                                  "its window is not pending");
+    }
+    reader.require(false, "its kind is unknown");
+}
+
+void ServiceTables::take_limits(PackedReader& reader, std::int32_t service_id,
+                                std::int32_t service_version) {
+    std::optional<CallLimits> own;
+    for (logged_.service_count = 0; !reader.rest().empty(); ++logged_.service_count) {
+        CallLimits each = CallLimits::read(reader);
+        if (logged_.service_count == service_id) own = std::move(each);
+    }
+    reader.require(own.has_value(), "it has no limits for this service's id");
+    put_in_force(own->calls);
+    events_.replace_options(std::move(own->events), service_version, !outcomes_.is_on());
+}
+
+void ServiceTables::change_limit(std::size_t limit, std::int64_t value,
+                                 std::int32_t service_version) {
+    if (limit == kEventBytesLimit) {
+        if (EventTable* const table = events(service_version))
+            table->set_max_bytes(static_cast<std::size_t>(value));
+        return;
+    }
+    LimitValues values = values_of(limits_);
+    values.at(limit) = value;
+    put_in_force(limits_from(values));
+}
+
+void ServiceTables::put_in_force(const ExactlyOnceLimits& limits) {
+    limits_ = planted(Fault::program_limits_used) ? program_.calls : limits;
+    const bool is_shared = logged_.service_count > 1;
+    replies_.set_limits(limits_, with_margin(limits_.client_timeout_ns), is_shared);
+    keys_.set_limits(with_margin(limits_.key_timeout_ns), limits_.max_key_bytes, is_shared);
+}
+
+void ServiceTables::add_elapsed(std::int64_t duration_ns) {
+    logged_.elapsed_ns += std::min(duration_ns, kLongestAgeNs - logged_.elapsed_ns);
+    logged_.forgotten_until_ns = std::max(logged_.forgotten_until_ns,
+                                          logged_.elapsed_ns - with_margin(limits_.key_timeout_ns));
+}
+
+OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
+    const EventTable* const table = events(service_version);
+    const OutcomeLedger::Windows& windows = outcomes_.windows();
+    LimitValues values = values_of(limits_);
+    if (table != nullptr) values[kEventBytesLimit] = limit_value(table->max_bytes());
+    return {.limits_digest = logged_.limits_digest,
+            .limits_position = logged_.limits_position,
+            .limits = values,
+            .decided_end = windows.decided_end,
+            .pending_end = windows.pending_end,
+            .pending_failure = windows.pending_failure,
+            .open_failure = windows.open_failure,
+            .pending = windows.pending,
+            .findings = outcomes_.findings(),
+            .has_open_outcomes = static_cast<std::int32_t>(windows.open != OutcomeDigest{}),
+            .is_used = static_cast<std::int32_t>(
+                has_callers() || (table != nullptr && table->newest().sequence > 0))};
+}
+
+void ServiceTables::load_logged(PackedReader reader) {
+    logged_ = reader.value<Logged>();
+    outcomes_.restore(reader.value<OutcomeLedger::Windows>());
+    reader.require(
+        outcomes_.is_on() && logged_.elapsed_ns >= 0 && logged_.elapsed_ns <= kLongestAgeNs,
+        "a position or a time is out of range");
+    CallLimits limits = CallLimits::read(reader);
+    put_in_force(limits.calls);
+    events_ = EventTable(std::move(limits.events));
+}
 
 void ServiceTables::save(std::int32_t service_version,
                          const std::function<void(ConstBytes)>& write) {
     const bool has_events = events(service_version) != nullptr;
-    if (has_events || keys_.size() > 0) {
+    if (has_events || keys_.size() > 0 || outcomes_.is_on()) {
         std::string first(kReplyTableMark);
         append_packed(
-            first, Contents{.has_replies = static_cast<std::uint16_t>(replies_.client_count() > 0),
-                            .has_events = static_cast<std::uint16_t>(has_events),
-                            .key_count = keys_.size()});
+            first,
+            Contents{.version = outcomes_.is_on() ? kLoggedTablesVersion : Contents{}.version,
+                     .has_replies = static_cast<std::uint16_t>(replies_.client_count() > 0),
+                     .has_events = static_cast<std::uint16_t>(has_events),
+                     .key_count = keys_.size()});
+        if (outcomes_.is_on()) {
+            append_packed(first, logged_);
+            append_packed(first, outcomes_.windows());
+            first += CallLimits{limits_, events_.all_options()}.encode();
+        }
         write(as_bytes(first));
     }
     replies_.save(write);
@@ -25,9 +159,13 @@ void ServiceTables::save(std::int32_t service_version,
 bool ServiceTables::load(std::int32_t service_version, ConstBytes record) {
     if (!std::exchange(has_begun_loading_, true) && ReplyTable::is_first_record(record)) {
         const ConstBytes rest = record.subspan(kReplyTableMark.size());
-        if (rest.size() == sizeof(Contents) &&
-            tern::load<Contents>(rest.data()).version == unread_.version) {
+        const auto version =
+            rest.size() < sizeof(Contents) ? 0 : tern::load<Contents>(rest.data()).version;
+        if (version == kLoggedTablesVersion ||
+            (version == unread_.version && rest.size() == sizeof(Contents))) {
             unread_ = tern::load<Contents>(rest.data());
+            if (std::exchange(unread_.version, Contents{}.version) == kLoggedTablesVersion)
+                load_logged({rest.subspan(sizeof(Contents)), "the snapshot's record of limits"});
             events_.use_version(service_version);
             return true;
         }

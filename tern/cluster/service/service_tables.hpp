@@ -4,15 +4,24 @@
 
 #include "tern/cluster/service/event_table.hpp"
 #include "tern/cluster/service/key_table.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/service/reply_table.hpp"
 
 namespace tern::cluster {
+
+inline constexpr std::string_view kNeedsCallsText =
+    "the cluster serves exactly-once calls, so the service must call enable_exactly_once() or "
+    "enable_events() in its constructor";
 
 class ServiceTables {
   public:
     /// Throws ConfigurationError.
     ServiceTables(const ExactlyOnceLimits& limits, std::vector<EventOptions> events)
-        : replies_(limits), keys_(limits), events_(std::move(events)) {}
+        : program_{limits, std::move(events)},
+          limits_(limits),
+          replies_(limits),
+          keys_(limits),
+          events_(program_.events) {}
 
     [[nodiscard]] ReplyTable& replies() noexcept { return replies_; }
     [[nodiscard]] KeyTable& keys() noexcept { return keys_; }
@@ -24,7 +33,29 @@ class ServiceTables {
         return replies_.client_count() + keys_.size() > 0;
     }
 
-    /// Without keys and events, it writes the format that earlier releases read.
+    [[nodiscard]] OutcomeLedger& outcomes() noexcept { return outcomes_; }
+
+    /// What the program asks for. From log format 2 on, only the log's limits are in force.
+    [[nodiscard]] const CallLimits& program_limits() const noexcept { return program_; }
+    [[nodiscard]] const ExactlyOnceLimits& limits() const noexcept { return limits_; }
+    /// The time that the log has measured since format 2 began. It is empty before that.
+    [[nodiscard]] std::optional<std::int64_t> elapsed_ns() const noexcept {
+        return outcomes_.is_on() ? std::optional(logged_.elapsed_ns) : std::nullopt;
+    }
+    /// Keys that were last used at or before this elapsed time may have been forgotten.
+    [[nodiscard]] std::int64_t forgotten_until_ns() const noexcept {
+        return logged_.forgotten_until_ns;
+    }
+    /// The time by which keys and clients expire.
+    [[nodiscard]] std::int64_t age_clock_ns(std::int64_t cluster_time_ns) const noexcept;
+
+    /// Applies an OutcomeEntry that ends at this position. Throws Error if it is malformed.
+    void apply(ConstBytes entry, std::int64_t position, std::int32_t service_id,
+               std::int32_t service_version);
+    [[nodiscard]] OutcomeProgress progress(std::int32_t service_version);
+
+    /// Before log format 2, it writes a format that earlier releases read. Without keys and events,
+    /// it writes the oldest.
     void save(std::int32_t service_version, const std::function<void(ConstBytes)>& write);
     /// Takes every record of a snapshot in order, and returns false for the service's own. Call
     /// finish_loading() after the last. Both throw Error.
@@ -34,13 +65,32 @@ class ServiceTables {
   private:
     /// Follows the reply table's mark, so that an earlier release refuses the snapshot.
     struct Contents {
-        std::uint32_t version = 2;
+        std::uint32_t version = 2;  ///< 3 if the state of log format 2 follows
         std::uint16_t has_replies = 0;
         std::uint16_t has_events = 0;
         std::uint64_t key_count = 0;
         bool operator==(const Contents&) const = default;
     };
 
+    /// What the entries of log format 2 have set, besides the limits and the windows.
+    struct Logged {
+        std::int64_t limits_digest = 0;
+        std::int64_t limits_position = 0;
+        std::int64_t elapsed_ns = 0;
+        std::int64_t forgotten_until_ns = INT64_MIN;
+        std::int64_t service_count = 1;
+    };
+
+    void take_limits(PackedReader& reader, std::int32_t service_id, std::int32_t service_version);
+    void change_limit(std::size_t limit, std::int64_t value, std::int32_t service_version);
+    void put_in_force(const ExactlyOnceLimits& limits);
+    void add_elapsed(std::int64_t duration_ns);
+    void load_logged(PackedReader reader);
+
+    CallLimits program_;
+    ExactlyOnceLimits limits_;
+    Logged logged_;
+    OutcomeLedger outcomes_;
     ReplyTable replies_;
     KeyTable keys_;
     EventTable events_;

@@ -35,6 +35,8 @@ std::optional<MemberStatus> read_member_status(ConstBytes message) {
     if (const auto notice = wire::decode<ConditionNotice>(trailer)) {
         status.slow_callback = notice->slow_callback;
         status.impairments = notice->impairments;
+        status.outcomes = notice->outcomes;
+        status.limits = notice->limits;
     }
     try {
         status.members = parse_cluster_members(response->member_list);

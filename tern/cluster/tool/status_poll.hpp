@@ -27,6 +27,8 @@ struct MemberStatus {
     ClusterMembers members;  ///< as this member knows them
     std::string slow_callback{};
     Impairments impairments = 0;
+    std::uint8_t outcomes = 0;  ///< an OutcomeCondition
+    LimitValues limits{};
 };
 
 /// Empty if the message is no response, or holds values that no member sends.

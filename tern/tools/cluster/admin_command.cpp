@@ -98,11 +98,12 @@ void add_admin_command(Command& tern) {
         Command command = admin.add_command(std::string(each.name), std::string(each.summary));
         options->arguments.resize(each.arguments.size());
         for (std::size_t i = 0; i < each.arguments.size(); ++i) {
-            const bool is_version = each.steps.front() == cluster::Operation::raise_version;
-            command
-                .add_option(each.arguments[i], options->arguments[i],
-                            is_version ? "The version" : "The member")
-                .required();
+            const char* description = "The member";
+            if (each.steps.front() == cluster::Operation::raise_version)
+                description = "The version";
+            if (each.steps.front() == cluster::Operation::set_limit)
+                description = i == 0 ? "The limit" : "Its new value";
+            command.add_option(each.arguments[i], options->arguments[i], description).required();
         }
         add_service_options(command, options->service, "Seconds to wait for the result");
         command.footer(std::string(kAdminHelp));

@@ -5,12 +5,14 @@
 
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <utility>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/log/typed_number.hpp"
+#include "tern/cluster/service/call_limits.hpp"
 #include "tern/cluster/service_versions.hpp"
 #include "tern/node/member_list.hpp"
 #include "tern/tools/text.hpp"
@@ -43,6 +45,25 @@ std::int32_t parse_version_argument(const std::string& text) {
         fmt::format("a service version is a number from 0 to {}", cluster::kMaxServiceVersion));
 }
 
+cluster::ControlRequest parse_limit(const std::string& name, const std::string& text) {
+    using cluster::kLimits;
+    const auto* const limit = std::ranges::find(kLimits, name, &cluster::LimitInfo::name);
+    if (limit == kLimits.end()) {
+        throw ConfigurationError(fmt::format(
+            "there is no limit '{}'. The limits are {}", printable(name),
+            fmt::join(kLimits | std::views::transform(&cluster::LimitInfo::name), ", ")));
+    }
+    const auto index = static_cast<std::size_t>(limit - kLimits.begin());
+    const auto value = limit->is_duration ? parse_long_duration_ns(text) : parse_size(text);
+    if (!value || !cluster::is_valid_limit(index, *value)) {
+        throw ConfigurationError(fmt::format(
+            "{} must be {}, and at least {}, but it is '{}'", name,
+            limit->is_duration ? "a duration such as 600s or 2h" : "a number such as 5000 or 512m",
+            cluster::format_limit(index, limit->least), printable(text)));
+    }
+    return {Operation::set_limit, static_cast<std::int32_t>(index), std::to_string(*value)};
+}
+
 }  // namespace
 
 std::span<const ClusterOperation> cluster_operations() {
@@ -62,6 +83,10 @@ std::span<const ClusterOperation> cluster_operations() {
          "Put a newer service version in force, for good",
          {"VERSION"},
          {Operation::raise_version}},
+        {"set-limit",
+         "Change a limit of calls, keys or events that `tern status` shows",
+         {"NAME", "VALUE"},
+         {Operation::set_limit}},
         {"raise-level",
          "Allow membership changes. Aeron then refuses the directories",
          {},
@@ -105,6 +130,8 @@ std::vector<cluster::ControlRequest> ClusterOperation::requests(
         if (step == Operation::add || step == Operation::move) {
             request = parse_new_member(given.back());
             request.operation = step;
+        } else if (step == Operation::set_limit) {
+            request = parse_limit(given.front(), given.back());
         } else if (step == Operation::promote && !result.empty()) {
             request.number = result.back().number;
         } else if (!given.empty()) {
@@ -159,6 +186,16 @@ std::string describe_result(const cluster::ControlRequest& request, const std::s
         case Operation::shutdown:
         case Operation::abort:
             return "The cluster has committed its last entry, and its members are stopping.";
+        case Operation::set_limit: {
+            const auto limit = static_cast<std::size_t>(request.number);
+            const std::string name(cluster::kLimits.at(limit).name);
+            json["limits"][name] = std::stoll(answer);
+            return fmt::format("{} is {}{}.", name,
+                               cluster::format_limit(limit, std::stoll(answer)),
+                               answer == request.endpoints || limit != cluster::kEventBytesLimit
+                                   ? ""
+                                   : ", because a lower limit would drop unacknowledged events");
+        }
         case Operation::raise_version:
             break;
     }

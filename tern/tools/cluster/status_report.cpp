@@ -17,17 +17,41 @@ using cluster::MemberFigures;
 using cluster::MemberStatus;
 using nlohmann::ordered_json;
 
+/// In the order of OutcomeCondition.
+constexpr std::array kOutcomeWords{"not logged", "agreed", "differing", "unconfirmed", "diverged"};
+
+ordered_json limits_json(const MemberStatus& status) {
+    ordered_json limits;
+    for (std::size_t limit = 0; status.outcomes != 0 && limit < cluster::kLimits.size(); ++limit)
+        limits[std::string(cluster::kLimits.at(limit).name)] = status.limits.at(limit);
+    return limits;
+}
+
+std::string limits_text(const ordered_json& limits) {
+    std::string text;
+    for (std::size_t limit = 0; limit < cluster::kLimits.size(); ++limit) {
+        const std::string name(cluster::kLimits.at(limit).name);
+        const auto value = limits[name].get<std::int64_t>();
+        if (limit != cluster::kEventBytesLimit || value != 0)
+            text += fmt::format(" {}={}", name, cluster::format_limit(limit, value));
+    }
+    return "\nLimits in force:" + text + "\n";
+}
+
 cluster::ClusterIdentity identity_in(const MemberFigures& figures) {
     return {static_cast<std::uint64_t>(figures.identity_high),
             static_cast<std::uint64_t>(figures.identity_low)};
 }
 
-std::string_view condition_word(const MemberFigures& figures, std::int32_t leader_id) {
+std::string_view condition_word(const MemberStatus& status, std::int32_t leader_id) {
+    const auto& figures = status.figures;
     const auto is_stage = [&](cluster::RecoveryStage stage) {
         return figures.recovery_stage == std::to_underlying(stage);
     };
     if (is_stage(cluster::RecoveryStage::damaged)) return "damaged";
     if (!is_stage(cluster::RecoveryStage::voter)) return "recovering";
+    if (status.outcomes == std::to_underlying(cluster::OutcomeCondition::diverged))
+        return "diverged";
     if (figures.state == std::to_underlying(cluster::ModuleState::init)) return "starting";
     return figures.leader_id == -1 || figures.leader_id != leader_id ? "electing" : "up";
 }
@@ -41,12 +65,14 @@ ordered_json figures_json(const MemberStatus& status, const MemberFigures* leade
     const auto lag = leader == nullptr ? -1
                                        : std::max<std::int64_t>(
                                              0, leader->commit_position - figures.commit_position);
-    return {{"condition", condition_word(figures, leader == nullptr ? -1 : leader->member_id)},
+    return {{"condition", condition_word(status, leader == nullptr ? -1 : leader->member_id)},
             {"release", status.release},
             {"slow_callback", status.slow_callback.empty()
                                   ? ordered_json()
                                   : ordered_json(printable(status.slow_callback))},
             {"impairments", status.impairments},
+            {"outcomes",
+             kOutcomeWords.at(std::min<std::size_t>(status.outcomes, kOutcomeWords.size() - 1))},
             {"leadership_term_id", figures.leadership_term_id},
             {"commit_position", figures.commit_position},
             {"lag_bytes", unless_negative(lag)},
@@ -143,8 +169,10 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
     }
     const auto quorum = static_cast<int>(
         cluster::quorum_threshold(static_cast<std::size_t>(best.figures.voter_count)));
-    const bool is_impaired = (best.impairments & cluster::impairment::kOutages) != 0 ||
-                             best.figures.voter_count - full < quorum;
+    const bool is_impaired =
+        (best.impairments & cluster::impairment::kOutages) != 0 ||
+        best.figures.voter_count - full < quorum ||
+        best.outcomes >= std::to_underlying(cluster::OutcomeCondition::unconfirmed);
     const bool is_blocked = leader != nullptr && !best.slow_callback.empty();
     const bool is_suspended =
         best.figures.state == std::to_underlying(cluster::ModuleState::suspended);
@@ -160,6 +188,7 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
         {"identity", identity.is_set() ? ordered_json(to_string(identity)) : ordered_json()},
         {"level", best.figures.membership_version > 0 ? 1 : 0},
         {"membership_version", best.figures.membership_version},
+        {"limits", limits_json(best)},
         {"members", std::move(members)}};
 }
 
@@ -175,7 +204,13 @@ std::string status_text(const ordered_json& report) {
         }
         text += row.back() + "\n";
     }
+    if (report.contains("limits") && !report["limits"].is_null())
+        text += limits_text(report["limits"]);
     for (const auto& member : report["members"]) {
+        const auto outcomes = static_cast<cluster::OutcomeCondition>(
+            std::ranges::find(kOutcomeWords, member.value("outcomes", "")) - kOutcomeWords.begin());
+        if (const auto remedy = cluster::describe_outcomes(outcomes); !remedy.empty())
+            text += fmt::format("\nOn member {}, {}.\n", member["member_id"].dump(), remedy);
         if (const auto impairments = member.value("impairments", cluster::Impairments{});
             impairments != 0) {
             text += fmt::format("\nMember {} is impaired: {}.\n", member["member_id"].dump(),

@@ -69,6 +69,11 @@ class MemberCounters {
         return get<cluster::Impairments>(cluster::kImpairmentsTypeId).value_or(0);
     }
 
+    [[nodiscard]] cluster::OutcomeCondition outcomes() const {
+        return get<cluster::OutcomeCondition>(cluster::kOutcomesTypeId)
+            .value_or(cluster::OutcomeCondition::not_logged);
+    }
+
     [[nodiscard]] std::optional<LogPositions> positions() const {
         return log_positions(counters_, cluster_id_);
     }
@@ -144,7 +149,8 @@ std::string warning_of_module(const MemberCounters& counters, std::int32_t membe
     }
     if (counters.get<cluster::ComparisonResult>(cluster::kSnapshotComparisonTypeId) !=
         cluster::ComparisonResult::different) {
-        return counters.impairments() == 0 ? "" : impairment_text(counters, member_id);
+        return counters.impairments() == 0 ? std::string(describe_outcomes(counters.outcomes()))
+                                           : impairment_text(counters, member_id);
     }
     return cluster::describe_difference(
         counters.get<std::int64_t>(cluster::kDifferingMemberTypeId).value_or(-1),
@@ -163,6 +169,8 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
     }
     if ((counters.impairments() & ~cluster::impairment::kWarnings) != 0)
         return {false, impairment_text(counters, member_id)};
+    if (counters.outcomes() >= cluster::OutcomeCondition::unconfirmed)
+        return {false, std::string(describe_outcomes(counters.outcomes()))};
     const auto stage = counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId);
     const auto activity = recovery_activity(stage.value_or(cluster::RecoveryStage::voter));
     if (!activity.empty()) return {false, std::string(activity)};

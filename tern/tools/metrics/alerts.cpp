@@ -87,6 +87,19 @@ groups:
         {{- else if ge $value 2.0 }}the disk has stalled
         {{- else }}snapshots keep failing{{ end }}
       description: "The member leads only if no other is fitter. `tern health` gives the remedy."
+  - alert: AeronClockWrong
+    expr: aeron_cluster_impairments >= 128
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ $labels.instance }}: the clock differs from the other members' by more than 10 s"
+      description: "Timers and event times follow the leader's clock. Check this machine's time service."
+  - alert: AeronOutcomesDiffer
+    expr: max_over_time(aeron_cluster_outcomes[5m]) > 1
+    labels: {severity: critical}
+    annotations:
+      summary: "{{ $labels.instance }}: the members of cluster {{ $labels.cluster_id }} have computed different outcomes"
+      description: "A diverged member repairs itself. Its log names the entries, and `tern health` gives the remedy."
   - alert: AeronMemberRecovering
     expr: aeron_cluster_recovery_stage > 0
     for: 15m

@@ -530,7 +530,12 @@ constexpr auto kRows = std::to_array<CounterMetric>({
     {cluster::kImpairmentsTypeId,
      {"aeron_cluster_impairments", MetricType::gauge,
       "0 for a fit member, or the sum of: 1 snapshots fail, 2 slow disk, 4 no shared memory, 8 "
-      "unreachable, 16 expired certificate, 32 full disk, 64 diverged"},
+      "unreachable, 16 expired certificate, 32 full disk, 64 diverged, 128 wrong clock"},
+     LabelSource::cluster},
+    {cluster::kOutcomesTypeId,
+     {"aeron_cluster_outcomes", MetricType::gauge,
+      "0 if the log records no outcomes, 1 if the members agree on them, 2 if they differ, 3 if an "
+      "exception is unconfirmed, 4 if this member has diverged"},
      LabelSource::cluster},
     {cluster::kServiceVersionTypeId,
      {"aeron_cluster_service_version", MetricType::gauge,

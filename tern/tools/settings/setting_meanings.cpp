@@ -588,6 +588,10 @@ constexpr SettingMeaning kCluster[] = {
     {"tern.cluster.snapshot.background.length",
      "From this snapshot length on, the followers take and compare automatic snapshots while the "
      "leader serves, if the snapshots are canonical or read-only. 0 turns that off."},
+    {"tern.cluster.log.format",
+     "With 1, the log does not begin to record limits and outcomes, so that the cluster can still "
+     "be "
+     "rolled back to Tern 1.0."},
     {"tern.cluster.snapshot.read.only",
      "Declares that the services do not change their state while they save it."},
     {"tern.cluster.snapshot.on.follower",
@@ -716,6 +720,9 @@ constexpr SettingMeaning kService[] = {
      "If false, the service opens no response streams and never sends to clients."},
     {"tern.cluster.service.slow.session.limit",
      "Sets how long a client may leave its queued responses unread before its session is closed."},
+    {"tern.cluster.accept.outcomes.until",
+     "Lets the service go on although its outcomes up to this log position differ from those that "
+     "callers were given."},
     {"tern.cluster.builtin.exactly.once",
      "If true, a built-in service accepts new exactly-once clients. Set it only when every member "
      "runs Tern 0.3 or later."},

@@ -2,6 +2,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
+#include "tern/cluster/consensus/outcomes/outcome_vote.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/cluster/consensus/reads/round_messages.hpp"
 
@@ -26,8 +27,8 @@ bool is_own_message(ConstBytes message, const PeerIdentity& peer) {
            !names_other_sender<msg::AppendPosition, msg::CommitPosition, msg::CanvassPosition,
                                msg::RequestVote, msg::Vote, msg::NewLeadershipTerm,
                                msg::CatchupPosition, msg::TerminationAck, StatusQuery, StatusReply,
-                               ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation>(
-               message, header->template_id, peer.member_id);
+                               ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation,
+                               OutcomeVote>(message, header->template_id, peer.member_id);
 }
 
 }  // namespace tern::cluster

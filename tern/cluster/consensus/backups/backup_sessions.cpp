@@ -381,7 +381,9 @@ bool BackupSessions::answer(Request& request, const ClusterNow& now) {
             {session.correlation_id, figures_of(core_), label_commit(),
              encode_cluster_members(core_.members)},
             {core_.fitness.own(),
-             find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id)});
+             find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id),
+             static_cast<std::uint8_t>(core_.counters.at(ModuleCounter::outcomes).get()),
+             core_.reports.is_logged() ? core_.reports.first().limits : LimitValues{}});
     }
     if (request.template_id == msg::BackupQuery::kId) return answer_query(request);
     return egress_.heartbeat_response(*session.connected_response(),
@@ -428,7 +430,7 @@ bool BackupSessions::answer_query(Request& request) {
                              .timestamp = row.timestamp,
                              .service_id = row.service_id});
     }
-    if (core_.standing.state().is_diverged) snapshots.clear();
+    if (core_.standing.is_diverged()) snapshots.clear();
     retention_.hold(snapshots.empty() ? 0 : snapshots.front().log_position);
     std::ranges::reverse(snapshots);  // upstream's order: the consensus module's is the last
     const auto members = encode_cluster_members(core_.members);

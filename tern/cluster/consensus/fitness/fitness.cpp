@@ -63,6 +63,7 @@ void Fitness::poll(const Facts& facts) {
         found |= impairment::kUnreachable;
     if (has_certificate_expired()) found |= impairment::kCertificateExpired;
     if (measure_space().is_full()) found |= impairment::kDiskFull;
+    if (has_wrong_clock()) found |= impairment::kWrongClock;
     publish(found);
 
     if (!space_.is_exhausted() || replica_.role() == Role::leader) roomy_position_ = position;
@@ -82,6 +83,13 @@ bool Fitness::has_certificate_expired() {
     }
     return expiry_counter_id_ != memory::kNullCounterId &&
            counters.value(*expiry_counter_id_) < replica_.platform.clock.epoch_ms() / 1'000;
+}
+
+/// Of two voters, both are reported, because neither can tell which clock is right.
+bool Fitness::has_wrong_clock() const {
+    const auto& peers = standing_.peers();
+    const auto others = peers.count([](const PeerStatus& peer) { return peer.has_other_time; });
+    return others > 0 && others >= std::min(peers.quorum(), peers.other_voter_count());
 }
 
 /// Clients only give the hint. The evidence is that this member reaches another's ingress port,

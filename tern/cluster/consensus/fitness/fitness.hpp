@@ -47,6 +47,7 @@ class Fitness {
 
   private:
     [[nodiscard]] bool has_certificate_expired();
+    [[nodiscard]] bool has_wrong_clock() const;
     void check_reachability();
     void publish(Impairments found);
 

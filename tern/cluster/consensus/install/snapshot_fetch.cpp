@@ -1,6 +1,7 @@
 #include "tern/cluster/consensus/install/snapshot_fetch.hpp"
 
 #include <fmt/format.h>
+#include <algorithm>
 #include <ranges>
 #include <utility>
 
@@ -13,7 +14,10 @@ void SnapshotFetch::poll() {
     if (std::exchange(is_repair_, needs_repair()) != needs_repair()) copy_.reset();
     if (core_.delegated_position() == kNullPosition && !is_repair_) return;
     // A repair replaces the snapshot at this member's own position too, and any that follows it.
-    const auto own_position = core_.latest_snapshot_position() - (is_repair_ ? 1 : 0);
+    const auto own_position =
+        is_repair_
+            ? std::max(core_.latest_snapshot_position(), core_.standing.repair_position()) - 1
+            : core_.latest_snapshot_position();
     if (copy_ && !is_repair_ && copy_->log_position() <= own_position) copy_.reset();
     try {
         if (!copy_) choose_source(own_position);
@@ -44,24 +48,32 @@ void SnapshotFetch::choose_source(std::int64_t own_position) {
         return;
     }
     const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
-    const bool needs_agreement = is_repair_ || (core_.is_delegation_compared() &&
-                                                !planted(Fault::unconfirmed_snapshot_copied));
+    // Snapshots need not be canonical for this repair, because the log vouches for the source.
+    const bool repairs_outcomes = is_repair_ && core_.standing.repair_position() > 0;
+    const auto* const sound_peer = core_.standing.peers().first([&](const PeerStatus& peer) {
+        return peer.asked_ns >= fresh_ns && peer.has_sound_state();
+    });
+    const bool needs_agreement =
+        !repairs_outcomes && (is_repair_ || (core_.is_delegation_compared() &&
+                                             !planted(Fault::unconfirmed_snapshot_copied)));
     const auto is_useful = [&](const PeerStatus& source) {
         const auto position = snapshot_end(source).position;
         return source.asked_ns >= fresh_ns && !source.has(status_flags::kDamaged) &&
                position.value() > own_position &&
                (is_committed(position.value()) || core_.is_electing()) &&
-               (!needs_agreement || is_agreed(source));
+               (!needs_agreement || is_agreed(source)) &&
+               (!repairs_outcomes || sound_peer == nullptr || source.has_sound_state());
     };
     const auto sources =
         snapshot_sources(core_.standing.peers(), core_.standing.state().identity, is_useful);
     if (!sources.empty()) copy_.emplace(core_, sources[failures_ % sources.size()]);
 }
 
-/// A leader hands over first.
+/// A leader hands over first. A member that is catching up may yet find further differences.
 bool SnapshotFetch::needs_repair() const {
-    return core_.standing.state().is_diverged && core_.versions.are_snapshots_canonical() &&
-           core_.role() == Role::follower;
+    if (core_.role() != Role::follower) return false;
+    if (core_.standing.repair_position() > 0) return !core_.is_electing();
+    return core_.standing.state().is_diverged && core_.versions.are_snapshots_canonical();
 }
 
 bool SnapshotFetch::is_agreed(const PeerStatus& source) const {
@@ -87,7 +99,9 @@ void SnapshotFetch::restart_from_copy() {
         throw fatal_error(failure.what());
     }
     throw RestartNeeded(
-        "its state has diverged, and it has copied the snapshot on which a quorum agrees");
+        core_.standing.repair_position() > 0
+            ? "its outcomes have diverged, and it has copied the snapshot of another member"
+            : "its state has diverged, and it has copied the snapshot on which a quorum agrees");
 }
 
 /// The module's entry comes last, because it completes the set.

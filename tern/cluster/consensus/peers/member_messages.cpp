@@ -66,6 +66,8 @@ void MemberMessages::on_message(ConstBytes message) {
             return decode_and_handle<ReadProbe>(message);
         case ReadConfirmation::kId:
             return decode_and_handle<ReadConfirmation>(message);
+        case OutcomeVote::kId:
+            return decode_and_handle<OutcomeVote>(message);
         case msg::TerminationAck::kId:
             return decode_and_handle<msg::TerminationAck>(message);
         default:

@@ -52,6 +52,9 @@ class MemberMessages {
         rounds_.on_probe(message, configuration);
     }
     void handle(const ReadConfirmation& message) { rounds_.on_confirmation(message); }
+    void handle(const OutcomeVote& message) {
+        if (message.member_id != core_.ctx.member_id) core_.outcomes.on_vote(message);
+    }
     void on_leader_heartbeat(std::int32_t leader_id, rules::Term term, rules::Position committed);
     void join_search(const ClusterMember& searching);
 

@@ -155,7 +155,7 @@ bool MemberStanding::is_unrecognised() const {
 }
 
 bool MemberStanding::is_diverged(std::int32_t member_id) const {
-    if (member_id == replica_.ctx.member_id) return state_.is_diverged;
+    if (member_id == replica_.ctx.member_id) return is_diverged();
     const auto* peer = peers_.find(member_id);
     return peer != nullptr && peer->status && peer->status->is_diverged;
 }
@@ -396,6 +396,12 @@ void MemberStanding::on_installed(std::int64_t position) {
 
 void MemberStanding::set_diverged(bool is_diverged) {
     change([&](MemberState& state) { state.is_diverged = is_diverged; });
+}
+
+void MemberStanding::set_outcomes(OtherOutcomes other, std::int64_t repair_position) {
+    if (other != other_outcomes_ || (repair_position > 0) != (repair_position_ > 0)) ++revision_;
+    other_outcomes_ = other;
+    repair_position_ = repair_position;
 }
 
 void MemberStanding::on_term_stored() {

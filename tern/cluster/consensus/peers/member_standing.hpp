@@ -50,8 +50,12 @@ class MemberStanding {
     [[nodiscard]] bool is_cluster_mixed() const;
     /// The other members belong to a cluster that does not know this member's log.
     [[nodiscard]] bool is_unrecognised() const;
-    /// Whether a quorum has outvoted the snapshot of this member or of that other one.
+    /// Whether a quorum has outvoted the snapshot or the outcomes of this member, or of that one.
+    [[nodiscard]] bool is_diverged() const { return state_.is_diverged || repair_position_ > 0; }
     [[nodiscard]] bool is_diverged(std::int32_t member_id) const;
+    [[nodiscard]] OtherOutcomes other_outcomes() const { return other_outcomes_; }
+    /// Because of its outcomes, it needs a peer's snapshot at or after this position. Otherwise 0.
+    [[nodiscard]] std::int64_t repair_position() const { return repair_position_; }
     /// Who must be present for this member to found a cluster now.
     [[nodiscard]] Founders founders() const;
     /// The running cluster that has recently addressed this member as one of its own, if any.
@@ -81,6 +85,8 @@ class MemberStanding {
     /// from the start of the log if it is 0.
     void on_installed(std::int64_t position);
     void set_diverged(bool is_diverged);  ///< Durable.
+    /// It is not stored, because each start finds the difference again in the log.
+    void set_outcomes(OtherOutcomes other, std::int64_t repair_position);
     /// recording.log has the term of this member's leader. Durable at the log's sync level.
     void on_term_stored();
     void set_disposable_recordings(std::vector<std::int64_t> ids);
@@ -129,6 +135,8 @@ class MemberStanding {
     std::int64_t claim_end_ns_ = INT64_MIN;
     std::int64_t next_report_ns_ = INT64_MIN;
     std::int32_t revision_ = 0;
+    OtherOutcomes other_outcomes_ = OtherOutcomes::none;
+    std::int64_t repair_position_ = 0;
 };
 
 }  // namespace tern::cluster

@@ -93,7 +93,9 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
         .has_extended_calls = (reply.traits & status_traits::kExtendedCalls) != 0,
         .records_during_snapshot = (reply.traits & status_traits::kRecordsDuringSnapshot) != 0,
         .impairments = reply.impairments,
-        .probe_result = static_cast<ProbeResult>(reply.probe_result)};
+        .probe_result = static_cast<ProbeResult>(reply.probe_result),
+        .log_format = reply.log_format,
+        .other_outcomes = static_cast<OtherOutcomes>(reply.other_outcomes)};
     const ServiceVersions versions{reply.oldest_version, reply.newest_version};
     if (versions.is_valid()) status.versions = versions;
     for (const auto& entry : reply.snapshot) {

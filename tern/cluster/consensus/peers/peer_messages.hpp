@@ -107,7 +107,7 @@ inline constexpr std::uint8_t kDamaged = 128;  ///< It is waiting to replace its
 /// StatusReply.traits.
 namespace status_traits {
 inline constexpr std::uint8_t kStoresTermFirst = 1;  ///< It follows CON-6.20.
-inline constexpr std::uint8_t kDiverged = 2;         ///< A quorum has outvoted its snapshot.
+inline constexpr std::uint8_t kDiverged = 2;         ///< A quorum has outvoted its state.
 inline constexpr std::uint8_t kForked = 4;      ///< Its history contradicts the mark in the query.
 inline constexpr std::uint8_t kHasCallers = 8;  ///< A client has recently asked it for a session.
 inline constexpr std::uint8_t kShortOfSpace = 16;  ///< It needs a snapshot so that it can purge.
@@ -119,6 +119,9 @@ inline constexpr std::uint8_t kRecordsDuringSnapshot = 64;
 
 /// Whether a member has reached another's ingress port. The values are sent.
 enum class ProbeResult : std::uint8_t { unknown, reached, failed };
+
+/// What differs between a member's outcomes and those that the log records. The values are sent.
+enum class OtherOutcomes : std::uint8_t { none, details, decisions };
 
 struct StatusReply {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30001};
@@ -147,6 +150,9 @@ struct StatusReply {
     MarkFields latest{};
     Impairments impairments = 0;
     std::uint8_t probe_result = 0;
+    std::uint8_t log_format = 0;  ///< the newest that the sender lets the leader begin
+    std::uint8_t other_outcomes = 0;
+    std::int64_t epoch_ms = 0;                             ///< the sender's wall clock
     wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -174,6 +180,9 @@ struct StatusReply {
         MarkFields::fields(m.latest, visit);
         visit("impairments", m.impairments, kOptionalField);
         visit("probeResult", m.probe_result, kOptionalField);
+        visit("logFormat", m.log_format, kOptionalField);
+        visit("otherOutcomes", m.other_outcomes, kOptionalField);
+        visit("epochMs", m.epoch_ms, kOptionalField);
         visit.group("snapshot", m.snapshot);
     }
 };
@@ -208,7 +217,13 @@ struct PeerStatus {
     Impairments impairments = 0;
     ProbeResult probe_result = ProbeResult::unknown;
     std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived
+    std::int32_t log_format = 0;
+    OtherOutcomes other_outcomes = OtherOutcomes::none;
+    bool has_other_time = false;  ///< Its wall clock and this member's are far apart.
 
+    [[nodiscard]] bool has_sound_state() const {
+        return !is_diverged && other_outcomes == OtherOutcomes::none;
+    }
     [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };
 

@@ -8,6 +8,7 @@
 #include "tern/archive/checksum.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/log_fence.hpp"
 
 namespace tern::cluster {
 
@@ -98,11 +99,13 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                             const OwnLog& own) {
     const auto& extent = core_.log_extent.get();
     std::vector<wire::cluster::SnapshotEntry> snapshot;
-    const bool is_diverged = core_.standing.state().is_diverged;
+    const bool is_diverged = core_.standing.is_diverged();
     const bool is_wanted = query.is_looking != 0 || core_.standing.is_diverged(member.id) ||
                            core_.ctx.is_snapshot_on_follower ||
                            core_.delegated_position() != kNullPosition;
-    if (is_wanted && !is_diverged) {
+    // A snapshot may hold the effects of an exception that only this member has had.
+    const auto failure = core_.reports.vote().first_failure();
+    if (is_wanted && !is_diverged && core_.latest_snapshot_position() < failure) {
         for (const auto& entry :
              core_.files.recording_log().latest_snapshots(core_.ctx.service_count)) {
             if (entry.log_position > 0 && extent.recording_id == -1) break;
@@ -120,6 +123,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto probe = query.wants_probe != 0 ? core_.fitness.probe(member) : ProbeResult::unknown;
     const auto versions =
         core_.versions.supported().value_or(ServiceVersions{kNoServiceVersion, kNoServiceVersion});
+    const bool may_log_outcomes = core_.reports.are_complete() || !core_.versions.supported();
+    const auto log_format = may_log_outcomes ? core_.ctx.log_format : kExtendedCallsFormat;
     core_.send(member,
                StatusReply{.query_nonce = query.nonce,
                            .query_sent_ns = query.sent_ns,
@@ -146,6 +151,9 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .latest = MarkFields::of(core_.history.latest()),
                            .impairments = core_.fitness.own(),
                            .probe_result = std::to_underlying(probe),
+                           .log_format = static_cast<std::uint8_t>(log_format),
+                           .other_outcomes = std::to_underlying(core_.standing.other_outcomes()),
+                           .epoch_ms = core_.platform.clock.epoch_ms(),
                            .snapshot = snapshot});
 }
 
@@ -155,7 +163,7 @@ std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
         traits |= status_traits::kRecordsDuringSnapshot;
     if (core_.versions.have_all_calls() || !core_.versions.supported())
         traits |= status_traits::kExtendedCalls;
-    if (core_.standing.state().is_diverged) traits |= status_traits::kDiverged;
+    if (core_.standing.is_diverged()) traits |= status_traits::kDiverged;
     if (rules::contradicts(core_.history.marks(), query.latest.mark()))
         traits |= status_traits::kForked;
     if (core_.fitness.has_callers()) traits |= status_traits::kHasCallers;
@@ -183,6 +191,12 @@ void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
         return core_.standing.on_forked(member->id);
     }
     status->configuration = configuration;
+    // The peer has read its clock at some time during the round trip.
+    const auto now_ms = core_.platform.clock.epoch_ms();
+    const auto asked_ms = now_ms - (core_.now_ns() - reply.query_sent_ns) / kNanosPerMilli;
+    status->has_other_time =
+        reply.epoch_ms != 0 && (reply.epoch_ms < asked_ms - kMaxClockDifferenceMs ||
+                                reply.epoch_ms > now_ms + kMaxClockDifferenceMs);
     status->has_same_list = reply.members_digest == members_digest_;
     // While a cluster is being founded, its first election waits for every member.
     member->abstains = status->has(status_flags::kAbstains) && core_.standing.has_data();

@@ -26,7 +26,7 @@ QueryResult Readers::admission() const {
             .error =
                 "queries need a later release of Tern than one member runs: finish the upgrade"};
     }
-    if (standing_.state().is_diverged) return unavailable(kDivergedReaderText);
+    if (standing_.is_diverged()) return unavailable(kDivergedReaderText);
     if (std::ssize(readers_) >= replica_.ctx.max_concurrent_sessions)
         return unavailable("this member has as many readers as aeron.cluster.max.sessions allows");
     if (waiting_.total_length() >= 2 * kMaxWaitingBytes) return unavailable("this member is busy");
@@ -147,7 +147,7 @@ int Readers::poll() {
 
 void Readers::slow_tick() {
     if (readers_.empty()) return;
-    if (standing_.state().is_diverged) close_all(kDivergedReaderText);
+    if (standing_.is_diverged()) close_all(kDivergedReaderText);
     if (replica_.now_ns() < next_check_ns_) return;
     next_check_ns_ = replica_.now_ns() + kReaderTimeoutNs;
     for (auto next = readers_.begin(); next != readers_.end();) {

@@ -16,20 +16,48 @@ namespace msg = wire::cluster;
 namespace {
 /// Between two looks at all sessions.
 constexpr std::int64_t kSessionCheckIntervalNs = 10'000'000;
+/// A stop waits at most this long for the verdict on the last outcomes.
+constexpr std::int64_t kSettleTimeoutNs = 500 * kNanosPerMilli;
 }  // namespace
 
 int Leader::work() {
     if (is_log_lost()) return on_log_lost();
     int work = 0;
-    if (core_.state() == ModuleState::active && !is_aborting_ && !transfer_.is_handing_over() &&
-        !changes_.is_pausing())
+    if (core_.state() == ModuleState::active && !is_aborting_ && !is_stopping_ &&
+        !transfer_.is_handing_over() && !changes_.is_pausing())
         work = append();
+    if (may_log_outcomes())
+        work += core_.outcomes.poll(settling_since_ns_ || transfer_.is_handing_over());
     if (core_.state() == ModuleState::terminating && dispatcher_.may_exit(core_.now_ns()))
         work = termination_.work();
     work += core_.update_leader_position();
     if (transfer_.is_handing_over()) transfer_.poll();
     if (changes_.is_pausing()) changes_.poll();
     return work;
+}
+
+/// A suspended cluster still logs verdicts, because responses may be waiting for one.
+bool Leader::may_log_outcomes() const {
+    return core_.may_apply() && !core_.is_election_due() && !changes_.is_pausing() &&
+           !core_.is_resigning() && !termination_.is_pending();
+}
+
+bool Leader::settle_outcomes() {
+    if (!settling_since_ns_) settling_since_ns_ = core_.now_ns();
+    core_.outcomes.tick();
+    return !may_log_outcomes() || core_.outcomes.is_settled() ||
+           core_.now_ns() - *settling_since_ns_ >= kSettleTimeoutNs;
+}
+
+bool Leader::prepare_to_stop() {
+    is_stopping_ = true;
+    return settle_outcomes();
+}
+
+ChangeAnswer Leader::set_limit(const ControlRequest& request) {
+    if (!may_log_outcomes() || transfer_.is_handing_over())
+        return {ChangeState::waiting, "the leader is busy with another request"};
+    return core_.outcomes.set_limit(request);
 }
 
 int Leader::append() {
@@ -94,8 +122,12 @@ int Leader::slow_tick(const ClusterNow& now) {
     if (core_.is_resigning()) return 0;
     transfer_.poll();
     if (!transfer_.is_handing_over()) raise_.poll();
+    core_.outcomes.tick();
     if (transfer_.is_handing_over()) return 0;
     snapshots_.poll(now);
+    if (core_.state() == ModuleState::active && core_.fitness.space().can_take_snapshot() &&
+        core_.outcomes.take_snapshot_request())
+        set_toggle(ControlToggle::snapshot);
     int work = check_control_toggle();
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
@@ -141,7 +173,8 @@ bool Leader::has_fitter_quorum(std::int64_t now_ns, const auto& is_ahead) const 
     const auto count = std::ranges::count_if(core_.voters(), [&](const ClusterMember& member) {
         return member.id != core_.ctx.member_id && is_ahead(member) &&
                member.is_active(now_ns, core_.ctx.suspicion_timeout_ns) &&
-               core_.fitness.of(member.id) < (core_.fitness.own() | impairment::kSlowDisk);
+               severity(core_.fitness.of(member.id)) <
+                   severity(core_.fitness.own() | impairment::kSlowDisk);
     });
     return std::cmp_greater_equal(count, core_.standing.peers().quorum());
 }
@@ -251,8 +284,10 @@ int Leader::check_control_toggle() {
     if (*toggle == ControlToggle::resume && core_.state() == ModuleState::active) {
         core_.set_control_toggle(ControlToggle::neutral);  // it would block every later request
     }
-    is_aborting_ = false;
-    if (!is_honoured(*toggle, core_.state())) return 0;
+    is_aborting_ = core_.state() == ModuleState::active &&
+                   (*toggle == ControlToggle::shutdown || *toggle == ControlToggle::abort);
+    if (!is_aborting_ && !is_stopping_) settling_since_ns_.reset();
+    if (!is_honoured(*toggle, core_.state()) || (is_aborting_ && !settle_outcomes())) return 0;
     using Action = msg::ClusterAction;
     switch (*toggle) {
         case ControlToggle::suspend:
@@ -279,7 +314,6 @@ int Leader::check_control_toggle() {
             break;
         case ControlToggle::abort:
             // The services cannot reach a final position that is never committed.
-            is_aborting_ = true;
             if (core_.commit_position() < core_.published_position()) return 0;
             termination_.begin();
             termination_.stop_work();

@@ -29,10 +29,15 @@ class Leader final : private LeaderControls {
           termination_(termination),
           stall_(core.ctx.member_id, core.ctx.leader_heartbeat_timeout_ns,
                  core.ctx.leader_heartbeat_timeout_ns),
-          snapshots_(core, fetch) {}
+          snapshots_(core, fetch) {
+        core_.outcomes.begin_term();
+    }
 
     int work();
     int slow_tick(const ClusterNow& now);
+    /// The member is about to stop. It takes no more commands, and returns true when the log has a
+    /// verdict on all outcomes, or when that has taken too long.
+    [[nodiscard]] bool prepare_to_stop();
     /// The member that this leader is about to hand over to, or -1.
     [[nodiscard]] std::int32_t successor_id() const { return transfer_.announced_id(); }
     [[nodiscard]] ControlDispatcher& dispatcher() { return dispatcher_; }
@@ -47,8 +52,11 @@ class Leader final : private LeaderControls {
     ChangeAnswer raise_version(const ControlRequest& request) override {
         return raise_.on_request(request);
     }
+    ChangeAnswer set_limit(const ControlRequest& request) override;
     void log(const std::string& line) override { core_.notify(line); }
 
+    [[nodiscard]] bool may_log_outcomes() const;
+    [[nodiscard]] bool settle_outcomes();
     int append();
     [[nodiscard]] bool is_log_lost() const;
     int on_log_lost();
@@ -73,6 +81,8 @@ class Leader final : private LeaderControls {
     MembershipChanges changes_{core_};
     ControlDispatcher dispatcher_{*this};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
+    bool is_stopping_ = false;
+    std::optional<std::int64_t> settling_since_ns_;
     std::int64_t session_check_deadline_ns_ = 0;
     rules::Position recorded_;
     std::int64_t snapshot_kept_up_ns_ = 0;

@@ -25,7 +25,10 @@ void LeadershipTransfer::poll() {
                              "Tern before 0.3"
                            : "the cluster is suspended, taking a snapshot or stopping");
     }
-    if (can_close_log(*target)) {
+    // Only this leader knows what it has acknowledged, so it should draw the last verdict.
+    const bool is_settled =
+        core_.outcomes.is_settled() || elapsed_ns >= core_.ctx.election_timeout_ns / 4;
+    if (is_settled && can_close_log(*target)) {
         core_.elections.on_successor(target_id_, core_.now_ns());
         const auto reason =
             target_id_ == core_.ctx.member_id
@@ -75,8 +78,8 @@ Impairments LeadershipTransfer::reasons_to_yield() const {
 }
 
 bool LeadershipTransfer::holds_commands() const {
-    return core_.standing.state().is_diverged && reasons_to_yield() != 0 &&
-           (impairments_ < impairment::kDiverged ||
+    return core_.standing.is_diverged() && reasons_to_yield() != 0 &&
+           ((impairments_ & impairment::kDiverged) == 0 ||
             core_.now_ns() - impaired_ns_ < 2 * core_.ctx.election_timeout_ns);
 }
 
@@ -88,21 +91,21 @@ void LeadershipTransfer::yield_if_impaired() {
         impaired_ns_ = now_ns;
     // The other members get time to find that they share the fault.
     const bool is_early =
-        impairments_ < impairment::kDiverged && now_ns - impaired_ns_ < timeout_ns;
+        (impairments_ & impairment::kDiverged) == 0 && now_ns - impaired_ns_ < timeout_ns;
     if (impairments_ == 0 || is_early || now_ns < next_yield_ns_ ||
         core_.state() != ModuleState::active)
         return;
 
-    std::pair<Impairments, std::int32_t> fittest(
+    std::pair<std::uint8_t, std::int32_t> fittest(
         planted(Fault::shared_fault_causes_elections)
             ? UINT8_MAX
-            : std::min(impairments_, impairment::kDiverged),
+            : std::min(severity(impairments_), severity(impairment::kDiverged)),
         -1);
     for (const auto& member : core_.voters()) {
         if (member.id == core_.ctx.member_id || !core_.keeps_up(member) ||
             !member.is_active(now_ns, 2 * core_.ctx.leader_heartbeat_interval_ns))
             continue;
-        fittest = std::min(fittest, {core_.fitness.of(member.id), member.id});
+        fittest = std::min(fittest, {severity(core_.fitness.of(member.id)), member.id});
     }
     if (fittest.second != -1) {
         next_yield_ns_ = now_ns + 2 * timeout_ns;
@@ -141,6 +144,7 @@ bool LeadershipTransfer::can_close_log(const ClusterMember& target) const {
 void LeadershipTransfer::enter(Step step) {
     step_ = step;
     step_begin_ns_ = core_.now_ns();
+    core_.outcomes.tick();
 }
 
 void LeadershipTransfer::give_up(const std::string& reason) {

@@ -54,6 +54,9 @@ void VersionRaise::check_members() {
     if (core_.state() != ModuleState::active || !transfer_.is_idle()) {
         obstacle = "the cluster is suspended, taking a snapshot, changing its leader or stopping";
     }
+    // The new version may come with new event options, which the log must have first.
+    if (core_.reports.is_logged() && !core_.reports.has_program_limits())
+        obstacle = "the voters' programs have different limits or event options";
     for (const Peer& peer : core_.standing.peers().all()) {
         if (planted(Fault::version_raised_unasked)) break;
         if (peer.status && peer.status->asked_ns >= begin_ns_ && peer.status->versions) {

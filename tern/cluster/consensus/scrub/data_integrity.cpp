@@ -141,12 +141,14 @@ void DataIntegrity::repair() {
 bool DataIntegrity::can_take_over(const Peer& peer) const {
     const auto* member = find_member(core_.members, peer.id);
     return member != nullptr && core_.keeps_up(*member) &&
-           core_.fitness.of(peer.id) <= core_.fitness.own() &&
+           severity(core_.fitness.of(peer.id)) <= severity(core_.fitness.own()) &&
            core_.state() == ModuleState::active && core_.ctx.appointed_leader_id == -1 &&
            !planted(Fault::impaired_leader_stays);
 }
 
 SnapshotDigest DataIntegrity::own_digest() {
+    // Two members with the same other outcomes must not outvote the one that has the recorded ones.
+    if (core_.standing.repair_position() > 0) return {};
     const auto digest = scrubber_.digest();
     const bool is_installed =
         digest.position > 0 && digest.position == core_.standing.state().installed_position;

@@ -1,0 +1,243 @@
+#include "tern/cluster/consensus/outcomes/outcome_log.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/log_fence.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// An older vote may come from a program that has been replaced since.
+constexpr std::int64_t kFreshVoteIntervals = 3;
+
+}  // namespace
+
+void OutcomeLog::begin_term() {
+    term_ = {.elapsed_at_ns = replica_.now_ns(),
+             .settled_position = replica_.log_publisher.position()};
+    seen_revision_ = 0;
+}
+
+std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeEntry entry,
+                                               std::optional<std::int64_t> timestamp) {
+    entry.leadership_term_id = replica_.term().value();
+    entry.timestamp = timestamp.value_or(replica_.cluster_time());
+    entry.kind = std::to_underlying(kind);
+    return replica_.log_publisher.append_outcome_entry(entry);
+}
+
+/// Format 2 begins before the first call, so a cluster that has only plain clients never gets it.
+[[gnu::noinline]] bool OutcomeLog::log_elapsed(ConstBytes message, std::int64_t now_ns,
+                                               std::int64_t timestamp) {
+    // A probe changes no state, and the service may be about to turn it down.
+    if (CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe) return true;
+    if (!is_logged()) return !find_obstacle().empty() || begin_format(timestamp);
+    const std::int64_t elapsed_ns = std::max<std::int64_t>(0, now_ns - term_.elapsed_at_ns);
+    if (!append(OutcomeEntry::Kind::elapsed, {.value = elapsed_ns}, timestamp)) return false;
+    term_.elapsed_at_ns += elapsed_ns;
+    term_.next_elapsed_ns = term_.elapsed_at_ns + kElapsedStepNs;
+    return true;
+}
+
+/// A cluster that already serves calls may be in a rolling upgrade, so every member must have said
+/// that it is ready. Otherwise it is enough that none is known to lack the format.
+std::string_view OutcomeLog::find_obstacle() const {
+    if (!replica_.reports.are_complete())
+        return "a service has no exactly-once calls, or runs Aeron or an earlier release of Tern";
+    if (replica_.ctx.log_format < kOutcomesFormat) return "tern.cluster.log.format is 1";
+    const auto is_ready = [&](const Peer& peer) {
+        return peer.status ? peer.status->log_format >= kOutcomesFormat
+                           : !peer.unstamped_ns && !replica_.reports.is_used();
+    };
+    return std::ranges::all_of(standing_.peers().all(), is_ready)
+               ? ""
+               : "a member is down, runs an earlier release, or has tern.cluster.log.format=1";
+}
+
+bool OutcomeLog::begin_format(std::int64_t timestamp) {
+    if (!replica_.log_publisher.append_fence(timestamp, kOutcomesFormat) ||
+        !log_program_limits(timestamp))
+        return false;
+    term_.has_begun_format = true;
+    term_.elapsed_at_ns = replica_.now_ns();
+    term_.next_elapsed_ns = term_.elapsed_at_ns + kElapsedStepNs;
+    replica_.notify(
+        "the log records limits and outcomes from here on (log format 2), so Tern 1.0 and earlier "
+        "can no longer read it");
+    return true;
+}
+
+bool OutcomeLog::log_program_limits(std::int64_t timestamp) {
+    const OutcomeReports& reports = replica_.reports;
+    term_.has_logged_program_limits =
+        append(OutcomeEntry::Kind::limits,
+               {.value = reports.vote().limits_digest, .data = reports.program_limits()}, timestamp)
+            .has_value();
+    return term_.has_logged_program_limits;
+}
+
+void OutcomeLog::on_vote(const OutcomeVote& vote) {
+    if (find_member(replica_.members, vote.member_id) == nullptr ||
+        vote.digests.size() != replica_.reports.vote().digests.size())
+        return;
+    Vote& stored = term_.votes[vote.member_id];
+    stored = {vote,
+              {{}, vote.pending_failure, vote.member_id == replica_.ctx.member_id},
+              replica_.now_ns()};
+    stored.fields.digests = {};
+    for (std::size_t at = 0; at < vote.digests.size(); at += sizeof(OutcomeDigest))
+        stored.witness.digests.push_back(load<OutcomeDigest>(vote.digests.data() + at));
+    has_news_ = true;
+}
+
+int OutcomeLog::poll(bool is_stopping) {
+    const OutcomeReports& reports = replica_.reports;
+    if (std::exchange(seen_revision_, reports.revision()) != reports.revision()) {
+        OutcomeVote own = reports.vote();
+        own.member_id = replica_.ctx.member_id;
+        on_vote(own);
+    }
+    if (!std::exchange(has_news_, false) || !reports.are_complete()) return 0;
+    // Plain messages and timers can emit events before any call arrives.
+    if (!is_logged())
+        return reports.has_events() && find_obstacle().empty() &&
+                       begin_format(replica_.cluster_time())
+                   ? 1
+                   : 0;
+    if (!reports.is_logged()) return 0;
+    if (!reports.has_program_limits() && !term_.has_logged_program_limits &&
+        have_all_voters_same_limits() && log_program_limits(replica_.cluster_time()))
+        replica_.notify("every voter's program has the new limits, which are now in force");
+    const std::int64_t pending = pending_end();
+    return (pending == 0 ? end_window(is_stopping) : judge(pending)) ? 1 : 0;
+}
+
+bool OutcomeLog::have_all_voters_same_limits() const {
+    const std::int64_t fresh_ns =
+        replica_.now_ns() - kFreshVoteIntervals * replica_.ctx.leader_heartbeat_interval_ns;
+    return std::ranges::all_of(replica_.voters(), [&](const ClusterMember& member) {
+        const auto vote = term_.votes.find(member.id);
+        return member.id == replica_.ctx.member_id ||
+               (vote != term_.votes.end() && vote->second.arrival_ns >= fresh_ns &&
+                vote->second.fields.limits_digest == replica_.reports.vote().limits_digest);
+    });
+}
+
+/// Returns 0 once this member's services have read the verdict.
+std::int64_t OutcomeLog::pending_end() const {
+    const OutcomeVote& own = replica_.reports.vote();
+    const std::int64_t end = std::max(term_.window_end, own.pending_end);
+    return end > own.decided_end ? end : 0;
+}
+
+bool OutcomeLog::is_settled() const {
+    return !is_logged() || (replica_.reports.is_logged() && pending_end() == 0 &&
+                            replica_.reports.vote().has_open_outcomes == 0 &&
+                            replica_.log_publisher.position() == term_.settled_position);
+}
+
+bool OutcomeLog::end_window(bool is_stopping) {
+    bool has_outcomes = false;
+    bool has_failure = false;
+    for (const auto& [id, vote] : term_.votes) {
+        if (vote.fields.decided_end != replica_.reports.vote().decided_end ||
+            vote.fields.has_diverged != 0)
+            continue;
+        has_outcomes = has_outcomes || vote.fields.has_open_outcomes != 0;
+        has_failure = has_failure || vote.fields.open_failure != kNoFailure;
+    }
+    const std::int64_t now_ns = replica_.now_ns();
+    if (has_outcomes && !term_.open_since_ns) term_.open_since_ns = now_ns;
+    const bool is_due = has_failure || now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
+                        (is_stopping && !is_settled());
+    const auto position = is_due ? append(OutcomeEntry::Kind::window_end) : std::nullopt;
+    if (!position) return false;
+    term_.window_end = *position;
+    term_.open_since_ns.reset();
+    term_.split_since_ns.reset();
+    return true;
+}
+
+bool OutcomeLog::judge(std::int64_t window_end) {
+    if (window_end == term_.judged_end) return false;
+    term_.window_end = window_end;
+    Hearing hearing{
+        .quorum = rules::quorum_of(replica_.voters().size()),
+        .is_leader_sound = replica_.reports.vote().has_diverged == 0 && !replica_.is_learner()};
+    std::vector<Witness> witnesses;
+    for (const ClusterMember& member : replica_.voters()) {
+        const auto vote = term_.votes.find(member.id);
+        const bool has_vote = vote != term_.votes.end();
+        if ((has_vote && vote->second.fields.has_diverged != 0) ||
+            (planted(Fault::leader_outcomes_trusted) && member.id != replica_.ctx.member_id))
+            continue;
+        ++hearing.sound_voters;
+        if (has_vote && vote->second.fields.pending_end == window_end)
+            witnesses.push_back(vote->second.witness);
+    }
+    const std::int64_t now_ns = replica_.now_ns();
+    if (witnesses.size() >= hearing.quorum && !term_.split_since_ns) term_.split_since_ns = now_ns;
+    const std::int64_t waited_ns = now_ns - term_.split_since_ns.value_or(now_ns);
+    hearing.are_details_overdue = waited_ns >= replica_.ctx.leader_heartbeat_interval_ns;
+    hearing.are_votes_overdue = waited_ns >= replica_.ctx.leader_heartbeat_timeout_ns;
+    const auto verdict = reach_verdict(witnesses, hearing);
+    if (!verdict) return false;
+    const bool is_last_entry = replica_.log_publisher.position() == window_end;
+    const auto position = append(OutcomeEntry::Kind::verdict,
+                                 {.value = window_end,
+                                  .detail = std::to_underlying(verdict->agreement),
+                                  .data = std::as_bytes(std::span(verdict->witness->digests))});
+    if (!position) return false;
+    term_.judged_end = window_end;
+    if (is_last_entry) term_.settled_position = *position;
+    return true;
+}
+
+/// A member whose fault persists asks again after each repair, so the delay grows.
+bool OutcomeLog::take_snapshot_request() {
+    const std::int64_t now_ns = replica_.now_ns();
+    const auto wants_one = [&](const auto& each) {
+        const Vote& vote = each.second;
+        return vote.fields.wanted_snapshot > 0 &&
+               now_ns - vote.arrival_ns < replica_.ctx.leader_heartbeat_timeout_ns &&
+               vote.fields.wanted_snapshot > replica_.latest_snapshot_position();
+    };
+    if (now_ns < term_.next_snapshot_ns || std::ranges::none_of(term_.votes, wants_one))
+        return false;
+    term_.next_snapshot_ns = now_ns + term_.snapshot_delay.next(now_ns);
+    replica_.notify("taking a snapshot, from which a member with other outcomes can repair itself");
+    return true;
+}
+
+ChangeAnswer OutcomeLog::set_limit(const ControlRequest& request) {
+    const auto limit = static_cast<std::size_t>(request.number);
+    const std::int64_t value = parse_size(request.endpoints).value_or(-1);
+    if (!is_valid_limit(limit, value))
+        return {ChangeState::refused, "its release of Tern does not know this limit or value"};
+    if (const auto obstacle = is_logged() ? "" : find_obstacle(); !obstacle.empty()) {
+        return {ChangeState::refused,
+                fmt::format("the log cannot record limits, because {}", obstacle)};
+    }
+    const OutcomeProgress& progress = replica_.reports.first();
+    if (limit == kEventBytesLimit && progress.limits[limit] == 0)
+        return {ChangeState::refused, "the service has no events"};
+    if (request.id != term_.request_id) {
+        const auto position =
+            is_logged() || begin_format(replica_.cluster_time())
+                ? append(OutcomeEntry::Kind::limit_change,
+                         {.value = value, .detail = static_cast<std::uint8_t>(limit)})
+                : std::nullopt;
+        if (!position) return {ChangeState::waiting, "the log is busy"};
+        term_.request_id = request.id;
+        term_.request_position = *position;
+    }
+    if (progress.limits_position < term_.request_position)
+        return {ChangeState::waiting, "the service has not applied the change yet"};
+    return {ChangeState::done, std::to_string(progress.limits[limit])};
+}
+
+}  // namespace tern::cluster

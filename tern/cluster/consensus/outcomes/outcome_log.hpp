@@ -1,0 +1,92 @@
+// The leader's part in log format 2: it logs the limits and the elapsed time, ends the windows of
+// outcomes, and logs a verdict on each (ONC-9 to ONC-11).
+//
+// Thread safety: the module's thread.
+#pragma once
+
+#include <map>
+#include <optional>
+
+#include "tern/base/retry_delay.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/consensus/peers/member_standing.hpp"
+#include "tern/cluster/consensus/replica_state.hpp"
+#include "tern/cluster/control/request.hpp"
+
+namespace tern::cluster {
+
+class OutcomeLog {
+  public:
+    /// A window ends this long after its first outcome, or at once after an exception.
+    static constexpr std::int64_t kWindowNs = kNanosPerSecond;
+
+    OutcomeLog(ReplicaState& replica, const MemberStanding& standing)
+        : replica_(replica), standing_(standing) {}
+
+    /// This member has begun to lead. The functions below are for that time.
+    void begin_term();
+    /// Whether format 2 is in force at the end of the log.
+    [[nodiscard]] bool is_logged() const noexcept {
+        return term_.has_begun_format || replica_.reports.is_logged();
+    }
+    /// Call it before a client's message is appended. Returns false under back pressure.
+    [[nodiscard]] bool prepare_for(ConstBytes message, std::int64_t now_ns,
+                                   std::int64_t timestamp) {
+        return now_ns < term_.next_elapsed_ns || !CallEnvelope::read(message) ||
+               log_elapsed(message, now_ns, timestamp);
+    }
+
+    void on_vote(const OutcomeVote& vote);
+    /// Makes the next poll() look at the time.
+    void tick() noexcept { has_news_ = true; }
+    /// Call it while the leader may append. With `is_stopping`, the open window ends at once.
+    int poll(bool is_stopping);
+    /// Whether every outcome in the log has a verdict that this member's services have read.
+    [[nodiscard]] bool is_settled() const;
+    /// Returns true when it is time to take a snapshot for a member that repairs itself.
+    [[nodiscard]] bool take_snapshot_request();
+    [[nodiscard]] ChangeAnswer set_limit(const ControlRequest& request);
+
+  private:
+    struct Vote {
+        OutcomeVote fields;  // without the digests, which the witness has
+        Witness witness;
+        std::int64_t arrival_ns = 0;
+    };
+    struct Term {
+        bool has_begun_format = false;
+        bool has_logged_program_limits = false;
+        std::int64_t elapsed_at_ns = 0;  // the time up to which the log has the elapsed time
+        std::int64_t next_elapsed_ns = INT64_MIN;
+        std::int64_t window_end = 0;        // the latest that this term has appended
+        std::int64_t judged_end = 0;        // of the window of its latest verdict
+        std::int64_t settled_position = 0;  // nothing before it needs another window
+        std::optional<std::int64_t> open_since_ns{};
+        std::optional<std::int64_t> split_since_ns{};  // since when the votes have differed
+        std::map<std::int32_t, Vote> votes{};          // the latest of each member
+        std::int64_t request_id = -1;                  // of the latest change of a limit
+        std::int64_t request_position = 0;
+        RetryDelay snapshot_delay{kNanosPerSecond, 600 * kNanosPerSecond};
+        std::int64_t next_snapshot_ns = INT64_MIN;
+    };
+
+    [[nodiscard]] bool log_elapsed(ConstBytes message, std::int64_t now_ns, std::int64_t timestamp);
+    /// Says why format 2 cannot begin. It is empty if it can.
+    [[nodiscard]] std::string_view find_obstacle() const;
+    [[nodiscard]] bool begin_format(std::int64_t timestamp);
+    [[nodiscard]] bool log_program_limits(std::int64_t timestamp);
+    [[nodiscard]] bool have_all_voters_same_limits() const;
+    [[nodiscard]] std::int64_t pending_end() const;
+    bool end_window(bool is_stopping);
+    bool judge(std::int64_t window_end);
+    std::optional<std::int64_t> append(OutcomeEntry::Kind kind, OutcomeEntry entry = {},
+                                       std::optional<std::int64_t> timestamp = {});
+
+    ReplicaState& replica_;
+    const MemberStanding& standing_;
+    Term term_;
+    std::int64_t seen_revision_ = 0;
+    bool has_news_ = false;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,103 @@
+#include "tern/cluster/consensus/outcomes/outcome_reports.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "tern/cluster/service/crc64.hpp"
+
+namespace tern::cluster {
+namespace {
+
+void merge_difference(OutcomeDifference& sum, const OutcomeDifference& part) {
+    const std::int64_t last_end = std::max(sum.last_end, part.last_end);
+    if (part && (!sum || part.end < sum.end)) sum = part;
+    sum.last_end = last_end;
+}
+
+}  // namespace
+
+bool OutcomeReports::on_report(const OutcomeReport& report) {
+    if (report.service_id < 0 || report.service_id >= std::ssize(services_) ||
+        report.progress.size() < sizeof(OutcomeProgress))
+        return false;
+    Service& service = services_[static_cast<std::size_t>(report.service_id)];
+    if (!service.program) {
+        try {
+            PackedReader reader(report.program_limits, "the report");
+            service.program = CallLimits::read(reader);
+        } catch (const Error&) {
+            return false;
+        }
+    }
+    service.progress = load<OutcomeProgress>(report.progress.data());
+    ++revision_;
+    if (std::ranges::all_of(services_,
+                            [](const Service& each) { return each.program.has_value(); }))
+        combine();
+    return true;
+}
+
+void OutcomeReports::combine() {
+    if (program_limits_.empty()) {
+        for (const Service& service : services_) program_limits_ += service.program->encode();
+        vote_.limits_digest = static_cast<std::int64_t>(crc64(program_limits()));
+    }
+    vote_ = {.decided_end = first().decided_end,
+             .pending_end = first().pending_end,
+             .limits_digest = vote_.limits_digest,
+             .digests = std::as_bytes(std::span(digests_))};
+    findings_ = {};
+    for (std::size_t id = 0; id < services_.size(); ++id) {
+        const OutcomeProgress& progress = services_[id].progress;
+        digests_[id] = progress.pending;
+        vote_.decided_end = std::min(vote_.decided_end, progress.decided_end);
+        if (progress.pending_end != vote_.pending_end) vote_.pending_end = 0;
+        if (progress.pending_failure != 0)
+            vote_.pending_failure = std::min(vote_.pending_failure, progress.pending_failure);
+        if (progress.has_open_outcomes != 0) vote_.has_open_outcomes = 1;
+        if (progress.open_failure != 0)
+            vote_.open_failure = std::min(vote_.open_failure, progress.open_failure);
+        if (progress.findings.decisions) vote_.has_diverged = 1;
+        merge_difference(findings_.decisions, progress.findings.decisions);
+        merge_difference(findings_.details, progress.findings.details);
+        findings_.disputed_end = std::max(findings_.disputed_end, progress.findings.disputed_end);
+    }
+}
+
+/// Each service decides on a call by itself, and only one of them responds.
+std::string OutcomeReports::find_conflict() const {
+    std::vector<const CallLimits*> programs;
+    for (const Service& service : services_) {
+        if (service.program) programs.push_back(&*service.program);
+    }
+    if (programs.size() < 2) return {};
+    if (program_limits_.size() > CallLimits::kMaxEncodedLength) {
+        return fmt::format(
+            "their event options take more than {} bytes together. List fewer "
+            "consumers",
+            CallLimits::kMaxEncodedLength);
+    }
+    for (const CallLimits* program : programs) {
+        if (values_of(program->calls) != values_of(programs.front()->calls))
+            return "their ExactlyOnceLimits differ. Give all of them the same limits";
+        if (!program->events.empty() &&
+            !std::ranges::max(program->events, {}, &EventOptions::since_version).drops_when_full) {
+            return "one of them refuses calls while its events are full. Merge the services, or "
+                   "set drops_when_full in its event options";
+        }
+    }
+    return {};
+}
+
+bool OutcomeReports::has_events() const {
+    return std::ranges::any_of(services_,
+                               [](const Service& each) { return !each.program->events.empty(); });
+}
+
+bool OutcomeReports::is_used() const {
+    return std::ranges::any_of(services_,
+                               [](const Service& each) { return each.progress.is_used != 0; });
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,61 @@
+// What this member's services have reported about their limits and outcomes, taken together. It
+// does no I/O. Spec: chapter 54 ONC-11.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tern/cluster/consensus/outcomes/outcome_vote.hpp"
+#include "tern/cluster/service/outcome_messages.hpp"
+
+namespace tern::cluster {
+
+class OutcomeReports {
+  public:
+    explicit OutcomeReports(std::int32_t service_count)
+        : services_(static_cast<std::size_t>(service_count)), digests_(services_.size()) {}
+
+    /// Returns false if the report is malformed or comes from an unknown service.
+    [[nodiscard]] bool on_report(const OutcomeReport& report);
+    /// Increases with every report.
+    [[nodiscard]] std::int64_t revision() const noexcept { return revision_; }
+
+    /// Says why the services could decide one call differently. It is empty if they cannot.
+    [[nodiscard]] std::string find_conflict() const;
+    /// Whether all services understand log format 2. The functions below it require that.
+    [[nodiscard]] bool are_complete() const noexcept { return !program_limits_.empty(); }
+    /// Whether log format 2 is in force for all services.
+    [[nodiscard]] bool is_logged() const noexcept { return vote_.decided_end != 0; }
+
+    /// The encoded CallLimits of every service's program, one after the other.
+    [[nodiscard]] ConstBytes program_limits() const noexcept { return as_bytes(program_limits_); }
+    [[nodiscard]] bool has_events() const;
+    [[nodiscard]] bool is_used() const;
+    /// The limits for calls are the same in all services.
+    [[nodiscard]] const OutcomeProgress& first() const { return services_.front().progress; }
+    /// Whether the log has taken over the limits of this member's programs.
+    [[nodiscard]] bool has_program_limits() const {
+        return first().limits_digest == vote_.limits_digest;
+    }
+    /// It lacks the member's id and the wanted snapshot, and is valid until the next report.
+    [[nodiscard]] const OutcomeVote& vote() const noexcept { return vote_; }
+    [[nodiscard]] const OutcomeLedger::Findings& findings() const noexcept { return findings_; }
+
+  private:
+    struct Service {
+        std::optional<CallLimits> program;
+        OutcomeProgress progress;
+    };
+
+    void combine();
+
+    std::vector<Service> services_;
+    std::vector<OutcomeDigest> digests_;
+    std::string program_limits_;
+    OutcomeVote vote_;
+    OutcomeLedger::Findings findings_;
+    std::int64_t revision_ = 0;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,77 @@
+// What a member tells its leader about its services' outcomes, and the rule by which the leader
+// draws a verdict from these votes (ONC-11). Pure.
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "tern/cluster/service/outcome_ledger.hpp"
+#include "tern/wire/cluster_consensus_messages.hpp"
+
+namespace tern::cluster {
+
+inline constexpr std::int64_t kNoFailure = INT64_MAX;
+
+struct OutcomeVote {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30032};
+
+    std::int64_t decided_end = 0;
+    std::int64_t pending_end = 0;    ///< 0 unless all its services have reached the window's end
+    std::int64_t limits_digest = 0;  ///< of its programs' limits
+    /// It repairs itself, and needs a snapshot at or after this position. Otherwise it is 0.
+    std::int64_t wanted_snapshot = 0;
+    std::int64_t pending_failure = kNoFailure;  ///< the position of the window's first exception
+    std::int64_t open_failure = kNoFailure;
+    std::int32_t member_id = -1;
+    std::uint8_t has_diverged = 0;
+    std::uint8_t has_open_outcomes = 0;
+    ConstBytes digests{};  ///< each service's OutcomeDigest of the pending window
+
+    /// The position of the first exception that has no verdict yet.
+    [[nodiscard]] std::int64_t first_failure() const {
+        return std::min(pending_failure, open_failure);
+    }
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("decidedEnd", m.decided_end);
+        visit("pendingEnd", m.pending_end);
+        visit("limitsDigest", m.limits_digest);
+        visit("wantedSnapshot", m.wanted_snapshot);
+        visit("pendingFailure", m.pending_failure);
+        visit("openFailure", m.open_failure);
+        visit("memberId", m.member_id);
+        visit("hasDiverged", m.has_diverged);
+        visit("hasOpenOutcomes", m.has_open_outcomes);
+        visit.data("digests", m.digests);
+    }
+};
+
+/// What one voter has computed for the pending window.
+struct Witness {
+    std::vector<OutcomeDigest> digests;
+    std::int64_t first_failure = kNoFailure;
+    bool is_leader = false;
+};
+
+struct Hearing {
+    /// The voters that have not diverged. A diverged one neither votes nor counts.
+    std::size_t sound_voters = 0;
+    std::size_t quorum = 0;  ///< of all voters
+    bool is_leader_sound = true;
+    bool are_details_overdue = false;  ///< The missing votes no longer delay agreed decisions.
+    bool are_votes_overdue = false;    ///< Nor do they delay a verdict against an exception.
+};
+
+struct Verdict {
+    const Witness* witness = nullptr;  ///< whose digests the log records
+    Agreement agreement = Agreement::none;
+};
+
+/// Returns nothing while further votes are needed.
+[[nodiscard]] std::optional<Verdict> reach_verdict(std::span<const Witness> witnesses,
+                                                   const Hearing& hearing);
+
+}  // namespace tern::cluster

@@ -1,0 +1,55 @@
+// Every member's part in comparing outcomes (ONC-11). It sends the member's votes to the leader,
+// and decides what follows from a difference: a repair, an alarm or a stop.
+//
+// Thread safety: the module's thread.
+#pragma once
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "tern/cluster/consensus/peers/member_links.hpp"
+#include "tern/cluster/consensus/peers/member_standing.hpp"
+#include "tern/cluster/consensus/replica_state.hpp"
+
+namespace tern::cluster {
+
+class OutcomeWatch {
+  public:
+    OutcomeWatch(ReplicaState& replica, MemberStanding& standing,
+                 const std::unique_ptr<MemberLinks>& links)
+        : replica_(replica), standing_(standing), links_(links) {}
+
+    /// Call it once, when the services have loaded their snapshot.
+    void on_started(std::int64_t log_start, std::int64_t log_end);
+    /// Makes the next poll() look at the time and at the peers.
+    void tick() noexcept { seen_revision_ = -1; }
+    /// Throws a fatal Error if the member has diverged and has nobody to copy from.
+    int poll();
+
+  private:
+    void review();
+    [[nodiscard]] bool is_fresh(const Peer& peer) const;
+    [[nodiscard]] bool can_step_aside() const;
+    void stop_if_alone(const OutcomeDifference& difference) const;
+    [[nodiscard]] bool is_failure_overdue();
+    void announce(OutcomeCondition condition);
+    int send_vote();
+
+    ReplicaState& replica_;
+    MemberStanding& standing_;
+    const std::unique_ptr<MemberLinks>& links_;
+    std::int64_t log_end_at_start_ = 0;
+    bool was_repaired_ = false;  // This process has started from the snapshot of a repair.
+    std::int64_t seen_revision_ = -1;
+    std::int64_t decided_end_ = 0;
+    std::int64_t confirmed_ns_ = 0;  // when it last had no exception that waited for a verdict
+    unsigned announced_ = 0;         // a bit for each OutcomeCondition
+    bool has_announced_limits_ = false;
+    std::vector<std::byte> sent_;
+    std::vector<std::byte> vote_;
+    rules::Term sent_term_{-1};
+    std::int64_t repeat_ns_ = 0;
+};
+
+}  // namespace tern::cluster

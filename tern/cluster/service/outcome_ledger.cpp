@@ -1,0 +1,65 @@
+#include "tern/cluster/service/outcome_ledger.hpp"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "tern/base/planted_fault.hpp"
+
+namespace tern::cluster {
+
+std::int64_t OutcomeLedger::unconfirmed() const noexcept {
+    if (has_diverged()) return INT64_MAX;
+    if (planted(Fault::failure_reported_alone)) return 0;
+    return std::max(windows_.pending_failure, windows_.open_failure);
+}
+
+void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
+    if (!is_on()) return;
+    std::uint64_t hash = mix(windows_.open.details, bytes.size() << 8 | std::to_underlying(kind));
+    for (; bytes.size() >= sizeof hash; bytes = bytes.subspan(sizeof hash))
+        hash = mix(hash, load<std::uint64_t>(bytes.data()));
+    std::uint64_t rest = 0;
+    for (const std::byte byte : bytes) rest = rest << 8 | static_cast<std::uint64_t>(byte);
+    windows_.open.details = mix(hash, rest);
+}
+
+void OutcomeLedger::add_timer(std::int64_t id, std::optional<std::int64_t> deadline) noexcept {
+    const std::array request{id, deadline.value_or(INT64_MAX)};
+    add_detail(Detail::timer, std::as_bytes(std::span(request)));
+}
+
+void OutcomeLedger::add_failure(std::int64_t position) noexcept {
+    if (is_on() && windows_.open_failure == 0) windows_.open_failure = position;
+    add_status(static_cast<std::uint64_t>(position));
+}
+
+void OutcomeLedger::end_window(std::int64_t position) noexcept {
+    windows_ = {.decided_end = windows_.decided_end,
+                .pending_end = position,
+                .pending_failure = windows_.open_failure,
+                .pending = windows_.open,
+                .open = {}};
+}
+
+bool OutcomeLedger::decide(std::int64_t window_end, OutcomeDigest logged,
+                           Agreement agreement) noexcept {
+    if (window_end == 0 || window_end != windows_.pending_end) return false;
+    const auto note = [&](OutcomeDifference& difference) {
+        if (window_end <= accepted_until_ || planted(Fault::other_outcomes_ignored)) return;
+        if (!difference) difference = {windows_.decided_end, window_end};
+        difference.last_end = window_end;
+    };
+    if (agreement != Agreement::none && logged.decisions != windows_.pending.decisions)
+        note(findings_.decisions);
+    if (agreement == Agreement::all && logged.details != windows_.pending.details)
+        note(findings_.details);
+    if (agreement != Agreement::all) findings_.disputed_end = window_end;
+    windows_ = {.decided_end = window_end,
+                .open_failure = windows_.open_failure,
+                .pending = {},
+                .open = windows_.open};
+    return true;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,79 @@
+// The entries of log format 2, and what a service reports to its consensus module about them. Spec:
+// chapter 54 ONC-9 to ONC-11.
+#pragma once
+
+#include <cstdint>
+
+#include "tern/cluster/service/call_limits.hpp"
+#include "tern/cluster/service/outcome_ledger.hpp"
+#include "tern/wire/cluster_log_messages.hpp"
+
+namespace tern::cluster {
+
+/// Before a call, the leader logs the elapsed time unless it has done so within this interval.
+inline constexpr std::int64_t kElapsedStepNs = 100 * kNanosPerMilli;
+
+struct OutcomeEntry {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30030};
+
+    /// The values are logged.
+    enum class Kind : std::uint8_t {
+        limits = 1,    ///< `data` has the CallLimits of each service, and `value` their digest.
+        limit_change,  ///< The limit with the index `detail` becomes `value`.
+        elapsed,       ///< At least `value` more nanoseconds have passed.
+        window_end,
+        /// `value` is the window's end, `detail` an Agreement, and `data` has each service's
+        /// OutcomeDigest.
+        verdict,
+    };
+
+    std::int64_t leadership_term_id = -1;
+    std::int64_t timestamp = 0;
+    std::int64_t value = 0;
+    std::uint8_t kind = 0;
+    std::uint8_t detail = 0;
+    ConstBytes data{};
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("leadershipTermId", m.leadership_term_id);
+        visit("timestamp", m.timestamp);
+        visit("value", m.value);
+        visit("kind", m.kind);
+        visit("detail", m.detail);
+        visit.data("data", m.data);
+    }
+};
+
+/// How far a service has got with those entries.
+struct OutcomeProgress {
+    std::int64_t limits_digest = 0;    ///< of the programs' limits that the log took over last
+    std::int64_t limits_position = 0;  ///< of the last entry that has set a limit
+    LimitValues limits{};
+    std::int64_t decided_end = 0;  ///< This and the next four are as in OutcomeLedger::Windows.
+    std::int64_t pending_end = 0;
+    std::int64_t pending_failure = 0;
+    std::int64_t open_failure = 0;
+    OutcomeDigest pending;
+    OutcomeLedger::Findings findings;
+    std::int32_t has_open_outcomes = 0;
+    std::int32_t is_used = 0;  ///< Its tables hold clients, keys or events.
+
+    bool operator==(const OutcomeProgress&) const = default;
+};
+
+/// From a container before it acknowledges its start, and whenever its progress changes.
+struct OutcomeReport {
+    static constexpr wire::Template kId{wire::cluster::kSchema, 30031};
+
+    std::int32_t service_id = -1;
+    ConstBytes progress{};        ///< an OutcomeProgress
+    ConstBytes program_limits{};  ///< encoded CallLimits, in the first report only
+
+    static constexpr void fields(auto& m, auto& visit) {
+        visit("serviceId", m.service_id);
+        visit.data("progress", m.progress);
+        visit.data("programLimits", m.program_limits);
+    }
+};
+
+}  // namespace tern::cluster
