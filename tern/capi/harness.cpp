@@ -64,9 +64,9 @@ class Harness final : public HandleObject {
         response_.check();
     }
 
-    void verify_events() {
+    void verify(FunctionRef<void(testkit::ServiceHarness&)> check) {
         try {
-            running_kit().verify_events();
+            check(running_kit());
         } catch (const testkit::DivergenceError& error) {
             throw StatusError(TERN_ERROR_DIVERGED, error.what());
         }
@@ -182,7 +182,15 @@ std::int32_t tern_harness_request(tern_harness harness, std::int64_t session,
 }
 
 std::int32_t tern_harness_verify_events(tern_harness harness) {
-    return guarded([&] { InUse<Harness>(harness)->verify_events(); });
+    return guarded(
+        [&] { InUse<Harness>(harness)->verify([](auto& kit) { kit.verify_events(); }); });
+}
+
+std::int32_t tern_harness_verify_outcomes(tern_harness harness, tern_harness other) {
+    return guarded([&] {
+        const auto factory = InUse<Harness>(other)->kit().factory();
+        InUse<Harness>(harness)->verify([&](auto& kit) { kit.verify_outcomes(factory); });
+    });
 }
 
 std::int32_t tern_harness_take_reply(tern_harness harness, std::int64_t session,

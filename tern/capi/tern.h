@@ -447,6 +447,9 @@ int32_t tern_harness_request(tern_harness harness, int64_t session, const tern_r
 /// Replays everything since the last restart on a follower, which answers no queries. It gives
 /// TERN_ERROR_DIVERGED if that emits other events.
 int32_t tern_harness_verify_events(tern_harness harness);
+/// Replays everything since the last restart on new instances of this harness's service and of the
+/// other harness's. It gives TERN_ERROR_DIVERGED for the first entry whose outcome differs.
+int32_t tern_harness_verify_outcomes(tern_harness harness, tern_harness other);
 /// Takes the session's oldest reply, or returns TERN_AGAIN. It is valid until the next call with
 /// this harness.
 int32_t tern_harness_take_reply(tern_harness harness, int64_t session, tern_bytes* reply);

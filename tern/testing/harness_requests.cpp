@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <exception>
+#include <utility>
 
 #include "tern/base/agent.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
@@ -41,6 +42,43 @@ auto finishing_with(FunctionRef<void()> finish, const auto& action) {
     finish();
     return result;
 }
+
+/// Replays a harness's entries on a new instance, as a follower.
+class Rerun {
+  public:
+    Rerun(const std::shared_ptr<cluster::ClusteredService>& service,
+          const std::optional<cluster::OfflineSnapshot>& origin, std::int32_t member_id)
+        : service_(service),
+          host_(service, {.member_id = member_id, .on_output = [this](const auto& output) {
+                              outputs_.push_back(output);
+                          }}) {
+        origin ? host_.start(*origin) : host_.start();
+        cursor_ = events_of(*service_, {.sequence = UINT64_MAX}).cursor;
+    }
+
+    /// A member continues after an exception too, and does not compare its text.
+    Outcome apply(const LogEntry& entry) {
+        std::string error;
+        try {
+            deliver_entry(host_, entry);
+        } catch (const AgentTermination&) {
+            throw;
+        } catch (const std::exception&) {
+            error = "threw an exception";
+        }
+        Outcome outcome = events_of(*service_, cursor_);
+        cursor_ = outcome.cursor;
+        outcome.error = std::move(error);
+        outcome.outputs = std::exchange(outputs_, {});
+        return outcome;
+    }
+
+  private:
+    std::shared_ptr<cluster::ClusteredService> service_;
+    std::vector<cluster::ServiceOutput> outputs_;
+    cluster::OfflineHost host_;
+    cluster::EventCursor cursor_;
+};
 
 }  // namespace
 
@@ -131,23 +169,28 @@ cluster::EventStatus ServiceHarness::event_status() {
         as_bytes(read({.kind = cluster::QueryKind::event_status}).reply));
 }
 
+void ServiceHarness::verify_outcomes(const ServiceFactory& other) {
+    Rerun own(factory_(), origin_, 0);
+    Rerun changed(other(), origin_, 0);
+    for (const LogEntry& entry : log_) {
+        const Outcome expected = own.apply(entry);
+        const Outcome actual = changed.apply(entry);
+        if (actual == expected) continue;
+        throw DivergenceError(fmt::format(
+            "the other build changes the outcome of {}:{}\nKeep the old behaviour until a new "
+            "service version is in force (docs/service-versions.md).",
+            describe(entry), contrast("this build", expected, "the other build", actual)));
+    }
+}
+
 void ServiceHarness::verify_events() {
-    if (!has_events_)
+    if (!service_->service_interfaces().events)
         throw Error("the service has not enabled events, so there are none to verify");
     const auto follower = factory_();
     if (follower == service_)
         throw Error("the service factory must return a new instance each time");
-    cluster::OfflineHost host(follower, {.member_id = 1});
-    origin_ ? host.start(*origin_) : host.start();
-    for (const LogEntry& entry : log_) {
-        try {
-            deliver_entry(host, entry);
-        } catch (const AgentTermination&) {
-            throw;
-        } catch (const std::exception&) {
-            // A member continues with the next entry too.
-        }
-    }
+    Rerun rerun(follower, origin_, 1);
+    for (const LogEntry& entry : log_) rerun.apply(entry);
     const Outcome expected = events_of(*service_);
     const Outcome actual = events_of(*follower);
     if (actual.cursor == expected.cursor) return;

@@ -109,6 +109,16 @@ TEST(HarnessReads, FindsEventsThatAReplayDoesNotRepeat) {
     }
 }
 
+TEST(HarnessReads, FindsTheEntryThatAnotherBuildChanges) {
+    ServiceHarness harness(diary());
+    harness.call("before the snapshot");
+    harness.restart();
+    harness.call("second");
+    harness.verify_outcomes(diary());
+    EXPECT_THAT([&] { harness.verify_outcomes(diary(Flaw::leader_emits)); },
+                ThrowsMessage<DivergenceError>(HasSubstr("this build emitted \"second")));
+}
+
 TEST(SimulatedReads, ACorrectServicePassesAndEachFlawIsFoundInItsLog) {
     SimulationOptions options{
         .service = [] { return diary()(); },

@@ -40,8 +40,7 @@ void ServiceHarness::start(const Snapshot* snapshot, std::optional<std::int32_t>
     service_ = std::move(instance);
     host_ = std::move(host);
     requests_.clear();
-    has_events_ = service_->service_interfaces().events != nullptr;
-    if (has_events_ && snapshot != nullptr) origin_ = snapshot->service;
+    if (snapshot != nullptr) origin_ = snapshot->service;
     log_.clear();
     host_->change_role(cluster::Role::leader);
     begin_term(version.value_or(
@@ -135,7 +134,7 @@ void ServiceHarness::on_output(const cluster::ServiceOutput& output) {
 void ServiceHarness::apply(LogEntry entry) {
     point_.position += kHarnessEntryLength;
     entry.point = point_;
-    if (has_events_) log_.push_back(entry);
+    log_.push_back(entry);
     deliver_entry(*host_, entry);
 }
 

@@ -41,7 +41,7 @@ std::shared_ptr<cluster::ClusteredService> make_service() {
     return std::make_shared<Service>();
 }
 
-/// A query has changed the state, or a replay has emitted other events.
+/// A query has changed the state, or a replay has had other outcomes.
 class DivergenceError : public Error {
   public:
     using Error::Error;
@@ -106,6 +106,11 @@ class ServiceHarness {
     /// Replays everything since the last restart on a follower, which answers no queries. Throws
     /// DivergenceError if that emits other events, and Error if the service has none enabled.
     void verify_events();
+    /// Replays everything since the last restart on this service and on another build of it. Throws
+    /// DivergenceError for the first entry whose exception, replies, timers, offered messages or
+    /// events differ, because a member with that build would diverge there.
+    void verify_outcomes(const ServiceFactory& other);
+    [[nodiscard]] const ServiceFactory& factory() const noexcept { return factory_; }
 
     /// Moves cluster time forward. Each timer fires at its deadline.
     void advance(std::chrono::milliseconds duration);
@@ -146,8 +151,7 @@ class ServiceHarness {
     std::deque<cluster::ServiceOutput> requests_;  // offers and session closes
     std::map<std::int64_t, std::vector<std::string>> replies_;
     std::string* response_ = nullptr;  // during exchange()
-    // What verify_events() replays. They are kept only for a service with events.
-    bool has_events_ = false;
+    // What the two verify functions replay.
     std::optional<cluster::OfflineSnapshot> origin_;
     std::vector<LogEntry> log_;
 };

@@ -108,6 +108,20 @@ def test_both_levels_find_events_that_differ():
         tern.simulate(service, lambda _: "a", seeds=1, compare_snapshots=False)
 
 
+def test_the_harness_finds_the_first_entry_that_another_build_changes():
+    def strict(self, sender, text):
+        if text == b"b":
+            raise ValueError(text)
+        journal.Journal.on_message(self, sender, text)
+
+    with tern.Harness(journal.Journal) as harness:
+        for text in "abc":
+            harness.call(text)
+        harness.verify_outcomes(journal_with())
+        with pytest.raises(tern.DivergenceError, match=r'(?s)b" from session.*threw an exception'):
+            harness.verify_outcomes(journal_with(on_message=strict, stops_on_exception=False))
+
+
 def test_a_run_has_its_events_and_queries():
     [run] = tern.simulate(
         journal.Journal,

@@ -103,6 +103,17 @@ impl<S: StateMachine> Harness<S> {
         ffi::check(unsafe { sys::tern_harness_verify_events(self.0.raw()) })
     }
 
+    /// Replays the entries since the last restart on this service and on another build of it. Each
+    /// entry must have the same outcome in both.
+    pub fn verify_outcomes<T: StateMachine>(
+        &mut self,
+        other: impl Fn() -> T + 'static,
+    ) -> Result<()> {
+        let other = Harness::new(other)?;
+        // SAFETY: The library validates the handles, and both outlive the call.
+        ffi::check(unsafe { sys::tern_harness_verify_outcomes(self.0.raw(), other.0.raw()) })
+    }
+
     /// Returns the session's unread replies, such as those that a timer caused.
     pub fn take_replies(&mut self, session: Session) -> Result<Vec<Vec<u8>>> {
         // SAFETY: The output is writable.

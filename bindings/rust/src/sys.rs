@@ -498,6 +498,9 @@ extern "C" {
     pub fn tern_harness_verify_events(harness: tern_harness) -> i32;
 }
 extern "C" {
+    pub fn tern_harness_verify_outcomes(harness: tern_harness, other: tern_harness) -> i32;
+}
+extern "C" {
     pub fn tern_harness_take_reply(
         harness: tern_harness,
         session: i64,

@@ -87,4 +87,4 @@ class QueryFailedError(QueryError):
 
 
 class DivergenceError(Error, AssertionError):
-    """A harness has found a query that changes the state, or a replay with other events."""
+    """A harness has found a query that changes the state, or a replay with other outcomes."""

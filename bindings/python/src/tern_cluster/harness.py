@@ -96,10 +96,15 @@ class Harness(Reader, Generic[S]):
 
     def verify_events(self) -> None:
         """Replays the entries since the last restart. Raises DivergenceError for other events."""
-        with collecting() as exceptions:
-            status = lib.tern_harness_verify_events(self._handle.value)
-        _raise_interrupt(exceptions)
-        _check_divergence(status)
+        _verify(lib.tern_harness_verify_events, self._handle.value)
+
+    def verify_outcomes(self, other: Callable[[], StateMachine]) -> None:
+        """Replays the entries since the last restart on this service and on another build of it.
+
+        Raises DivergenceError for the first entry whose outcome differs.
+        """
+        with Harness(other) as changed:
+            _verify(lib.tern_harness_verify_outcomes, self._handle.value, changed._handle.value)
 
     def take_replies(self, session: int) -> list[bytes]:
         """Returns the session's unread replies, such as those that a timer caused."""
@@ -162,6 +167,13 @@ def _call(function: Callable[..., int], *arguments: object) -> bool:
     if exceptions:
         raise exceptions[0]
     return check(status)
+
+
+def _verify(function: Callable[..., int], *handles: int) -> None:
+    with collecting() as exceptions:
+        status = function(*handles)
+    _raise_interrupt(exceptions)
+    _check_divergence(status)
 
 
 def _raise_interrupt(exceptions: list[BaseException]) -> None:

@@ -84,6 +84,16 @@ fn the_harness_survives_a_panic_in_a_query_and_finds_changes() -> Result<()> {
 }
 
 #[test]
+fn the_harness_compares_two_builds() -> Result<()> {
+    let mut harness = Harness::new(Diary::default)?;
+    harness.call("a")?;
+    harness.verify_outcomes(Diary::default)?;
+    let other = || Diary { count: 7.into(), ..Default::default() };
+    assert_error(harness.verify_outcomes(other), ErrorKind::Service, &["changes the outcome"]);
+    Ok(())
+}
+
+#[test]
 fn a_simulation_checks_queries_and_returns_events() -> Result<()> {
     let options = tern::SimulationOptions { seeds: 1, seconds: 1, ..Default::default() };
     let simulate = |query| tern::simulate_with_queries(Diary::default, &options, |_| "", |_| query);
