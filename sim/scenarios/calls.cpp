@@ -11,7 +11,7 @@
 
 #include "sim/checkers/exactly_once.hpp"
 #include "sim/harness/nemesis.hpp"
-#include "sim/scenarios/members_stage.hpp"
+#include "sim/scenarios/member_troubles.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 
@@ -23,16 +23,27 @@ using cluster::CallStatus;
 constexpr std::int64_t kCallsStepNs = kNanosPerMilli;
 constexpr std::int64_t kCallsSettleNs = 120 * kNanosPerSecond;
 constexpr std::uint32_t kTightLimitsPpm = 300'000;
+constexpr std::uint32_t kOtherLimitsPpm = 400'000;
 constexpr std::uint32_t kCallerPausePpm = 3'000;
+constexpr std::uint32_t kBugPpm = 30'000;
 constexpr int kCallers = 2;
 
-/// What the service and the callers have seen, checked against each other.
+/// What the callers and the services have seen, checked against each other: each outcome that a
+/// caller was told must be that of every member and of every replay. A service reports nothing
+/// while it is astray, and none may stay so.
 class CallHistory {
   public:
     CallHistory(Run& run, bool may_give_up) : run_(run), may_give_up_(may_give_up) {}
 
     [[nodiscard]] std::int64_t next_client() { return ++clients_; }
     void sent(CommandId id) { checker_.sent(id); }
+    /// The first program has a bug that makes this command fail.
+    void sent_with_bug(CommandId id) {
+        with_bug_.insert(id);
+        ++unfinished_with_bug_;
+    }
+    [[nodiscard]] bool meets_bug(CommandId id) const { return with_bug_.contains(id); }
+    [[nodiscard]] bool awaits_failures() const noexcept { return unfinished_with_bug_ > 0; }
     void restored(std::int32_t member, std::int64_t position) {
         checker_.restored(member, position);
     }
@@ -45,7 +56,14 @@ class CallHistory {
         end_position_ = std::max(end_position_, position);
     }
     void finished(CommandId id, const cluster::CallResult& result) {
-        if (result.status != CallStatus::ok && !may_give_up_)
+        if (meets_bug(id)) {
+            if (result.status == CallStatus::ok) fail(id, "has succeeded despite the bug");
+            // After an unknown outcome, a delayed copy can still reach the log.
+            if (result.status != CallStatus::outcome_unknown) --unfinished_with_bug_;
+            return;
+        }
+        if (result.status == CallStatus::failed ||
+            (result.status != CallStatus::ok && !may_give_up_))
             fail(id, fmt::format("failed: {}", result.error));
         if (result.status == CallStatus::outcome_unknown) return;
         if (result.status == CallStatus::not_applied) {
@@ -73,6 +91,8 @@ class CallHistory {
     ExactlyOnceChecker checker_;
     std::map<CommandId, std::string> replies_;
     std::set<CommandId> not_applied_;
+    std::set<CommandId> with_bug_;
+    std::int64_t unfinished_with_bug_ = 0;
     std::int64_t clients_ = 0;
     std::int64_t end_position_ = 0;
 };
@@ -81,32 +101,49 @@ class CallHistory {
 class TicketService final : public cluster::StateMachine {
   public:
     TicketService(std::int32_t member, const virtual_world::Process& process, CallHistory& history,
-                  const cluster::ExactlyOnceLimits& limits)
-        : member_(member), process_(process), history_(history) {
+                  MemberTroubles& troubles, const cluster::ExactlyOnceLimits& limits,
+                  bool is_corrected)
+        : member_(member),
+          process_(process),
+          history_(history),
+          troubles_(troubles),
+          is_corrected_(is_corrected) {
         enable_exactly_once(limits);
     }
     void on_start(cluster::Cluster& cluster, client::Image* snapshot) override {
         StateMachine::on_start(cluster, snapshot);
-        if (process_.is_alive()) history_.restored(member_, cluster.log_position());
+        if (!process_.is_alive()) return;
+        history_.restored(member_, cluster.log_position());
+        troubles_.set_astray(member_, is_astray_);
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         if (message.size() != sizeof(CommandId)) throw Error("a command has the wrong length");
+        const auto id = tern::load<CommandId>(message.data());
+        if (history_.meets_bug(id) && !is_corrected_) throw Error("the program has a bug");
+        const bool is_struck = process_.is_alive() && troubles_.strikes(member_);
+        is_astray_ = is_astray_ || is_struck || history_.meets_bug(id);
+        if (process_.is_alive()) troubles_.set_astray(member_, is_astray_);
+        if (is_struck) throw Error("the service's database is full");
         const std::string reply = std::to_string(++tickets_);
-        if (process_.is_alive()) {
-            history_.applied(member_, cluster().log_position(),
-                             tern::load<CommandId>(message.data()), reply);
-        }
+        if (process_.is_alive() && !is_astray_)
+            history_.applied(member_, cluster().log_position(), id, reply);
         answer(sender, reply);
     }
     void save(cluster::SnapshotWriter& snapshot) override {
-        snapshot.write(std::to_string(tickets_));
+        snapshot.write(fmt::format("{}{}", tickets_, is_astray_ ? " astray" : ""));
     }
-    void load(ConstBytes record) override { tickets_ = std::stoll(std::string(as_text(record))); }
+    void load(ConstBytes record) override {
+        tickets_ = std::stoll(std::string(as_text(record)));
+        is_astray_ = as_text(record).ends_with("astray");
+    }
 
   private:
     std::int32_t member_;
     const virtual_world::Process& process_;
     CallHistory& history_;
+    MemberTroubles& troubles_;
+    bool is_corrected_;
+    bool is_astray_ = false;
     std::int64_t tickets_ = 0;
 };
 
@@ -168,8 +205,10 @@ class CallerActor final : public Actor {
                 caller.pending() < options_.max_calls) {
                 ++id.number;
                 history_.sent(id);
-                static_cast<void>(caller.call_async(std::as_bytes(std::span(&id, 1))));
                 auto& prng = the_run().prng();
+                if (the_run().now_ns() < the_run().duration_ns() / 3 && prng.chance(kBugPpm))
+                    history_.sent_with_bug(id);
+                static_cast<void>(caller.call_async(std::as_bytes(std::span(&id, 1))));
                 const std::int64_t longest_ns =
                     prng.chance(kCallerPausePpm) ? 4 * kNanosPerSecond : 20 * kNanosPerMilli;
                 next_ns = the_run().now_ns() + prng.between({0, longest_ns});
@@ -193,6 +232,8 @@ class CallsScenario {
     [[nodiscard]] MembersSpec draw_spec();
     void add_caller();
     void disturb();
+    void deploy_correction();
+    [[nodiscard]] bool have_all_applied(std::int64_t position);
     void finish();
 
     Run& run_;
@@ -201,14 +242,13 @@ class CallsScenario {
     CallHistory history_{run_, is_tight_};
     Nemesis nemesis_{run_};
     MembersStage stage_{run_, draw_spec()};
+    MemberTroubles troubles_{run_, stage_};
+    std::int32_t corrected_members_ = 0;
     std::vector<std::unique_ptr<CallerActor>> callers_;
 };
 
 CallsScenario::CallsScenario(Run& run)
-    : run_(run),
-      world_(run.make_world(FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files,
-                                                     FaultKind::disk_errors, FaultKind::full_disk,
-                                                     FaultKind::clock_jump}))) {
+    : run_(run), world_(run.make_world(MemberTroubles::kFaults)) {
     for (int i = 0; i < kCallers; ++i) add_caller();
     for (auto& member : stage_.members()) {
         nemesis_.add_host(*member.host, true);
@@ -224,10 +264,15 @@ MembersSpec CallsScenario::draw_spec() {
                   .max_clients = kCallers,
                   .max_bytes_per_client = 200};
     }
-    MembersSpec spec{.clients = 0, .sync_level = 1};
+    MembersSpec spec{
+        .clients = 0, .sync_level = 1, .may_fail = MemberTroubles::may_end_members(run_)};
     spec.wrap_service = [this, limits](std::int32_t id, const auto& /*kv*/) {
         const auto& node = *stage_.members().at(static_cast<std::size_t>(id)).node;
-        return std::make_shared<TicketService>(id, *node.process(), history_, limits);
+        auto own = limits;
+        if (run_.prng().chance(kOtherLimitsPpm))
+            own = {.client_timeout_ns = 2 * limits.client_timeout_ns};
+        return std::make_shared<TicketService>(id, *node.process(), history_, troubles_, own,
+                                               id < corrected_members_);
     };
     return spec;
 }
@@ -257,6 +302,8 @@ void CallsScenario::play() {
     std::int64_t next_ns = 0;
     while (run_.now_ns() < run_.duration_ns()) {
         nemesis_.step();
+        troubles_.step();
+        if (run_.now_ns() > run_.duration_ns() / 3) deploy_correction();
         if (run_.now_ns() >= next_ns) {
             next_ns = run_.now_ns() + run_.prng().between({0, 3 * kNanosPerSecond});
             disturb();
@@ -292,7 +339,25 @@ void CallsScenario::disturb() {
     world_.network().heal();
 }
 
+/// A rolling restart, which goes on to the next member when all are healthy.
+void CallsScenario::deploy_correction() {
+    if (corrected_members_ == std::ssize(stage_.members()) || history_.awaits_failures() ||
+        !troubles_.are_all_sound() || !have_all_applied(history_.end_position()))
+        return;
+    auto& member = stage_.members()[static_cast<std::size_t>(corrected_members_++)];
+    run_.tell(fmt::format("member {} gets the corrected program", member.id));
+    member.node->kill();
+}
+
+bool CallsScenario::have_all_applied(std::int64_t position) {
+    return std::ranges::all_of(stage_.members(), [&](const auto& member) {
+        return member.node->is_in_office() &&
+               member.node->node()->container()->status().log_position >= position;
+    });
+}
+
 void CallsScenario::finish() {
+    troubles_.finish();
     for (auto& caller : callers_) {
         const std::int64_t before = caller->replies();
         run_.await("a reply after the faults", kCallsSettleNs, [&] {
@@ -305,12 +370,16 @@ void CallsScenario::finish() {
         stage_.start_all();
         if (std::ranges::any_of(callers_, [](const auto& caller) { return caller->is_running(); }))
             return false;
-        return std::ranges::all_of(stage_.members(), [&](const auto& member) {
-            return member.node->is_in_office() &&
-                   member.node->node()->container()->status().log_position >=
-                       history_.end_position();
-        });
+        return have_all_applied(history_.end_position());
     });
+    // Every member replays once more.
+    for (auto& member : stage_.members()) {
+        member.node->kill();
+        run_.await("a member to replay its log", kCallsSettleNs, [&] {
+            stage_.start_all();
+            return troubles_.are_all_sound() && have_all_applied(history_.end_position());
+        });
+    }
     for (const auto& member : stage_.members()) history_.finish(member.id);
 }
 

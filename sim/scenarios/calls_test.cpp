@@ -22,11 +22,13 @@ TEST_P(PlantedInCalls, IsFound) {
     EXPECT_TRUE(kCallsRuns.find_a_fault(20));
 }
 
-INSTANTIATE_TEST_SUITE_P(Quickly, PlantedInCalls,
-                         ::testing::Values(Fault::repeated_call_applied,
-                                           Fault::replies_not_in_snapshot, Fault::calls_not_resent,
-                                           Fault::client_id_shared),
-                         [](const auto& each) { return std::string(to_string(each.param)); });
+INSTANTIATE_TEST_SUITE_P(
+    Quickly, PlantedInCalls,
+    ::testing::Values(Fault::repeated_call_applied, Fault::replies_not_in_snapshot,
+                      Fault::calls_not_resent, Fault::client_id_shared, Fault::program_limits_used,
+                      Fault::wall_clock_expires_keys, Fault::other_outcomes_ignored,
+                      Fault::failure_reported_alone, Fault::leader_outcomes_trusted),
+    [](const auto& each) { return std::string(to_string(each.param)); });
 #endif
 
 }  // namespace

@@ -8,7 +8,7 @@
 #include "sim/actors/archive_actor.hpp"
 #include "sim/actors/calling_actor.hpp"
 #include "sim/harness/nemesis.hpp"
-#include "sim/scenarios/members_stage.hpp"
+#include "sim/scenarios/member_troubles.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/event_relay.hpp"
 #include "tern/cluster/log/log_entry.hpp"
@@ -29,15 +29,28 @@ std::string order_event(const std::string& order) {
 /// Numbers the orders, and emits one event for each.
 class OrderService final : public cluster::StateMachine {
   public:
-    using Observer = std::function<void(const std::string& order, std::uint64_t number)>;
+    struct Observer {
+        std::function<void(const std::string& order, std::uint64_t number)> on_applied;
+        std::function<bool()> strikes;  ///< This and the next are as in MemberTroubles.
+        std::function<void(bool)> set_astray;
+    };
 
-    explicit OrderService(Observer observer) : observer_(std::move(observer)) {
+    OrderService(Observer observer, std::size_t max_event_bytes) : observer_(std::move(observer)) {
         enable_queries();
-        enable_events({.max_bytes = 16 << 10, .consumers = {"warehouse", "relay"}});
+        enable_events({.max_bytes = max_event_bytes, .consumers = {"warehouse", "relay"}});
+    }
+    void on_start(cluster::Cluster& cluster, client::Image* snapshot) override {
+        StateMachine::on_start(cluster, snapshot);
+        observer_.set_astray(is_astray_);
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         const std::string order(as_text(message));
-        observer_(order, ++count_);
+        if (observer_.strikes()) {
+            observer_.set_astray(is_astray_ = true);
+            throw Error("the service's database is full");
+        }
+        ++count_;
+        if (!is_astray_) observer_.on_applied(order, count_);
         emit(order_event(order));
         answer(sender, std::to_string(count_));
     }
@@ -46,14 +59,18 @@ class OrderService final : public cluster::StateMachine {
         reply = std::to_string(count_);
     }
     void save(cluster::SnapshotWriter& snapshot) override {
-        snapshot.write(std::to_string(count_));
+        snapshot.write(fmt::format("{}{}", count_, is_astray_ ? " astray" : ""));
     }
-    void load(ConstBytes record) override { count_ = std::stoull(std::string(as_text(record))); }
+    void load(ConstBytes record) override {
+        count_ = std::stoull(std::string(as_text(record)));
+        is_astray_ = as_text(record).ends_with("astray");
+    }
     [[nodiscard]] bool canonical_snapshots() const override { return true; }
 
   private:
     Observer observer_;
     std::uint64_t count_ = 0;
+    bool is_astray_ = false;
 };
 
 class EventsScenario {
@@ -86,15 +103,13 @@ class EventsScenario {
     bool is_ending_ = false;
     Nemesis nemesis_{run_};
     MembersStage stage_{run_, make_spec()};
+    MemberTroubles troubles_{run_, stage_};
     std::optional<ArchiveActor> archive_;
     std::deque<CallingActor> programs_;
 };
 
 EventsScenario::EventsScenario(Run& run)
-    : run_(run),
-      world_(run.make_world(FaultSet::all().without({FaultKind::bit_rot, FaultKind::older_files,
-                                                     FaultKind::disk_errors, FaultKind::full_disk,
-                                                     FaultKind::clock_jump}))) {
+    : run_(run), world_(run.make_world(MemberTroubles::kFaults)) {
     for (auto& member : stage_.members()) {
         nemesis_.add_host(*member.host, true);
         nemesis_.add_actor(*member.node, kProcessFaults);
@@ -119,6 +134,7 @@ MembersSpec EventsScenario::make_spec() {
     MembersSpec spec{
         .clients = 0,
         .sync_level = 1,
+        .may_fail = MemberTroubles::may_end_members(run_),
         .settings = {{"tern.cluster.snapshot.log.length", "32k"},
                      {"tern.cluster.snapshot.on.follower", run_.seed() % 2 == 0 ? "true" : "false"},
                      {"tern.cluster.snapshot.background.length", run_.seed() % 4 == 3 ? "1" : "0"},
@@ -127,9 +143,15 @@ MembersSpec EventsScenario::make_spec() {
         .has_data_defaults = true};
     spec.wrap_service = [this](std::int32_t id, const auto& /*kv*/) {
         const auto* process = stage_.members().at(static_cast<std::size_t>(id)).node->process();
-        return std::make_shared<OrderService>([this, process](const auto& order, auto number) {
-            if (process->is_alive()) on_applied(order, number);
-        });
+        const OrderService::Observer observer{
+            [=, this](const auto& order, auto number) {
+                if (process->is_alive()) on_applied(order, number);
+            },
+            [=, this] { return process->is_alive() && troubles_.strikes(id); },
+            [=, this](bool is_astray) {
+                if (process->is_alive()) troubles_.set_astray(id, is_astray);
+            }};
+        return std::make_shared<OrderService>(observer, run_.prng().between({1, 2}) * 16'384);
     };
     return spec;
 }
@@ -150,7 +172,8 @@ void EventsScenario::add_program(virtual_world::Host& host, const char* name, St
                     run_.violation(error.what());
             } catch (const cluster::CallError& error) {
                 using enum cluster::CallRefusal;
-                if (error.refusal() != none && error.refusal() != events_full)
+                if (error.status() == cluster::CallStatus::failed ||
+                    (error.refusal() != none && error.refusal() != events_full))
                     run_.violation(error.what());
             }
         }
@@ -224,7 +247,7 @@ void EventsScenario::disturb() {
     stage_.start_all();
     auto& member = stage_.members()[static_cast<std::size_t>(run_.prng().between({0, 2}))];
     const auto choice = run_.prng().between({0, 3});
-    if (choice == 0 && stage_.can_spare(member)) stage_.wipe(member);
+    if (choice == 0 && !troubles_.has_accidents() && stage_.can_spare(member)) stage_.wipe(member);
     if (choice == 1) member.node->kill();
     if (choice == 2) nemesis_.crash(archive_->host());
 }
@@ -240,7 +263,7 @@ void EventsScenario::check_fences(MembersStage::Member& member) {
          const auto stored = reader.next();) {
         const auto entry = cluster::decode_log_entry(stored->bytes);
         const auto term = wire::decode<wire::cluster::NewLeadershipTermEvent>(stored->bytes);
-        if (term || entry.type == cluster::LogEntryType::action)
+        if (term || wire::decode<wire::cluster::ClusterActionRequest>(stored->bytes))
             has_fence = term && cluster::is_fence(*term);
         const auto call = cluster::CallEnvelope::read(entry.payload.value_or(ConstBytes{}));
         if (call && call->kind == cluster::CallEnvelope::Kind::extended && !has_fence)
@@ -265,12 +288,14 @@ void EventsScenario::play() {
     for (std::int64_t next_ns = 0; run_.now_ns() < run_.duration_ns();
          stage_.pass(kNanosPerMilli)) {
         nemesis_.step();
+        troubles_.step();
         if (run_.now_ns() < next_ns) continue;
         if (next_ns != 0) disturb();
         next_ns = run_.now_ns() + run_.prng().between({0, 5 * kNanosPerSecond});
     }
     nemesis_.stop();
     world_.network().options().link = {};
+    troubles_.finish();
     await("all members", [&] { return stage_.are_all_active(); });
     const std::size_t before = orders_.size();
     await("orders after the faults", [&] { return orders_.size() > before + 100; });

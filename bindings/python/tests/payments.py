@@ -1,0 +1,32 @@
+"""A service whose first argument names a JSON file with its limit, and whether its bug is fixed."""
+
+import json
+import pathlib
+import sys
+
+import tern_cluster as tern
+
+BUILD = json.loads(pathlib.Path(sys.argv.pop(1)).read_text())
+
+
+class Payments(tern.StateMachine):
+    exactly_once = tern.ExactlyOnceLimits(max_key_bytes=BUILD.get("max_key_bytes", 1 << 20))
+    answers_queries = True
+    stops_on_exception = False
+    paid = 0
+
+    def on_message(self, sender, amount):
+        self.paid += int(float(amount) if BUILD.get("is_corrected") else amount)
+        self.answer(sender, str(self.paid))
+
+    def on_query(self, caller, request):
+        return str(self.paid)
+
+    def save(self):
+        yield str(self.paid)
+
+    def load(self, record):
+        self.paid = int(record)
+
+
+tern.run_service(Payments)

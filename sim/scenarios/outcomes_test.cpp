@@ -1,0 +1,372 @@
+// What a caller was told stays true when a member's limits, clock, program or machine change.
+
+#include <gtest/gtest.h>
+
+#include <array>
+#include <functional>
+
+#include "sim/actors/calling_actor.hpp"
+#include "sim/actors/change_actor.hpp"
+#include "sim/scenarios/trio.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/impairments.hpp"
+#include "tern/cluster/service/call_limits.hpp"
+#include "tern/cluster/service/state_machine.hpp"
+
+namespace tern::sim {
+namespace {
+
+using cluster::OutcomeCondition;
+
+/// What a member runs. A test may change it at any time, but the limits count only from a start.
+struct AccountBuild {
+    cluster::ExactlyOnceLimits limits{};
+    std::int64_t refused_amount = 0;  ///< The service throws for it.
+    std::int64_t rate = 1;
+    bool shows_role = false;
+    std::int64_t balance = 0;  ///< of the running service
+};
+
+class AccountService final : public cluster::StateMachine {
+  public:
+    explicit AccountService(AccountBuild& build) : build_(build) {
+        build_.balance = 0;
+        enable_exactly_once(build.limits);
+        enable_queries();
+    }
+    void on_message(cluster::ClientSession* sender, ConstBytes message) override {
+        const std::int64_t amount = std::stoll(std::string(as_text(message)));
+        if (amount == build_.refused_amount) throw Error("the payment has failed");
+        build_.balance += amount * build_.rate;
+        answer(sender, std::to_string(build_.balance) +
+                           std::string(build_.shows_role ? to_string(cluster().role()) : ""));
+    }
+    void on_query(std::string_view /*caller*/, ConstBytes /*request*/,
+                  std::string& reply) const override {
+        reply = std::to_string(build_.balance);
+    }
+    void save(cluster::SnapshotWriter& snapshot) override {
+        snapshot.write(std::to_string(build_.balance));
+    }
+    void load(ConstBytes record) override {
+        build_.balance = std::stoll(std::string(as_text(record)));
+    }
+
+  private:
+    AccountBuild& build_;
+};
+
+struct AccountBuilds {
+    std::array<AccountBuild, 3> builds;
+};
+
+class Bank : private AccountBuilds, public MembersStage {
+  public:
+    explicit Bank(Run& run, const AccountBuild& build = {}, int members = 3)
+        : AccountBuilds{{build, build, build}},
+          MembersStage(in_fair_weather(run), {.members = members,
+                                              .clients = 0,
+                                              .sync_level = 1,
+                                              .wrap_service =
+                                                  [this](std::int32_t id, const auto& /*kv*/) {
+                                                      return std::make_shared<AccountService>(
+                                                          builds.at(static_cast<std::size_t>(id)));
+                                                  }}),
+          run_(run) {
+        await("all members", [&] { return are_all_active(); });
+    }
+
+    AccountBuild& build_of(const Member& member) {
+        return builds.at(static_cast<std::size_t>(member.id));
+    }
+    Member& after(const Member& member) {
+        return members()[static_cast<std::size_t>(member.id + 1) % members().size()];
+    }
+    void await(std::string_view what, const std::function<bool()>& condition,
+               std::int64_t within_ns = kStoryPatienceNs) {
+        run_.await(what, within_ns, [&] {
+            start_all();
+            return condition();
+        });
+    }
+    bool is(Member& member, OutcomeCondition condition) {
+        return counter(member, cluster::kOutcomesTypeId) == std::to_underlying(condition);
+    }
+    /// Returns the reply, or "failed" or "refused".
+    std::string pay(const std::string& amount, const std::string& key = "") {
+        return ask(members().front(), [&](auto& client) -> std::string {
+            try {
+                return client.call(amount, {.key = key});
+            } catch (const cluster::CallError& error) {
+                if (error.status() == cluster::CallStatus::failed) return "failed";
+                return error.status() == cluster::CallStatus::not_applied ? "refused"
+                                                                          : error.what();
+            }
+        });
+    }
+    std::string query(Member& first) {
+        return ask(first, [](auto& client) { return client.query(""); });
+    }
+    void restart(Member& member) {
+        member.node->kill();
+        await("the member to be back", [&] { return are_all_active(); });
+    }
+    void await_balance(std::int64_t balance) {
+        await(fmt::format("every member to be sound with a balance of {}", balance), [&] {
+            return are_all_active() && std::ranges::all_of(members(), [&](Member& member) {
+                       return build_of(member).balance == balance &&
+                              !is(member, OutcomeCondition::diverged);
+                   });
+        });
+    }
+    void expect(const std::string& result, const std::string& expected) {
+        if (result != expected)
+            run_.violation(fmt::format("got {} instead of {}", result, expected));
+    }
+    std::string operate(const cluster::ControlRequest& request) {
+        ChangeActor tool(run_, *members()[0].host, members()[0].node->layout(), request);
+        tool.start();
+        run_.await("the tool to exit", kStoryPatienceNs, [&] { return !tool.is_running(); });
+        return tool.answer().text;
+    }
+
+  private:
+    std::string ask(Member& first,
+                    const std::function<std::string(cluster::ExactlyOnceClient&)>& request) {
+        std::string endpoints;
+        Member* member = &first;
+        for (std::size_t i = 0; i < members().size(); ++i, member = &after(*member)) {
+            endpoints += fmt::format("{}{}={}", i == 0 ? "" : ",", member->id,
+                                     member->node->layout().ingress_endpoint);
+        }
+        std::optional<std::string> result;
+        CallingActor caller(run_, client_driver().host(), "caller", endpoints,
+                            [&](CallingActor& self, cluster::ExactlyOnceClient& client) {
+                                result = request(client);
+                                self.ask_to_end();
+                            });
+        caller.start();
+        await("a result", [&] { return result && !caller.is_running(); });
+        return *result;
+    }
+
+    Run& run_;
+};
+
+constexpr std::int64_t kTwoWindowsNs = 2 * kNanosPerSecond;
+
+TEST(LoggedLimits, ChangeOnlyWhenEveryVoterHasTheNewOnes) {
+    expect_to_depend_on(Fault::program_limits_used, [](sim::Run& run) {
+        Bank bank(run, {.limits = {.max_key_bytes = 1}});
+        bank.expect(bank.pay("1", "a"), "1");
+        for (auto& member : bank.members()) {
+            bank.expect(bank.pay("10", "b"), "refused");
+            bank.build_of(member).limits = {};
+            bank.restart(member);
+            if (bank.build_of(member).balance > 1) run.violation("a refused call was applied");
+        }
+        bank.pass(kNanosPerSecond);
+        bank.expect(bank.pay("10", "b"), "11");
+        bank.await_balance(11);
+    });
+}
+
+TEST(LoggedLimits, KeepAnOperatorsChangeThroughASnapshotAndRestarts) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run, {.limits = {.max_key_bytes = 1}});
+        bank.expect(bank.pay("1", "a"), "1");
+        bank.expect(bank.pay("10", "b"), "refused");
+        const auto limit =
+            std::ranges::find(cluster::kLimits, "max_key_bytes", &cluster::LimitInfo::name) -
+            cluster::kLimits.begin();
+        bank.expect(
+            bank.operate({cluster::Operation::set_limit, static_cast<std::int32_t>(limit), "9000"}),
+            "9000");
+        bank.expect(bank.pay("10", "b"), "11");
+        bank.operate({cluster::Operation::snapshot});
+        for (auto& member : bank.members()) bank.restart(member);
+        bank.pass(kNanosPerSecond);
+        bank.expect(bank.pay("100", "c"), "111");
+    });
+}
+
+TEST(AWrongClock, IsReportedAndExpiresNoKeyEarlyOrLate) {
+    expect_to_depend_on(Fault::wall_clock_expires_keys, [](sim::Run& run) {
+        Bank bank(run, {.limits = {.key_timeout_ns = 20 * kNanosPerSecond}});
+        auto& odd = bank.after(bank.await_leader());
+        odd.node->kill();
+        odd.host->clock().jump(3'600 * kNanosPerSecond);
+        bank.await("the warning", [&] {
+            return bank.counter(odd, cluster::kImpairmentsTypeId) ==
+                   cluster::impairment::kWrongClock;
+        });
+        bank.expect(bank.pay("1", "a"), "1");
+        bank.await("it to lead", [&] {
+            if (auto* leader = bank.leader()) bank.request_transfer(*leader, odd.id);
+            return bank.leader() == &odd;
+        });
+        bank.expect(bank.pay("1", "a"), "1");
+        bank.await("it to hand over", [&] { return bank.leader() && bank.leader() != &odd; });
+        bank.pass(21 * kNanosPerSecond);
+        bank.expect(bank.pay("1", "a"), "2");
+    });
+}
+
+TEST(ACorrectedProgram, LeavesAFailedCallFailed) {
+    expect_to_depend_on(Fault::other_outcomes_ignored, [](sim::Run& run) {
+        Bank bank(run, {.refused_amount = 13});
+        bank.expect(bank.pay("13"), "failed");
+        bank.expect(bank.pay("100"), "100");
+        for (auto& member : bank.members()) {
+            bank.build_of(member).refused_amount = 0;
+            bank.restart(member);
+            bank.await_balance(100);
+        }
+        bank.expect(bank.pay("13"), "113");
+    });
+}
+
+TEST(ACorrectedProgram, WithNobodyToCopyFromStopsUntilTheChangeIsAccepted) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run, {.refused_amount = 13}, run.seed() % 2 == 0 ? 1 : 3);
+        bank.expect(bank.pay("13"), "failed");
+        bank.pass(kNanosPerSecond);
+        for (auto& member : bank.members()) {
+            member.node->kill();
+            member.node->set_may_fail(true);
+            bank.build_of(member).refused_amount = 0;
+        }
+        constexpr std::string_view kSetting = "tern.cluster.accept.outcomes.until";
+        std::string position;
+        bank.await("a member to stop", [&] {
+            for (auto& member : bank.members()) {
+                for (const std::string& line : member.node->findings()) {
+                    if (const auto at = line.find(kSetting); at != std::string::npos)
+                        position =
+                            std::to_string(std::stoll(line.substr(at + kSetting.size() + 1)));
+                }
+            }
+            return !position.empty();
+        });
+        for (auto& member : bank.members()) {
+            member.node->kill();
+            member.node->set(std::string(kSetting), position);
+        }
+        bank.expect(bank.pay("1"), "14");
+    });
+}
+
+TEST(AnException, OnTheLeaderAloneIsNoFailure) {
+    expect_to_depend_on(Fault::failure_reported_alone, [](sim::Run& run) {
+        Bank bank(run);
+        bank.build_of(bank.await_leader()).refused_amount = 13;
+        bank.expect(bank.pay("13"), "13");
+        bank.await_balance(13);
+    });
+}
+
+TEST(AnException, OnTheLeaderIsNoFailureEvenIfAMemberIsDown) {
+    expect_to_depend_on(Fault::leader_outcomes_trusted, [](sim::Run& run) {
+        Bank bank(run);
+        bank.expect(bank.pay("1"), "1");
+        auto& leader = bank.await_leader();
+        bank.lose(bank.after(leader), true);
+        bank.build_of(leader).refused_amount = 13;
+        bank.expect(bank.pay("13"), "14");
+        bank.bring_back();
+        bank.await_balance(14);
+    });
+}
+
+TEST(AnException, OnAFollowerKeepsItFromAnsweringQueries) {
+    expect_to_depend_on(Fault::other_outcomes_ignored, [](sim::Run& run) {
+        Bank bank(run);
+        auto& odd = bank.after(bank.await_leader());
+        bank.build_of(odd).refused_amount = 13;
+        bank.expect(bank.pay("13"), "13");
+        bank.expect(bank.query(odd), "13");
+        bank.await_balance(13);
+    });
+}
+
+TEST(AnException, OnBothFollowersUndoesNoAcknowledgedCall) {
+    expect_to_depend_on(Fault::acknowledged_call_outvoted, [](sim::Run& run) {
+        Bank bank(run, {.refused_amount = 13});
+        auto& leader = bank.await_leader();
+        bank.build_of(leader).refused_amount = 0;
+        bank.expect(bank.pay("13"), "13");
+        bank.await_balance(13);
+    });
+}
+
+TEST(OtherReplies, OfTheLeaderAreFoundWithinTwoWindowsAndRepaired) {
+    expect_to_depend_on(Fault::leader_outcomes_trusted, [](sim::Run& run) {
+        Bank bank(run);
+        auto& odd = bank.await_leader();
+        bank.build_of(odd).rate = 9;
+        bank.pay("1");
+        bank.await(
+            "the verdict", [&] { return bank.is(odd, OutcomeCondition::diverged); }, kTwoWindowsNs);
+        bank.await_balance(1);
+    });
+}
+
+TEST(OtherReplies, ThatNoRepairCuresOnlyRaiseTheAlarm) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run, {.shows_role = true});
+        std::int64_t balance = 0;
+        const auto pay_for_a_while = [&] {
+            for (int i = 0; i < 12; ++i) {
+                if (std::stoll(bank.pay("1")) != ++balance) run.violation("a wrong balance");
+                bank.pass(1'500 * kNanosPerMilli);
+            }
+        };
+        pay_for_a_while();
+        auto& leader = bank.await_leader();
+        const auto lives = leader.node->lives();
+        pay_for_a_while();
+        if (bank.leader() != &leader || leader.node->lives() != lives ||
+            !bank.is(leader, OutcomeCondition::differing))
+            run.violation("the leader does not go on serving with an alarm");
+    });
+}
+
+TEST(AClusterWithOutcomes, LogsNothingWhileIdleAndJudgesTheLastSecondAtAnAbort) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run, {}, 1);
+        auto& member = bank.members().front();
+        bank.pay("1");
+        bank.pass(kTwoWindowsNs);
+        const auto position = member.node->commit_position();
+        bank.pass(5 * kNanosPerSecond);
+        if (member.node->commit_position() != position) run.violation("an idle log has grown");
+        bank.pay("13");
+        bank.request(member, cluster::ControlToggle::abort);
+        run.await("it to stop", kStoryPatienceNs, [&] { return !member.node->is_running(); });
+        bank.build_of(member).refused_amount = 13;
+        await_error(run, member, "other outcomes than callers were given");
+    });
+}
+
+TEST(LogFormat2, WaitsForAMemberThatKeepsTheOldOne) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run);
+        auto& holdout = bank.after(bank.await_leader());
+        holdout.node->set("tern.cluster.log.format", "1");
+        bank.restart(holdout);
+        bank.expect(bank.pay("1", "a"), "1");
+        bank.lose(holdout, true);
+        bank.await_leader().node->kill();
+        bank.expect(bank.pay("1", "b"), "2");
+        if (!bank.is(bank.await_leader(), OutcomeCondition::not_logged))
+            run.violation("the format has changed too early");
+        holdout.node->set("tern.cluster.log.format", "2");
+        bank.bring_back();
+        bank.await_balance(2);
+        bank.expect(bank.pay("1", "a"), "1");
+        bank.await("the new format", [&] { return bank.is(holdout, OutcomeCondition::agreed); });
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim
