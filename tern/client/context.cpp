@@ -1,4 +1,5 @@
 #include "tern/client/context.hpp"
+#include "tern/base/escaped.hpp"
 
 #include <fmt/format.h>
 
@@ -52,7 +53,7 @@ void Context::conclude(platform::Platform platform) {
 }
 
 void print_error(const std::exception& error) {
-    std::fputs(fmt::format("ERROR: {}\n", error.what()).c_str(), stderr);
+    std::fputs(fmt::format("ERROR: {}\n", escaped(error.what())).c_str(), stderr);
 }
 
 std::int64_t driver_timeout_ns(const Properties& properties) {

@@ -8,6 +8,7 @@
 #include "tern/base/append_format.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/base/escaped.hpp"
 #include "tern/base/timestamp.hpp"
 
 namespace tern::memory {
@@ -24,7 +25,7 @@ void DistinctErrorLog::record(std::int64_t now_epoch_ms, std::string_view text) 
     if (try_record(now_epoch_ms, cut)) return;
     const std::int64_t second = now_epoch_ms / kMillisPerSecond;
     if (second_told_.exchange(second) == second) return;
-    std::fputs(fmt::format("unrecordable error: {}\n", cut).c_str(), stderr);
+    std::fputs(fmt::format("unrecordable error: {}\n", escaped(cut)).c_str(), stderr);
 }
 
 bool DistinctErrorLog::try_record(std::int64_t now_epoch_ms, std::string_view text) {
@@ -48,7 +49,7 @@ bool DistinctErrorLog::try_record(std::int64_t now_epoch_ms, std::string_view te
 }
 
 void DistinctErrorLog::record(std::int64_t now_epoch_ms, const std::exception& error) {
-    record(now_epoch_ms, error_text(error));
+    record(now_epoch_ms, escaped(error_text(error)));  // It may quote a caller.
 }
 
 std::string error_text(const std::exception& error) {

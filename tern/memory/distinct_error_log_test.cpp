@@ -26,6 +26,12 @@ std::vector<std::string> summary(ConstBytes log, std::int64_t since_ms = 0) {
     return lines;
 }
 
+TEST(DistinctErrorLog, KeepsAnExceptionThatQuotesACallerOnOneLine) {
+    AlignedBytes memory(4096);
+    DistinctErrorLog(memory.bytes()).record(1, Error("unknown a\n1 observations\u2028"));
+    EXPECT_THAT(error_report(memory.bytes()), HasSubstr(R"(a\n1 observations\xe2\x80\xa8)"));
+}
+
 TEST(DistinctErrorLog, CountsWhatItHasSeen) {
     AlignedBytes memory(4096);
     DistinctErrorLog log(memory.bytes());

@@ -5,7 +5,7 @@
 #include "tern/base/append_format.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
-#include "tern/tools/utf8.hpp"
+#include "tern/base/utf8.hpp"
 
 namespace tern::node {
 
@@ -18,7 +18,7 @@ cluster::EventCursor parse_typed_cursor(std::string_view flag, std::string_view 
 
 bool is_valid_utf8(std::string_view text) {
     while (!text.empty()) {
-        const std::size_t length = tools::utf8_length(text);
+        const std::size_t length = utf8_length(text);
         if (length == 0) return false;
         text.remove_prefix(length);
     }
@@ -46,7 +46,7 @@ std::string json_string(std::string_view text) {
     std::string json = "\"";
     json.reserve(text.size() + 2);
     while (!text.empty()) {
-        const std::size_t length = tools::utf8_length(text);
+        const std::size_t length = utf8_length(text);
         const auto first = static_cast<unsigned char>(text.front());
         if (length == 0 || first < ' ') {
             append_format(json, "\\u{:04x}", length == 0 ? 0xFFFD : first);

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "tern/base/escaped.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/system_counters.hpp"
 #include "tern/platform/posix/private_storage.hpp"
@@ -32,12 +33,12 @@ driver::DriverContext as_private(driver::DriverContext context) {
     context.re_resolution_check_interval_ns =
         std::min(context.re_resolution_check_interval_ns, PrivateDriver::kLongestSleepNs / 2);
     // Nobody can read a refusal in the driver's error log.
-    context.error_handler =
-        [printed = std::make_shared<std::set<std::string>>()](const std::exception& error) {
-            const auto* const known = dynamic_cast<const driver::SecurityWarning*>(&error);
-            if (known != nullptr && printed->insert(known->what()).second)
-                std::fputs(fmt::format("tern: warning: {}\n", known->what()).c_str(), stderr);
-        };
+    context.error_handler = [printed = std::make_shared<std::set<std::string>>()](
+                                const std::exception& error) {
+        const auto* const known = dynamic_cast<const driver::SecurityWarning*>(&error);
+        if (known != nullptr && printed->insert(known->what()).second)
+            std::fputs(fmt::format("tern: warning: {}\n", escaped(known->what())).c_str(), stderr);
+    };
     return context;
 }
 

@@ -13,7 +13,6 @@
 #include "tern/base/timestamp.hpp"
 #include "tern/platform/posix/clock.hpp"
 #include "tern/tools/exit_codes.hpp"
-#include "tern/tools/utf8.hpp"
 
 namespace tern::tools {
 
@@ -81,24 +80,6 @@ std::string printable_lines(std::string_view text) {
         if (is_control) c = '?';
     }
     return safe;
-}
-
-std::string escaped(std::string_view text) {
-    std::string line;
-    while (!text.empty()) {
-        const std::size_t length = begins_with_control(text) ? 0 : utf8_length(text);
-        if (length > 0) {
-            line += text.substr(0, length);
-        } else if (text.front() == '\n') {
-            line += "\\n";
-        } else if (text.front() == '\t') {
-            line += "\\t";
-        } else {
-            line += fmt::format("\\x{:02x}", static_cast<unsigned char>(text.front()));
-        }
-        text.remove_prefix(std::max<std::size_t>(length, 1));
-    }
-    return line;
 }
 
 bool write_text(std::FILE* stream, std::string_view text) noexcept {

@@ -9,6 +9,8 @@
 #include <string>
 #include <string_view>
 
+#include "tern/base/escaped.hpp"
+
 namespace tern::tools {
 
 /// 1234567 -> "1,234,567".
@@ -30,10 +32,6 @@ namespace tern::tools {
 /// The same for text of people, in their language and of several lines: only control characters
 /// are replaced.
 [[nodiscard]] std::string printable_lines(std::string_view text);
-
-/// On one line, and nothing that a terminal obeys: control characters, and bytes that are no UTF-8,
-/// as \n, \t or \x1b.
-[[nodiscard]] std::string escaped(std::string_view text);
 
 /// A number of a message header as upstream's decoders print it: "2", or "3/2" when what was
 /// written is not what this software writes.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/base/escaped.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/service/program_arguments.hpp"
@@ -26,7 +27,7 @@ namespace {
 
 constexpr std::int64_t kSilentAfterMs = 10'000;  // as for tools that look at the mark file
 
-void complain(const std::exception& error) { fmt::print(stderr, "{}\n", error.what()); }
+void complain(const std::exception& error) { fmt::print(stderr, "{}\n", escaped(error.what())); }
 
 /// Until it is to stop. Systemd's watchdog is told as long as the container shows life.
 void wait_for_end(const ServiceContainer& container, platform::posix::ShutdownSignal& stop,

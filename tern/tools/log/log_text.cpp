@@ -6,12 +6,12 @@
 #include <string_view>
 
 #include "tern/base/timestamp.hpp"
+#include "tern/base/utf8.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/node/event_text.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
-#include "tern/tools/utf8.hpp"
 
 namespace tern::tools {
 namespace {

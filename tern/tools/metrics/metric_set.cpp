@@ -4,7 +4,7 @@
 #include <numeric>
 #include <utility>
 
-#include "tern/tools/utf8.hpp"
+#include "tern/base/utf8.hpp"
 
 namespace tern::tools::metrics {
 namespace {

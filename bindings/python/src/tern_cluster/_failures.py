@@ -13,7 +13,7 @@ from ._native import ffi, lib
 
 _Function = TypeVar("_Function", bound=Callable[..., object])
 
-_CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f]")
+_CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029]")
 
 
 class _Collector(threading.local):
@@ -77,7 +77,7 @@ def _on_exception(_: object, error: BaseException, frames: TracebackType | None)
         if _collector.exceptions is not None:
             _collector.exceptions.append(error)
         else:
-            sys.stderr.write(_escape("".join(traceback.format_exception(error))))
+            sys.stderr.write("".join(map(_log_lines, traceback.format_exception(error))))
             sys.stderr.flush()
     finally:
         _set_last_error(error)
@@ -95,6 +95,14 @@ def _set_last_error(error: BaseException) -> None:
     lib.tern_fail(summary.encode(errors="backslashreplace"))
 
 
+def _log_lines(part: str) -> str:
+    """Indents a part of a traceback, so that no caller's text can begin a line of the log."""
+    text = _escape(part).removesuffix("\n")
+    is_layout = text.lstrip(" |").startswith(('File "', "\n"))
+    lines = text.split("\n") if is_layout else [text.replace("\n", "\\n")]
+    return "".join(f"    {line}\n" for line in lines)
+
+
 def _escape(text: str) -> str:
     """An exception may quote a client's message, which must not control the terminal."""
-    return _CONTROL_CHARACTER.sub(lambda match: f"\\x{ord(match[0]):02x}", text)
+    return _CONTROL_CHARACTER.sub(lambda match: ascii(match[0])[1:-1], text)

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
-namespace tern::tools {
+namespace tern {
 
 /// Length of the character that the text begins with; 0 where it begins with none.
 [[nodiscard]] inline std::size_t utf8_length(std::string_view text) noexcept {
@@ -34,4 +34,4 @@ namespace tern::tools {
            (first == 0xC2 && utf8_length(text) == 2 && static_cast<std::uint8_t>(text[1]) < 0xA0);
 }
 
-}  // namespace tern::tools
+}  // namespace tern
