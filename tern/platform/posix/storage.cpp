@@ -2,8 +2,10 @@
 
 #include <fcntl.h>
 #include <fmt/core.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -215,11 +217,19 @@ class SharedMemories {
     std::map<Key, std::weak_ptr<MappedMemory>> memories_;
 };
 
+/// Before Linux 5.19, hugetlbfs punches only whole huge pages, leaves the rest of the range as it
+/// is, and reports success. A freed page also loses its reservation, so its next use could fail.
+bool can_punch_holes(int fd) {
+    struct statfs info {};
+    return ::fstatfs(fd, &info) == 0 && static_cast<std::uint32_t>(info.f_type) != HUGETLBFS_MAGIC;
+}
+
 class PosixMapping final : public Mapping {
   public:
     PosixMapping(int fd, std::string path, std::int64_t size, Access access, bool populate)
         : path_(std::move(path)),
           file_(stat_of(fd, path_)),
+          can_punch_holes_(can_punch_holes(fd)),
           memory_(access == Access::read_only
                       ? std::make_shared<MappedMemory>(fd, path_, size, access, populate)
                       : SharedMemories::of_this_process().map(fd, path_, size, file_, populate)) {}
@@ -236,7 +246,9 @@ class PosixMapping final : public Mapping {
         const auto before = static_cast<std::size_t>(part.data() - bytes().data()) % page_length;
         ::madvise(part.data() - before, before + part.size(), MADV_POPULATE_READ);
     }
-    void release(Bytes part) noexcept override { release_pages(part, MADV_REMOVE); }
+    void release(Bytes part) noexcept override {
+        can_punch_holes_ ? release_pages(part, MADV_REMOVE) : Mapping::release(part);
+    }
     BackgroundJob huge_page_job(std::int64_t offset) override {
         if (!are_huge_pages_allowed()) return {};
         bring_in(bytes().subspan(static_cast<std::size_t>(offset), 1));
@@ -253,6 +265,7 @@ class PosixMapping final : public Mapping {
   private:
     std::string path_;
     struct stat file_;
+    bool can_punch_holes_;
     FileDescriptor kept_;
     std::shared_ptr<MappedMemory> memory_;
 };
