@@ -8,6 +8,7 @@
 
 #include "sim/harness/actor.hpp"
 #include "sim/scenarios/member_options.hpp"
+#include "tern/client/aeron.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
 
 namespace tern::sim {

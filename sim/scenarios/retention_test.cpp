@@ -7,6 +7,7 @@
 #include "sim/scenarios/backup_options.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/log/stored_log.hpp"
 #include "tern/cluster/recording_log.hpp"
 
 namespace tern::sim::retention {
@@ -169,6 +170,43 @@ TEST(Retention, DeletesNothingForASnapshotThatIsDamaged) {
                   [&] { return has_line(member.node->findings(), "data is damaged"); });
         cluster.pass(kNanosPerSecond);
         if (!has_segments(member, 1)) run.violation("the only intact snapshot was deleted");
+    });
+}
+
+TEST(Retention, OfABackupDeletesNothingForASnapshotThatIsDamaged) {
+    expect_to_depend_on(Fault::backup_deletes_unread, [](sim::Run& run) {
+        ServingCluster cluster(run, keeping("0", "0", 1));
+        auto& host = run.world().add_host("backup");
+        auto options = backup_options(cluster, host);
+        auto& storage = host.start("tool").platform().storage;
+        const auto snapshots = [&] {
+            const cluster::MemberDirectories copy{options.layout.cluster_directory(),
+                                                  options.layout.archive_directory()};
+            return cluster::StoredLog(storage, copy).snapshots(0);
+        };
+        {
+            BackupActor backup(run, host, options);
+            backup.start();
+            for (const std::size_t count : {1U, 2U}) {
+                cluster.snapshot(run);
+                run.await("the snapshot's copy", kStoryPatienceNs,
+                          [&] { return backup.position() > 0 && snapshots().size() == count; });
+            }
+        }
+        const auto newest = fmt::format("{}/{}-0.rec", options.layout.archive_directory(),
+                                        snapshots().front().recording_id);
+        storage.open(newest, platform::Access::read_write)
+            ->write_at(40, as_bytes(std::string("?")));
+        options.settings.emplace_back("tern.cluster.retention.snapshots", "1");
+        BackupActor backup(run, host, options);
+        run.await("the damage to be found", 30 * kNanosPerSecond, [&] {
+            if (!backup.is_running()) backup.start();
+            return has_line(backup.errors(), "cannot be used");
+        });
+        EXPECT_EQ(snapshots().size(), 2U);
+        cluster.snapshot(run);
+        run.await("a sound snapshot to replace both", kStoryPatienceNs,
+                  [&] { return snapshots().size() == 1; });
     });
 }
 

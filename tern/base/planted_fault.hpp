@@ -276,6 +276,10 @@
     X(joining_member_outrun, "cluster", "the log that a joining member needs is deleted")          \
     X(scrub_blocks_deletion, "cluster", "the scrub keeps reading data that is to be deleted")      \
     X(missing_data_not_repaired, "cluster", "a missing file does not count as damage")             \
+    X(hole_taken_for_end, "cluster", "a restore stops at a hole, and reports success")             \
+    X(outvoted_snapshot_restored, "cluster", "a restore trusts an outvoted snapshot")              \
+    X(backup_deletes_unread, "cluster", "a backup deletes data for a damaged snapshot")            \
+    X(relay_hides_gap, "cluster", "a relay that has lost its recording starts again")              \
     X(restored_sessions_stay_open, "cluster", "a restored cluster keeps the old one's sessions")   \
     X(closed_leader_port_ignored, "cluster", "a killed leader is missed only after the timeout")   \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \
@@ -312,7 +316,7 @@
 
 namespace tern {
 
-enum class Fault : std::uint8_t {
+enum class Fault : std::uint16_t {
     none,
 #define TERN_FAULT(name, room, effect) name,
     TERN_FAULT_LIST(TERN_FAULT)

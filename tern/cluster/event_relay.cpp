@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/wire/channel_uri_builder.hpp"
 
@@ -54,7 +55,14 @@ void EventRelay::resume(archive::RecordingDescriptor recording) {
     archive_.try_stop_recording_by_identity(id);
     await("stop the recording",
           [&] { return (recording.stop_position = archive_.get_stop_position(id)) >= 0; });
-    const std::int64_t end = find_last_event(recording);
+    std::int64_t end = find_event(recording, UINT64_MAX);
+    if (!recorded_ && recording.start_position > 0) {
+        throw Error(
+            "the relay cannot resume, because its last event has been purged from the recording: "
+            "start it with an empty data directory");
+    }
+    if (options_.resume_after && recorded_ && is_other_history(*recorded_))
+        end = rewind(recording, *options_.resume_after);
     if (end < recording.stop_position) archive_.truncate_recording(id, end);
     publication_ = archive_.aeron().add_exclusive_publication(
         wire::ChannelUriBuilder(kRelayChannel)
@@ -66,14 +74,46 @@ void EventRelay::resume(archive::RecordingDescriptor recording) {
                               archive::SourceLocation::local, true);
 }
 
-/// Returns the position at which it ends. No message spans two terms, so the search can go back one
-/// term at a time.
-std::int64_t EventRelay::find_last_event(const archive::RecordingDescriptor& recording) {
+bool EventRelay::is_other_history(EventCursor cursor) {
+    try {
+        cluster_.read_events(cursor, 0);
+        return false;
+    } catch (const QueryError& error) {
+        if (error.status() != QueryStatus::other_history) throw;
+        return true;
+    }
+}
+
+/// Returns the position after that event. Both the cluster and the recording must have it.
+std::int64_t EventRelay::rewind(const archive::RecordingDescriptor& recording, EventCursor cursor) {
+    const EventCursor last = this->cursor();
+    cluster_.read_events(cursor, 0);
+    const std::int64_t end = find_event(recording, cursor.sequence);
+    if (this->cursor() != cursor) {
+        throw Error(fmt::format(
+            "the relay cannot resume after {}, because its recording does not hold that event. "
+            "Check the cursor, or start the relay with an empty data directory",
+            cursor.to_string()));
+    }
+    options_.on_warning(
+        fmt::format("removing events {} to {} from the recording, because the cluster has "
+                    "discarded them. Readers of the recording must go back to its position {}",
+                    cursor.sequence + 1, last.sequence, end));
+    return end;
+}
+
+/// Finds the last event up to that sequence, and returns the position at which it ends. No message
+/// spans two terms, so the search can go back one term at a time.
+std::int64_t EventRelay::find_event(const archive::RecordingDescriptor& recording,
+                                    std::uint64_t max_sequence) {
     constexpr int kFragmentLimit = 4096;
     const std::int64_t term_length = recording.term_buffer_length;
     std::int64_t event_end = recording.start_position;
+    recorded_.reset();
     client::FragmentAssembler<> assembler([&](ConstBytes message, const client::Header& header) {
-        recorded_ = load<EventHeader>(take_event_record(message).data()).cursor;
+        const auto cursor = load<EventHeader>(take_event_record(message).data()).cursor;
+        if (cursor.sequence > max_sequence) return;
+        recorded_ = cursor;
         event_end = header.position();
     });
     for (std::int64_t end = recording.stop_position;
@@ -88,23 +128,39 @@ std::int64_t EventRelay::find_last_event(const archive::RecordingDescriptor& rec
         });
         end = begin;
     }
-    if (!recorded_ && recording.start_position > 0) {
-        throw Error(
-            "the relay cannot resume, because its last event has been purged from the recording: "
-            "start it with an empty data directory");
-    }
     return event_end;
 }
 
 /// Only operators may add a consumer, so the relay asks only if it must. A recording from another
 /// cluster must not leave a consumer behind, which would hold back events for ever.
 void EventRelay::join() {
-    if (std::ranges::count(cluster_.event_status().consumers, options_.consumer,
-                           &EventConsumer::name) == 0) {
-        if (recorded_) cluster_.read_events(recorded_, 0);
+    const EventStatus status = cluster_.event_status();
+    const auto known = std::ranges::find(status.consumers, options_.consumer, &EventConsumer::name);
+    const auto start = recorded_ ? recorded_ : options_.resume_after;
+    if (known == status.consumers.end()) {
+        if (start) cluster_.read_events(start, 0);
+        has_added_consumer_ = true;
         cluster_.add_consumer(options_.consumer);
+    } else if (!start && !has_added_consumer_ && known->cursor.sequence > 0 &&
+               status.oldest.sequence > 0 && !planted(Fault::relay_hides_gap)) {
+        throw Error(fmt::format(
+            "the relay's recording is empty, but consumer {} is at event {}, and the cluster has "
+            "dropped the events up to {}. Check that the relay's volume is mounted. To begin a new "
+            "recording without those events, pass --resume-after {}",
+            options_.consumer, known->cursor.sequence, status.oldest.sequence,
+            status.oldest.to_string()));
     }
+    if (!recorded_) choose_start();
     has_joined_ = true;
+}
+
+void EventRelay::choose_start() {
+    const EventCursor start =
+        options_.resume_after ? *options_.resume_after : cluster_.event_status().oldest;
+    recorded_ = start;
+    if (start.sequence == 0) return;
+    options_.on_warning(fmt::format("the new recording begins at event {}, and lacks all before it",
+                                    start.sequence + 1));
 }
 
 void EventRelay::copy_batch() {

@@ -4,6 +4,7 @@
 // The archive must sync its recordings, and use the same media driver. Thread safety: none.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -16,6 +17,11 @@ namespace tern::cluster {
 struct RelayOptions {
     std::string consumer = "relay";
     std::int32_t term_length = 4 << 20;  ///< for a new recording
+    /// A new recording begins after this event. A recording that ends with events which the cluster
+    /// does not know, as after a restore, is truncated to it. Otherwise it has no effect.
+    std::optional<EventCursor> resume_after{};
+    /// Reports events that the recording lacks, or that were removed from it.
+    std::function<void(const std::string&)> on_warning = [](const std::string&) {};
 };
 
 class EventRelay {
@@ -36,9 +42,14 @@ class EventRelay {
 
   private:
     [[nodiscard]] std::optional<archive::RecordingDescriptor> find_recording();
-    [[nodiscard]] std::int64_t find_last_event(const archive::RecordingDescriptor& recording);
+    [[nodiscard]] std::int64_t find_event(const archive::RecordingDescriptor& recording,
+                                          std::uint64_t max_sequence);
+    [[nodiscard]] bool is_other_history(EventCursor cursor);
+    [[nodiscard]] std::int64_t rewind(const archive::RecordingDescriptor& recording,
+                                      EventCursor cursor);
     void resume(archive::RecordingDescriptor recording);
     void join();
+    void choose_start();
     void await(std::string_view what, const std::function<bool()>& condition);
 
     ExactlyOnceClient& cluster_;
@@ -48,6 +59,7 @@ class EventRelay {
     ClusterClient::Idle idle_;
     std::unique_ptr<client::ExclusivePublication> publication_;
     std::int64_t recording_id_ = -1;
+    bool has_added_consumer_ = false;
     bool has_joined_ = false;
     std::optional<EventCursor> recorded_;
     EventCursor acknowledged_;

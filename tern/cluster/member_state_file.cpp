@@ -22,6 +22,8 @@ constexpr std::uint32_t kVersionWithConfiguration = 2;
 /// The version of the fields that a release without them ignores, and erases when it writes the
 /// file.
 constexpr std::uint32_t kStateExtensionVersion = 1;
+/// Version 2 of the first page has `agrees_since`, where earlier ones have zeros.
+constexpr std::uint32_t kPageExtensionVersion = 2;
 constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
 
 /// The first page of the file (CLF-22.1).
@@ -43,7 +45,8 @@ struct StatePage {
     std::uint32_t is_diverged;
     std::uint64_t origin;
     std::int64_t installed_position;
-    std::array<std::byte, 760> reserved;
+    std::int64_t agrees_since;
+    std::array<std::byte, 752> reserved;
 };
 static_assert(sizeof(StatePage) == 4096);
 
@@ -136,7 +139,8 @@ std::optional<MemberState> read_state_page(const StatePage& page) {
                                                  page.recordings.begin() + page.recording_count},
                        .origin = page.origin,
                        .installed_position = page.installed_position,
-                       .is_diverged = page.is_diverged != 0};
+                       .is_diverged = page.is_diverged != 0,
+                       .agrees_since = page.agrees_since};
 }
 
 StatePage state_page(const MemberState& state) {
@@ -157,8 +161,9 @@ StatePage state_page(const MemberState& state) {
     page.recording_count = static_cast<std::uint32_t>(state.disposable_recordings.size());
     std::ranges::copy(state.boot_id, page.boot_id.begin());
     std::ranges::copy(state.disposable_recordings, page.recordings.begin());
-    page.extension_version = kStateExtensionVersion;
+    page.extension_version = kPageExtensionVersion;
     page.is_diverged = state.is_diverged ? 1 : 0;
+    page.agrees_since = state.agrees_since;
     page.origin = state.origin;
     page.installed_position = state.installed_position;
     return with_checksum(page);

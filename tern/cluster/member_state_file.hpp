@@ -69,6 +69,8 @@ struct MemberState {
     std::int64_t installed_position = 0;
     /// A quorum agreed on a snapshot that differs from this member's.
     bool is_diverged = false;
+    /// The position of the snapshot with which it last stopped being diverged, or 0.
+    std::int64_t agrees_since = 0;
 
     bool operator==(const MemberState&) const = default;
 };

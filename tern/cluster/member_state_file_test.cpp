@@ -49,7 +49,7 @@ TEST_F(MemberStateFileTest, ReturnsWhatWasSaved) {
 TEST_F(MemberStateFileTest, HasTheLayoutOfVersion1) {
     EXPECT_EQ(bytes_.size(), 4144U);
     EXPECT_EQ(as_text(ConstBytes(bytes_).subspan(8, 8)), "TERNSTAT");
-    EXPECT_EQ(load<std::uint32_t>(bytes_.data()), 0xd55e65f2U);
+    EXPECT_EQ(load<std::uint32_t>(bytes_.data()), 0xc9567384U);
 }
 
 TEST_F(MemberStateFileTest, ReadsAFileWithoutTheExtension) {
@@ -62,6 +62,17 @@ TEST_F(MemberStateFileTest, ReadsAFileWithoutTheExtension) {
     EXPECT_EQ(file.terms(), StoredTerms{});
     file.save(StoredTerms{2, 5});
     EXPECT_EQ(MemberStateFile(storage_, "/c").terms(), (StoredTerms{2, 5}));
+}
+
+TEST_F(MemberStateFileTest, ReadsAFileWithTheFirstExtension) {
+    store(&bytes_[3312], std::uint32_t{1});
+    store(bytes_.data(), 0xd55e65f2U);  // as 91b661f4 wrote it
+    auto file = reopen(bytes_);
+    EXPECT_EQ(file.state(), state_);
+    MemberState later = state_;
+    later.agrees_since = 4096;
+    file.save(later);
+    EXPECT_EQ(MemberStateFile(storage_, "/c").state(), later);
 }
 
 TEST_F(MemberStateFileTest, NoticesAFlippedBitInAnyByte) {

@@ -61,7 +61,9 @@ class EventsTest(unittest.TestCase):
         return server
 
     def start_member(self, directory: str) -> None:
-        self.member = self.start(f"http_member --data {directory} --http 0 {SHARED}")
+        self.member = self.start(
+            f"http_member --data {directory} --members localhost:9000 --http 0 {SHARED}"
+        )
         self.member.await_log(": ready")
         self.api = Caller(self.member.port)
 
@@ -128,6 +130,74 @@ class EventsTest(unittest.TestCase):
         self.start_member("another")
         relay.await_log("another cluster")
         self.assertEqual(relay.process.wait(), 1)
+
+    def relay_until(self, words: str, sequence: int) -> Server:
+        relay = self.start(f"tern relay {words}")
+        relay.await_log("to recording 0")
+        until(
+            lambda: f'"name":"relay","cursor":"{sequence}-' in run("tern events consumers --json")
+        )
+        return relay
+
+    def test_a_relay_without_its_recording_refuses_to_leave_a_gap(self) -> None:
+        relay = self.relay_until("--data r", self.emit(b"x" * 65536))
+        for _ in range(5):
+            sequence = self.emit(b"x" * 65536)
+            until(lambda: objects("tern events consumers --json")[0]["bytes"] == 0)
+        relay.stop()
+        oldest = objects("tern events consumers --json")[0]["oldest"]
+        self.assertIn(f"--resume-after {oldest}", run("tern relay --data empty", 1))
+        self.emit(b"y")
+        relay = self.relay_until(f"--data empty --resume-after {oldest}", sequence + 1)
+        relay.await_log(f"begins at event {int(oldest.split('-')[0]) + 1},")
+
+    def emit(self, event: bytes) -> int:
+        return int(self.api.call(event).body[1:])
+
+    def test_consumers_and_relays_resume_after_a_restore(self) -> None:
+        for event in [b"a", b"b", b"discarded"]:
+            self.emit(event)
+        self.relay_until("--data r", 3).stop()
+        _, kept, discarded = objects("tern events --json")
+        self.member.stop()
+        [report] = objects(f"tern restore d new --before {discarded['position']} --json")
+        self.start_member("new")
+        run("tern cluster-tool new raise-level")  # This gives a single member an identity.
+        self.emit(b"c")
+        self.assertEqual(run(report["resume_cursor_command"]), kept["cursor"] + "\n")
+        self.assertIn("another cluster", run("tern relay --data r", 1))
+        self.assertIn("another cluster", run(f"tern relay --data r --resume-after 1-{0:016}", 1))
+        for sequence in [3, 4]:  # A flag that stays in the command line removes nothing more.
+            self.relay_until(f"--data r --resume-after {kept['cursor']}", sequence).stop()
+            self.emit(b"d")
+        self.assertEqual(recorded_events(), [b"a", b"b", b"c", b"d"])
+
+        # This copy has every recorded event, so only its identity sets it apart.
+        self.member.stop()
+        self.assertIn("--resume-after", run("tern restore new copy"))
+        self.start_member("copy")
+        self.assertIn("its identity is", run("tern relay --data r", 1))
+
+    def test_a_hole_stops_restore_and_recover(self) -> None:
+        for _ in range(20):
+            self.emit(b"x" * 100)
+        position = objects("tern events --json")[9]["position"]
+        self.member.kill()
+        with pathlib.Path("d/archive/0-0.rec").open("r+b") as segment:
+            segment.seek(position)
+            segment.write(bytes(512))
+        recover = [str(BIN / "tern"), "cluster-tool", "d", "recover", "--accept-loss"]
+        until(
+            lambda: (
+                b"Known loss" in subprocess.run(recover, capture_output=True, check=False).stdout
+            )
+        )
+        run("tern cluster-tool d recover --accept-loss", 255)
+        self.assertIn(f"position {position} is missing", run("tern restore d new", 1))
+        [report] = objects("tern restore d new --accept-loss --json")
+        self.assertEqual((report["position"], len(report["losses"])), (position, 1))
+        self.start_member("new")
+        self.assertEqual(self.emit(b""), 11)
 
     def test_kv_get_and_counter_read_write_nothing(self) -> None:
         for service, write, read in [("kv", "put k 5", "get k"), ("counter", "add 5", "read")]:

@@ -73,6 +73,9 @@ struct BackupContext {
     /// Older snapshots, and the log before the oldest that is kept, are deleted. 0 keeps
     /// everything.
     std::int32_t retained_snapshots = 0;
+    /// The local archive's directory, from which a snapshot is read back before it replaces older
+    /// data. BackupNode sets it. If it is empty, snapshots are trusted.
+    std::string archive_directory{};
 
     /// Everything that upstream's ClusterBackup reads. Throws ConfigurationError.
     [[nodiscard]] static BackupContext from_properties(const Properties& properties);

@@ -1,5 +1,5 @@
 #pragma once
-// tern-backup.dat: where a backup's data has come from (CLF-22.8).
+// tern-backup.dat and tern-relay.dat: where a backup's or a relay's data has come from (CLF-22.8).
 //
 // Errors: StorageError. Thread safety: none.
 
@@ -37,8 +37,9 @@ class BackupOriginFile {
     static constexpr std::string_view kName = "tern-backup.dat";
 
     /// Throws Error if a later release wrote the file.
-    BackupOriginFile(platform::Storage& storage, const std::string& directory)
-        : storage_(storage), directory_(directory), path_(platform::join_path(directory, kName)) {
+    BackupOriginFile(platform::Storage& storage, const std::string& directory,
+                     std::string_view name = kName)
+        : storage_(storage), directory_(directory), path_(platform::join_path(directory, name)) {
         if (!storage_.exists(path_)) return;
         Record record;
         storage_.open(path_, platform::Access::read_only)

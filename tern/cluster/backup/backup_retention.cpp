@@ -1,8 +1,12 @@
 #include "tern/cluster/backup/backup_retention.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <set>
+#include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/backup/live_log_copy.hpp"
 
 namespace tern::cluster {
@@ -37,30 +41,61 @@ std::vector<std::int64_t> obsolete_copies(std::span<const RecordingLogEntry> ent
 
 void BackupRetention::begin(archive::AsyncArchiveClient& archive, RecordingLog& log,
                             std::int64_t log_recording_id) {
-    if (count_ == 0) return;
+    archive_ = &archive;
+    log_ = &log;
+    log_recording_id_ = log_recording_id;
+    objection_.clear();
+    if (count_ == 0 || !next_keep_from(INT64_MAX)) return;
+    if (directories_.archive.empty() || planted(Fault::backup_deletes_unread))
+        return begin_deleting(INT64_MAX);
+    try {
+        assessor_.emplace(StoredLog(storage_, directories_), RestorePoint{}, [](auto...) {});
+    } catch (const Error& failure) {
+        objection_ = fmt::format("the copy cannot be read: {}", failure.what());
+    }
+}
+
+/// Returns nothing if there is nothing to delete.
+std::optional<std::int64_t> BackupRetention::next_keep_from(std::int64_t verified_position) const {
     std::int32_t service_count = 0;
-    for (const auto& entry : log.entries()) {
+    for (const auto& entry : log_->entries()) {
         if (entry.is_valid_snapshot())
             service_count = std::max(service_count, entry.service_id + 1);
     }
-    const auto keep_from = oldest_to_keep(snapshot_positions(log, service_count),
-                                          {.count = count_, .verified_position = INT64_MAX});
-    if (!keep_from || *keep_from <= deleted_up_to_) return;
-    round_.emplace(archive, log,
-                   DeletionRound::Spec{log_recording_id, *keep_from, *keep_from, obsolete_copies});
+    const auto keep_from =
+        oldest_to_keep(snapshot_positions(*log_, service_count),
+                       {.count = count_, .verified_position = verified_position});
+    return keep_from > deleted_up_to_ ? keep_from : std::nullopt;
+}
+
+void BackupRetention::begin_deleting(std::int64_t verified_position) {
+    if (const auto from = next_keep_from(verified_position)) {
+        round_.emplace(*archive_, *log_,
+                       DeletionRound::Spec{log_recording_id_, *from, *from, obsolete_copies});
+    }
 }
 
 bool BackupRetention::poll(std::string& refusal, std::string& deleted) {
-    if (!round_) return true;
-    round_->poll();
-    if (!round_->is_over()) return false;
-    refusal = round_->refusal();
-    is_refused_ = !refusal.empty();
-    if (!is_refused_) {
-        deleted_up_to_ = round_->keep_from();
-        deleted = round_->summary();
+    if (assessor_) {
+        if (!assessor_->poll_snapshots()) return false;
+        if (!assessor_->objections().empty()) objection_ = assessor_->objections().front();
+        begin_deleting(assessor_->snapshot_position());
+        assessor_.reset();
     }
-    round_.reset();
+    if (!round_ && objection_.empty()) return true;
+    if (round_) {
+        round_->poll();
+        if (!round_->is_over()) return false;
+        if (round_->refusal().empty()) {
+            deleted_up_to_ = round_->keep_from();
+            deleted = round_->summary();
+        } else {
+            objection_ = "the archive has refused: " + round_->refusal();
+        }
+        round_.reset();
+    }
+    refusal = std::exchange(objection_, {});
+    is_refused_ = !refusal.empty();
     return true;
 }
 

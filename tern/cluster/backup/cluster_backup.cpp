@@ -142,7 +142,9 @@ class ClusterBackup::Impl {
     std::optional<SourceCheck> check_;    // of that member, until its log is being copied
     std::optional<SnapshotRetrieval> snapshots_;
     std::optional<LiveLogCopy> live_log_;
-    BackupRetention retention_{std::max(0, ctx_.retained_snapshots)};
+    BackupRetention retention_{std::max(0, ctx_.retained_snapshots),
+                               platform_.storage,
+                               {ctx_.cluster_directory, ctx_.archive_directory}};
     bool is_live_ = false;
     std::int64_t start_request_id_ = -1;  // to the member's archive: where its log starts
     bool is_start_checked_ = false;
@@ -633,11 +635,9 @@ int ClusterBackup::Impl::back_up() {
     }
     std::string refusal;
     std::string deleted;
-    if (!retention_.poll(refusal, deleted)) return 0;
+    if (!retention_.poll(refusal, deleted)) return retention_.is_reading() ? 1 : 0;
     if (!deleted.empty() && ctx_.listener.on_deleted) ctx_.listener.on_deleted(deleted);
-    if (!refusal.empty())
-        errors_.event("old data cannot be deleted yet, because the archive has refused: " +
-                      refusal);
+    if (!refusal.empty()) errors_.event("old data cannot be deleted yet, because " + refusal);
     counters_.at(BackupCounter::retention).set(std::to_underlying(retention_.state()));
     if (platform_.clock.epoch_ms() <= counters_.at(BackupCounter::query_deadline).get()) return 0;
     set_state(BackupState::backup_query);

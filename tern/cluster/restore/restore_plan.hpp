@@ -36,10 +36,13 @@ struct RestorePlan {
     std::set<std::int64_t> open_sessions;
     std::int64_t timestamp = 0;  ///< of the last entry that is kept
     std::vector<std::string> warnings;
+    /// What the source is known to have lost before the restore point.
+    std::vector<std::string> losses;
 };
 
-/// A damaged snapshot is passed over for an older one, or for the start of the log.
+/// A damaged or outvoted snapshot is passed over for an older one, or for the start of the log.
+/// Throws for any known loss, unless `accepts_loss` is set.
 [[nodiscard]] RestorePlan plan_restore(const StoredLog& source, RestorePoint point,
-                                       const RestoreProgress& progress);
+                                       const RestoreProgress& progress, bool accepts_loss = false);
 
 }  // namespace tern::cluster

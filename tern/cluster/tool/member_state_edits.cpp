@@ -9,8 +9,22 @@
 #include "tern/cluster/recording_log.hpp"
 
 namespace tern::cluster {
+namespace {
 
-ClusterIdentity accept_loss(platform::Platform platform, const std::string& directory) {
+void invalidate_snapshots_at(RecordingLog log, const std::set<std::int64_t>& positions) {
+    std::vector<std::int64_t> ids;
+    for (const auto& entry : log.entries()) {
+        if (entry.is_valid_snapshot() && positions.contains(entry.log_position))
+            ids.push_back(entry.recording_id);
+    }
+    log.invalidate_snapshots(ids);
+    log.force();
+}
+
+}  // namespace
+
+ClusterIdentity accept_loss(platform::Platform platform, const std::string& directory,
+                            const std::set<std::int64_t>& unusable_snapshots) {
     auto& storage = platform.storage;
     if (!storage.exists(platform::join_path(directory, kRecordingLogFileName)) ||
         RecordingLog(storage, directory, RecordingLog::Open::read_only, 0).entries().empty()) {
@@ -35,6 +49,10 @@ ClusterIdentity accept_loss(platform::Platform platform, const std::string& dire
     } else if (storage.exists(platform::join_path(directory, kNodeStateFileName))) {
         NodeStateFile(storage, directory)
             .set_raised(false);  // Its configuration may have been lost.
+    }
+    if (!unusable_snapshots.empty()) {  // This comes first, because the new state has no verdict.
+        invalidate_snapshots_at({storage, directory, RecordingLog::Open::create_or_read_write, 1},
+                                unusable_snapshots);
     }
     file.save(state);
     return state.identity;

@@ -1,5 +1,6 @@
 #include "tern/tools/clients/calling_client.hpp"
 
+#include "tern/cluster/tool/status_poll.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri_builder.hpp"
 
@@ -40,6 +41,34 @@ cluster::ClusterClient::Idle CallingClient::idle() {
                 "the connection to the media driver has timed out: start this command again");
         backoff_->idle(work_count);
     };
+}
+
+std::set<cluster::ClusterIdentity> CallingClient::cluster_identities() {
+    if (!may_read_status_) return {};
+    const auto& clock = setup_.platform().clock;
+    auto context = setup_.context();
+    ++context.egress_stream_id;  // The client's own responses must not be taken for a refusal.
+    const auto begin_ns = clock.nano_time();
+    cluster::StatusPoll poll(*aeron_, context, cluster::kConsensusStreamId, begin_ns);
+    const auto is_over = [&] {
+        try {
+            return poll.poll(clock.nano_time()) ||
+                   clock.nano_time() - begin_ns >
+                       (poll.statuses().empty() ? context.message_timeout_ns : kNanosPerSecond);
+        } catch (const Error&) {
+            may_read_status_ = false;
+            return true;
+        }
+    };
+    for (const auto wait = idle(); !is_over();) wait(cluster_.poll() + aeron_->do_work());
+    std::set<cluster::ClusterIdentity> identities;
+    for (const auto& status : poll.statuses()) {
+        const auto& figures = status.figures;
+        if (figures.leader_id < 0) continue;
+        identities.insert({static_cast<std::uint64_t>(figures.identity_high),
+                           static_cast<std::uint64_t>(figures.identity_low)});
+    }
+    return identities;
 }
 
 void CallingClient::repeat(const std::function<bool()>& step) {

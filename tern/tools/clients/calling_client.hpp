@@ -3,8 +3,10 @@
 
 #include <functional>
 #include <memory>
+#include <set>
 
 #include "tern/cluster/client/exactly_once_client.hpp"
+#include "tern/cluster/member_state_file.hpp"
 #include "tern/tools/clients/service_client.hpp"
 
 namespace tern::tools {
@@ -23,6 +25,9 @@ class CallingClient {
         return setup_.context().credentials.encoded_credentials;
     }
     [[nodiscard]] cluster::ClusterClient::Idle idle();
+    /// The identities of the members that have a leader. It is empty if this client may not read
+    /// their status.
+    [[nodiscard]] std::set<cluster::ClusterIdentity> cluster_identities();
     /// Repeats `step` until it returns false or a signal arrives. While the cluster is unavailable,
     /// it logs a warning for each timeout.
     void repeat(const std::function<bool()>& step);
@@ -33,6 +38,7 @@ class CallingClient {
     ClientSetup setup_;
     std::unique_ptr<client::Aeron> aeron_;
     cluster::ExactlyOnceClient cluster_;
+    bool may_read_status_ = true;
 };
 
 }  // namespace tern::tools

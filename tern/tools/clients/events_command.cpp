@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "tern/cluster/log/typed_number.hpp"
 #include "tern/node/event_text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
@@ -17,6 +18,7 @@ struct EventsOptions {
     std::string action = "print";
     std::string consumer;
     std::optional<std::string> after;
+    std::optional<std::string> position;
     bool follows = false;
 };
 
@@ -46,6 +48,23 @@ void print_events(CallingClient& client, const EventsOptions& options,
     while (after && after->sequence < status.newest.sequence) print_batch();
 }
 
+/// Returns the cursor of the last event that the log up to this position has caused.
+cluster::EventCursor cursor_at(cluster::ExactlyOnceClient& cluster, std::int64_t position) {
+    const auto status = cluster.event_status();
+    auto cursor = status.oldest;
+    for (bool is_past = false; !is_past && cursor.sequence < status.newest.sequence;) {
+        for (const auto& event : cluster.read_events(cursor)) {
+            is_past = event.log_position > position;
+            if (!is_past) cursor = event.cursor;
+        }
+    }
+    if (cursor != status.oldest || cursor.sequence == 0) return cursor;
+    throw Error(fmt::format(
+        "the events up to position {} have been dropped. The oldest cursor that works is {}. "
+        "`PROGRAM --replay DIR --events-after CURSOR` regenerates older events with their cursors",
+        position, cursor.to_string()));
+}
+
 void print_consumers(const cluster::EventStatus& status, bool is_json) {
     if (is_json) return write_or_fail(node::consumers_json(status));
     say("Retained: the events after {}, up to {}", status.oldest.to_string(),
@@ -66,6 +85,10 @@ void run_events(const EventsOptions& options) {
             "'.'");
     if (options.action != "print" && (options.after || options.follows))
         throw ConfigurationError("--after and --follow are only for printing events");
+    if ((options.action == "cursor") != options.position.has_value())
+        throw ConfigurationError("cursor, and only cursor, takes --position");
+    const auto position = options.position.transform(
+        [](const auto& text) { return cluster::parse_typed_number("--position", text); });
     const auto after = options.after.transform(
         [](const auto& text) { return node::parse_typed_cursor("--after", text); });
 
@@ -73,6 +96,11 @@ void run_events(const EventsOptions& options) {
     CallingClient client(options.service, [&] { return !stop.is_raised(); });
     auto& cluster = client.cluster();
     if (options.action == "print") return print_events(client, options, after);
+    if (position) {
+        const auto cursor = cursor_at(cluster, *position).to_string();
+        return write_or_fail(
+            (options.service.json ? fmt::format(R"({{"cursor":"{}"}})", cursor) : cursor) + '\n');
+    }
     if (options.action == "add") cluster.add_consumer(options.consumer);
     if (options.action == "remove") {
         if (std::ranges::count(cluster.event_status().consumers, options.consumer,
@@ -91,13 +119,17 @@ void add_events_command(Command& tern) {
     Command command =
         tern.add_command("events", "Print a service's events, or manage their consumers");
     command.add_option("ACTION", options->action, "What to do")
-        .one_of({"print", "consumers", "add", "remove"})
+        .one_of({"print", "consumers", "add", "remove", "cursor"})
         .show_default();
     command.add_option("NAME", options->consumer, "The consumer to add or remove");
     command
         .add_option("--after", options->after,
                     "Start after this event; default: at the oldest retained")
         .value_name("CURSOR");
+    command
+        .add_option("--position", options->position,
+                    "For cursor: print that of the last event up to this log position")
+        .value_name("POSITION");
     command.add_flag("-f,--follow", options->follows, "Wait for new events until interrupted");
     add_service_options(command, options->service, "Seconds to wait for a response");
     command.footer(
@@ -106,7 +138,8 @@ void add_events_command(Command& tern) {
         "  tern events --follow --endpoints alpha:9000,beta:9000,gamma:9000\n"
         "  tern events --after 17-5f3a09c2d4e6b781 --json\n"
         "  tern events consumers          # how far each consumer is behind\n"
-        "  tern events remove warehouse   # stop keeping events for it\n\n"
+        "  tern events remove warehouse   # stop keeping events for it\n"
+        "  tern events cursor --position 4096   # where to resume after a restore\n\n"
         "Exit codes: 0 success, 1 failure, 2 usage error.");
     command.run([options] { run_events(*options); });
 }

@@ -4,7 +4,9 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/restore/assessment.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
+#include "tern/tools/clients/consumer_advice.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/command_line.hpp"
 
@@ -12,6 +14,27 @@ namespace tern::tools {
 namespace {
 
 constexpr std::int64_t kBootstrapTimeoutNs = 10 * kNanosPerSecond;
+
+/// Returns nothing if there is no log, or if its archive is not where it is expected.
+std::optional<cluster::Assessment> assess_survivor(platform::Storage& storage,
+                                                   const std::string& directory,
+                                                   const Properties& properties) {
+    cluster::MemberDirectories directories;
+    try {
+        directories = cluster::find_member_directories(storage, directory,
+                                                       properties.get("aeron.archive.dir", ""));
+    } catch (const Error&) {
+        const auto state = cluster::MemberStateFile(storage, directory).state();
+        if (!state || !state->is_diverged) return std::nullopt;
+        throw Error(fmt::format(
+            "{} was not changed. A quorum has outvoted this member, so its log must be checked: "
+            "name its archive directory with aeron.archive.dir",
+            directory));
+    }
+    cluster::StoredLog log(storage, std::move(directories));
+    if (!log.recording()) return std::nullopt;
+    return cluster::Assessor(std::move(log), {}, [](auto...) {}).finish();
+}
 
 }  // namespace
 
@@ -84,19 +107,41 @@ int ClusterTool::bootstrap() {
 }
 
 int ClusterTool::recover() {
+    const bool is_running = is_node_running();
+    const auto assessment =
+        is_running ? std::nullopt
+                   : assess_survivor(platform_.storage, directory_.path(), options_.properties);
+    if (assessment) {
+        const auto& intact = assessment->intact;
+        for (const auto& warning : intact.warnings) print(fmt::format("Warning: {}.", warning));
+        for (const auto& loss : intact.losses) print(fmt::format("Known loss: {}.", loss));
+        json_["position"] = intact.parts.front().to;
+        json_["warnings"] = intact.warnings;
+        json_["losses"] = intact.losses;
+        if (assessment->has_hole || assessment->needs_outvoted_snapshot) {
+            return fail(
+                "Nothing was changed, because a cluster cannot continue in this directory. Use "
+                "another member, or copy what is left with `tern restore DIR NEW --accept-loss`.");
+        }
+    } else if (!is_running) {
+        print(
+            "The log was not checked. If there is one, name its directory with aeron.archive.dir.");
+    }
     if (!options_.accepts_loss) {
         return fail(
             "Nothing was changed. `recover` starts a new cluster from this member's log, and any "
             "acknowledged command that only other members had is lost. Run it on the member with "
             "the most recent log (see member-state), and confirm with --accept-loss.");
     }
-    if (is_node_running()) return refuse_while_running(cluster::kMemberStateFileName);
-    cluster::accept_loss(platform_, directory_.path());
+    if (is_running) return refuse_while_running(cluster::kMemberStateFileName);
+    cluster::accept_loss(platform_, directory_.path(),
+                         assessment ? assessment->unusable_snapshots : std::set<std::int64_t>{});
     const int exit_code = member_state();
     print(json_["level"] == 1
               ? "Start this member, which is now the only one. Add the others with new ids and "
                 "empty directories."
               : "Start this member, and start every other member with empty directories.");
+    if (assessment) print(consumer_advice(assessment->intact.parts.front().to));
     return exit_code;
 }
 

@@ -7,6 +7,7 @@
 #include "tern/platform/posix/posix_platform.hpp"
 #include "tern/platform/posix/terminal.hpp"
 #include "tern/tools/archive_tool/progress.hpp"
+#include "tern/tools/clients/consumer_advice.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/log/log_command.hpp"
 #include "tern/tools/log/log_text.hpp"
@@ -23,18 +24,21 @@ struct RestoreOptions {
     std::string archive;
     std::vector<std::string> before;  // An empty value must not pass for none.
     bool json = false;
+    bool accepts_loss = false;
 };
 
-void print_omitted(const cluster::StoredLog& source, std::int64_t end) {
+void print_omitted(const cluster::StoredLog& source, const cluster::RestorePlan& plan) {
     constexpr std::size_t kPayloadLength = 64;
-    if (end >= source.end()) {
-        say("Nothing of the source's log was omitted.");
+    const auto& log = plan.parts.front();
+    for (const auto& loss : plan.losses) say("Accepted as lost: {}.", printable(loss));
+    if (log.to >= log.recording.end) {
+        if (plan.losses.empty()) say("Nothing of the source's log was omitted.");
         return;
     }
     say("The last {} of the source's log were omitted, from this entry on:",
-        format_bytes(source.end() - end));
+        format_bytes(log.recording.end - log.to));
     try {
-        cluster::StoredLogReader reader(source, end + 1);
+        cluster::StoredMessageReader reader(source.storage(), log.recording, log.to + 1);
         const auto entry = reader.next();
         if (!entry) {
             say("(an incomplete entry)");
@@ -58,19 +62,22 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
                           {"identity", to_string(identity)},
                           {"snapshot_position", plan.snapshots.empty() ? Json() : Json(log.from)},
                           {"position", log.to},
-                          {"omitted_bytes", std::max<std::int64_t>(0, source.end() - log.to)},
+                          {"omitted_bytes", std::max<std::int64_t>(0, log.recording.end - log.to)},
                           {"closed_sessions", plan.open_sessions.size()},
-                          {"warnings", plan.warnings}};
+                          {"warnings", plan.warnings},
+                          {"losses", plan.losses},
+                          {"resume_cursor_command", resume_cursor_command(log.to)}};
         write_text(stdout, to_line(report) + "\n");
         return;
     }
     say("Restored and verified {}the log up to position {}.",
         plan.snapshots.empty() ? "" : fmt::format("the snapshot at position {} and ", log.from),
         log.to);
-    print_omitted(source, log.to);
+    print_omitted(source, plan);
     say("Stop the old members and their clients. Start one member with --data {}, --members and "
         "its service, and the others with empty directories.",
         printable(options.target));
+    say("{}", consumer_advice(log.to));
 }
 
 void run_restore(const RestoreOptions& options) {
@@ -92,7 +99,7 @@ void run_restore(const RestoreOptions& options) {
             bar.begin(step, total, Progress::Unit::bytes);
         bar.set(done);
     };
-    const auto plan = cluster::plan_restore(source, point, progress);
+    const auto plan = cluster::plan_restore(source, point, progress, options.accepts_loss);
     // A restore must not switch certificates or users off.
     const auto identity = cluster::restore(platform, plan, options.target, progress, [&] {
         const auto security =
@@ -111,7 +118,9 @@ constexpr std::string_view kRestoreHelp =
     "Copies the newest suitable snapshot and the log after it, and verifies the copy. The source "
     "is\n"
     "never changed. Run it as the user that will run the member. `tern log` shows positions and "
-    "times.\n\n"
+    "times.\n"
+    "It fails if the source has a hole, ends before its committed position, or has only snapshots\n"
+    "that a quorum has outvoted.\n\n"
     "Examples:\n"
     "  tern restore /mnt/backup data\n"
     "  tern restore data.old data --before 1048576\n"
@@ -138,6 +147,8 @@ void add_restore_command(Command& tern) {
         .add_option("--archive", options->archive,
                     "The source's archive directory; default: the one beside its cluster directory")
         .value_name("DIR");
+    command.add_flag("--accept-loss", options->accepts_loss,
+                     "Restore what is left of a source that is known to have lost data");
     command.add_flag("--json", options->json, "Print the result as JSON");
     command.footer(std::string(kRestoreHelp));
     command.run([options] { run_restore(*options); });

@@ -394,6 +394,13 @@ void MemberStanding::on_installed(std::int64_t position) {
     });
 }
 
+void MemberStanding::set_agreeing(std::int64_t position) {
+    change([&](MemberState& state) {
+        state.is_diverged = false;
+        state.agrees_since = position;
+    });
+}
+
 void MemberStanding::set_diverged(bool is_diverged) {
     change([&](MemberState& state) { state.is_diverged = is_diverged; });
 }

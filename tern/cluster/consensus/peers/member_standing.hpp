@@ -81,6 +81,8 @@ class MemberStanding {
     /// from the start of the log if it is 0.
     void on_installed(std::int64_t position);
     void set_diverged(bool is_diverged);  ///< Durable.
+    /// Ends the divergence durably, because its snapshot at this position agrees with a quorum.
+    void set_agreeing(std::int64_t position);
     /// recording.log has the term of this member's leader. Durable at the log's sync level.
     void on_term_stored();
     void set_disposable_recordings(std::vector<std::int64_t> ids);

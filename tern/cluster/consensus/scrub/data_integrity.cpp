@@ -158,7 +158,8 @@ void DataIntegrity::judge(bool is_outvoted) {
     if (is_outvoted == core_.standing.state().is_diverged ||
         planted(Fault::diverged_member_trusted))
         return;
-    core_.standing.set_diverged(is_outvoted);
+    is_outvoted ? core_.standing.set_diverged(true)
+                : core_.standing.set_agreeing(own_digest_.position);
     if (!is_outvoted) return core_.notify("this member's snapshot agrees with a quorum again");
     core_.notify(fmt::format(
         "a quorum has outvoted this member's snapshot, so it offers no snapshot, and leads only if "
