@@ -62,7 +62,7 @@ static int serve(int argc, const char* const* argv) {
     signal(SIGINT, on_signal);
     signal(SIGTERM, on_signal);
     tern_member member = 0;
-    if (tern_member_start(&service, argc, argv, &member) != TERN_OK) return complain();
+    if (tern_member_start_main(&service, argc, argv, NULL, &member) != TERN_OK) return complain();
     const int64_t slice_ns = 100000000;
     int32_t exit_code = 1;
     int32_t status = TERN_AGAIN;

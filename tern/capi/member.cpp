@@ -1,5 +1,7 @@
 // A cluster member that runs beside the host program's threads.
 
+#include <atomic>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -7,6 +9,7 @@
 #include "tern/capi/foreign_service.hpp"
 #include "tern/capi/handles.hpp"
 #include "tern/node/hosted_member.hpp"
+#include "tern/node/runtime/self_restart.hpp"
 #include "tern/platform/agent_runner.hpp"
 
 namespace tern::capi {
@@ -17,8 +20,9 @@ class Member final : public HandleObject, private Agent {
   public:
     static constexpr HandleType kType{.name = "member", .is_shared = true};
 
-    Member(const tern_service* service, std::int32_t argc, const char* const* argv)
-        : table_(checked_service(service)) {
+    Member(const tern_service* service, std::int32_t argc, const char* const* argv,
+           std::optional<platform::posix::OwnProgram> program = std::nullopt)
+        : table_(checked_service(service)), program_(std::move(program)) {
         if (argc < 1) refuse_argument("argc", "must be at least 1, for the program's name");
         for (const char* word : std::span(&required(argv, "argv"), static_cast<std::size_t>(argc)))
             arguments_.emplace_back(&required(word, "a word of argv"));
@@ -35,6 +39,13 @@ class Member final : public HandleObject, private Agent {
             exit_code = 1;
             set_last_error(blocked_stop_);
             return TERN_ERROR_TIMEOUT;
+        }
+        if (program_ && restart_note_ && !stop_.is_requested()) {
+            // The host gets one more turn, in which it passes on a signal that it has handled.
+            platform::posix::OwnProgram::release_stop_signals();
+            if (!is_exec_announced_.exchange(true) && timeout_ns >= 0) return TERN_AGAIN;
+            exit_code = 1;
+            node::exec_or_log_failure(*program_, *restart_note_);
         }
         exit_code = end_.exit_code;
         if (exit_code == 0) return TERN_OK;
@@ -72,9 +83,16 @@ class Member final : public HandleObject, private Agent {
             blocked_stop_ = failure;
             has_result_.raise();
         };
+        std::function<void(const std::string&)> exec;
+        if (program_) {
+            exec = [this, &program = *program_](const std::string& note) {
+                node::refuse_changed_program(program);
+                restart_note_ = note;
+            };
+        }
         end_ = node::run_hosted_member([this] { return make_service(); },
                                        static_cast<int>(argv.size()), argv.data(), stop_,
-                                       on_blocked_stop);
+                                       on_blocked_stop, exec);
         if (!callback_failure_.empty()) end_ = {1, callback_failure_};
     }
 
@@ -90,12 +108,15 @@ class Member final : public HandleObject, private Agent {
     }
 
     ServiceTable table_;
+    std::optional<platform::posix::OwnProgram> program_;  // if the member owns the process
+    std::atomic<bool> is_exec_announced_ = false;
     std::vector<std::string> arguments_;
     platform::StopFlag stop_;
     platform::StopFlag has_result_;  // The member has ended, or `blocked_stop_` says why it cannot.
     std::string blocked_stop_;
     platform::StopFlag ended_;
-    // These two are read only once ended_ is raised.
+    // These three are read only once ended_ is raised.
+    std::optional<std::string> restart_note_;
     node::MemberEnd end_;
     std::string callback_failure_;
     // This is last, so that its thread is joined before the rest is destroyed.
@@ -111,6 +132,17 @@ using namespace tern::capi;
 std::int32_t tern_member_start(const tern_service* service, std::int32_t argc,
                                const char* const* argv, tern_member* member) {
     return guarded([&] { open_handle<Member>(required(member, "member"), service, argc, argv); });
+}
+
+std::int32_t tern_member_start_main(const tern_service* service, std::int32_t argc,
+                                    const char* const* argv, const char* const* scripts,
+                                    tern_member* member) {
+    return guarded([&] {
+        std::vector<std::string> files;
+        for (; scripts != nullptr && *scripts != nullptr; ++scripts) files.emplace_back(*scripts);
+        open_handle<Member>(required(member, "member"), service, argc, argv,
+                            tern::node::find_own_program(std::move(files)));
+    });
 }
 
 std::int32_t tern_member_wait(tern_member member, std::int64_t timeout_ns,

@@ -234,6 +234,12 @@ int32_t tern_write_record(tern_context context, const void* record, size_t lengt
 /// Mistakes in the command line are reported by tern_member_wait().
 int32_t tern_member_start(const tern_service* service, int32_t argc, const char* const* argv,
                           tern_member* member);
+/// The same for a program that exists to run this member. Call it on the main thread. When the
+/// member must restart, tern_member_wait() runs the program again with the same process id, so that
+/// the log is not applied twice to its globals. The member fails instead if a file of the program
+/// has changed. `scripts` is null, or lists further such files and ends with a null pointer.
+int32_t tern_member_start_main(const tern_service* service, int32_t argc, const char* const* argv,
+                               const char* const* scripts, tern_member* member);
 /// Returns TERN_AGAIN while the member runs. Once it has ended, this sets the program's exit code
 /// and returns TERN_OK for 0, or else the error, which the member has already logged.
 /// TERN_ERROR_TIMEOUT means that a callback has kept the member from stopping for 10 s. Exit

@@ -13,10 +13,11 @@ struct MemberEnd {
     std::string failure{};  ///< the error that ended the member, which it has also logged
 };
 
-/// Installs no signal handler. `stop` ends the member, or a replay. `on_blocked_stop` is that of
-/// MemberProgram.
+/// Installs no signal handler. `stop` ends the member, or a replay. The last two arguments are
+/// those of MemberProgram.
 [[nodiscard]] MemberEnd run_hosted_member(
     const ServiceFactory& make_service, int argc, const char* const* argv, platform::StopFlag& stop,
-    const std::function<void(const std::string&)>& on_blocked_stop);
+    const std::function<void(const std::string&)>& on_blocked_stop,
+    const std::function<void(const std::string&)>& exec);
 
 }  // namespace tern::node

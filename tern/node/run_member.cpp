@@ -17,6 +17,7 @@
 #include "tern/node/member_directory.hpp"
 #include "tern/node/runtime/member_runtime.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
+#include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/service_replay.hpp"
 #include "tern/platform/posix/platform.hpp"
@@ -131,7 +132,8 @@ int run_member(const ServiceFactory& make_service, int argc, const char* const* 
     const auto run = [&](const platform::Platform& platform) {
         ServiceProcess process(platform);
         run_member_process(cluster::read_program_arguments(argc, argv, kMemberFlags, platform),
-                           {make_service, std::string(kProgramService)}, process, platform);
+                           {make_service, std::string(kProgramService), {}, exec_own_program()},
+                           process, platform);
         return 0;
     };
     return run_or_replay(make_service, argc, argv, kMemberUsage, run).exit_code;
@@ -139,12 +141,13 @@ int run_member(const ServiceFactory& make_service, int argc, const char* const* 
 
 MemberEnd run_hosted_member(const ServiceFactory& make_service, int argc, const char* const* argv,
                             platform::StopFlag& stop,
-                            const std::function<void(const std::string&)>& on_blocked_stop) {
+                            const std::function<void(const std::string&)>& on_blocked_stop,
+                            const std::function<void(const std::string&)>& exec) {
     const auto run = [&](const platform::Platform& platform) {
         ServiceProcess process(platform, stop);
         run_member_process(cluster::read_program_arguments(argc, argv, kMemberFlags, platform),
-                           {make_service, std::string(kProgramService), on_blocked_stop}, process,
-                           platform);
+                           {make_service, std::string(kProgramService), on_blocked_stop, exec},
+                           process, platform);
         return 0;
     };
     return run_or_replay(make_service, argc, argv, kMemberUsage, run,

@@ -15,12 +15,15 @@
 namespace tern::node {
 
 /// Returns a service in its initial state. It is called on the thread that will run the service,
-/// and again whenever the member restarts itself to load a snapshot from its peers.
+/// and again whenever the member restarts itself inside its process.
 using ServiceFactory = std::function<std::shared_ptr<cluster::ClusteredService>()>;
 
 /// Runs the member until the cluster is shut down or aborted, or until SIGINT, SIGTERM or SIGHUP.
 /// It takes --data, --id, --members, -Dname=value and property files, as `tern node` does. It logs
 /// to stdout and stderr, and sends readiness and watchdog notifications to systemd.
+///
+/// A member that must restart, for example to load a snapshot from its peers, runs the whole
+/// program again with the same process id (docs/operations.md).
 ///
 /// With --replay DIR it runs no member. It applies the log in DIR to the service on the calling
 /// thread and changes no file (docs/debugging.md).

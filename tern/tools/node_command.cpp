@@ -9,6 +9,7 @@
 
 #include "tern/node/member_directory.hpp"
 #include "tern/node/runtime/member_runtime.hpp"
+#include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/runtime/thread_room.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
@@ -40,7 +41,8 @@ void run(const NodeOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     node::ServiceProcess process(platform);
     node::run_member_process(read_node_configuration(options, platform),
-                             {.service = options.service}, process, platform);
+                             {.service = options.service, .exec = node::exec_own_program()},
+                             process, platform);
 }
 
 std::string node_help() {

@@ -271,7 +271,7 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(api.call(idempotency_key=key).body, reply)
         self.assertEqual(api.send("POST /v1/query").body, reply)
 
-    def test_restart_in_the_process(self) -> None:
+    def test_a_restart_keeps_the_port(self) -> None:
         member = self.member("-Daeron.client.liveness.timeout=2s -Daeron.driver.timeout=2000")
         api = Caller(member.port)
         self.expect_eventually(api, "a", b":1")
@@ -280,6 +280,7 @@ class HttpTest(unittest.TestCase):
             member.process.wait(2.5)  # This pause makes the member restart itself.
         member.process.send_signal(signal.SIGCONT)
         member.await_log("(?s)restarting the node.*: ready")
+        api.connection.close()  # The next request connects to the same port again.
         self.expect_eventually(api, "b", b":2")
 
     def test_users_file(self) -> None:

@@ -246,6 +246,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "TERN_1",
         "TERN_1.1",
         "TERN_1.2",
+        "TERN_1.3",
     }
     added = {
         "tern_client_reconnects": "TERN_1.1",
@@ -261,6 +262,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "tern_reply": "TERN_1.2",
         "tern_simulation_get_event": "TERN_1.2",
         "tern_simulation_get_query": "TERN_1.2",
+        "tern_member_start_main": "TERN_1.3",
     }
     assert exported == {f"{name}@@{added.get(name, 'TERN_1')}" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))

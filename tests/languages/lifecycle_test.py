@@ -13,7 +13,7 @@ import tempfile
 import urllib.request
 
 import tern_cluster as tern
-from members import PATIENCE_SECONDS, TERN, running_cluster, wait_for
+from members import IMPATIENT, PATIENCE_SECONDS, TERN, running_cluster, wait_for
 
 
 def call(cluster):
@@ -71,6 +71,17 @@ def stops_and_restarts(command):
             call(cluster)
 
 
+def restarts_by_exec(command):
+    with running_cluster([*command, *IMPATIENT]) as cluster:
+        [member] = cluster.members
+        start = pathlib.Path(f"/proc/{member.process.pid}/environ")
+        before = start.read_bytes()
+        call(cluster)
+        member.force_restart()
+        call(cluster)
+        assert start.read_bytes() != before
+
+
 def obeys_a_tool_on_a_follower(command):
     with running_cluster(command, command, command) as cluster:
         follower = cluster.members[cluster.leader().id - 1]
@@ -86,6 +97,7 @@ CHECKS = [
     reports_itself,
     notifies_systemd,
     stops_and_restarts,
+    restarts_by_exec,
     obeys_a_tool_on_a_follower,
 ]
 

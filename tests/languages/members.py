@@ -3,6 +3,7 @@
 import contextlib
 import pathlib
 import shutil
+import signal
 import socket
 import subprocess
 import sys
@@ -16,6 +17,7 @@ T = TypeVar("T")
 TERN = pathlib.Path(sys.executable).with_name("tern")  # the wheel installs it there
 PATIENCE_SECONDS = 90
 PORTS_PER_MEMBER = 30
+IMPATIENT = ["-Daeron.client.liveness.timeout=2s", "-Daeron.driver.timeout=2000"]
 
 
 def wait_for(what: str, condition: Callable[[], T | None]) -> T:
@@ -60,6 +62,14 @@ class Member:
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
+
+    def force_restart(self) -> None:
+        """Pauses an IMPATIENT member until its parts have timed out on each other."""
+        self.process.send_signal(signal.SIGSTOP)
+        with contextlib.suppress(subprocess.TimeoutExpired):
+            self.process.wait(2.5)
+        self.process.send_signal(signal.SIGCONT)
+        self.await_output("restarting the node")
 
     def wipe(self) -> None:
         shutil.rmtree(self.data)

@@ -7,7 +7,7 @@ import sys
 import pytest
 import switchboard
 import tern_cluster as tern
-from members import PATIENCE_SECONDS, reserved_endpoints, running_cluster
+from members import IMPATIENT, PATIENCE_SECONDS, TERN, reserved_endpoints, running_cluster
 from visitors import Visitors
 
 SWITCHBOARD = [sys.executable, switchboard.__file__]
@@ -84,6 +84,70 @@ def test_a_service_can_declare_that_an_exception_fails_only_its_call():
         with tern.PlainClient(cluster.endpoints) as plain:
             plain.send("huge")
             assert cluster.members[0].await_exit() == 1
+
+
+SHARED_STATE = """
+import os, socket
+import tern_cluster as tern
+
+class Notes(tern.StateMachine):
+    exactly_once = True
+    stops_on_exception = False
+    notes = []
+
+    def on_message(self, sender, message):
+        if b"\\n" in message:
+            error = ValueError(message.decode())
+            error.add_note(message.decode())
+            raise ExceptionGroup(message.decode(), [error]) from KeyError(message)
+        self.notes.append(message)
+        self.answer(sender, b",".join(self.notes))
+
+    def save(self):
+        return self.notes
+
+    def load(self, record):
+        self.notes.append(record)
+
+os.chdir("work")
+own = socket.socket(socket.AF_UNIX)
+own.set_inheritable(True)
+own.bind(f"\\0notes-{os.getpid()}")
+tern.run_service(Notes)
+"""
+
+
+@pytest.fixture
+def notes(tmp_path):
+    (tmp_path / "work").mkdir()
+    (tmp_path / "notes.py").write_text(SHARED_STATE)
+    with running_cluster(
+        ["env", "-C", tmp_path, sys.executable, "notes.py", *IMPATIENT]
+    ) as cluster:
+        yield cluster
+
+
+def test_a_restart_runs_the_program_again_unless_it_has_changed(notes, tmp_path):
+    [member] = notes.members
+    with tern.Client(notes.endpoints, timeout=PATIENCE_SECONDS) as client:
+        client.call("a")
+        member.force_restart()
+        assert client.call("b") == b"a,b"
+    (tmp_path / "notes.py").write_text(SHARED_STATE + "# another version")
+    member.force_restart()
+    assert member.await_exit() == 1
+    assert "notes.py has changed" in member.output()
+
+
+def test_a_command_cannot_begin_a_line_of_the_log(notes):
+    [member] = notes.members
+    with tern.Client(notes.endpoints) as client, pytest.raises(tern.CallFailedError):
+        client.call('a\nFORGED\rFORGED\u2028FORGED\n  File "\nFORGED')
+    member.await_output("the service threw")
+    errors = run(TERN, "errors", member.data).stdout
+    for log in (member.output(), errors):
+        assert "FORGED" in log
+        assert not any(line.startswith("FORGED") for line in log.splitlines())
 
 
 def test_help_and_usage_errors():

@@ -15,6 +15,7 @@ mod ffi;
 mod harness;
 mod history;
 mod member;
+mod panics;
 mod request;
 mod signals;
 mod simulation;

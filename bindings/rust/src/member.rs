@@ -9,7 +9,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::callbacks::Hosted;
-use crate::{ffi, signals, sys, Error, ErrorKind, Result, StateMachine};
+use crate::{ffi, panics, signals, sys, Error, ErrorKind, Result, StateMachine};
 
 /// How soon `run_service` notices a signal.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
@@ -21,8 +21,8 @@ const SIGNAL_INTERVAL: Duration = Duration::from_millis(50);
 /// SIGINT, SIGTERM or SIGHUP. The exit code is 0 after a clean stop, 1 after a failure, and 2 for a
 /// usage error.
 ///
-/// `factory` returns a service in its initial state. It is called again whenever the member has to
-/// load a snapshot from its peers.
+/// `factory` returns a service in its initial state. A member that must restart, for example to load
+/// a snapshot from its peers, runs the whole program again with the same process id.
 #[must_use = "return the exit code from main"]
 pub fn run_service<S: StateMachine + Send>(factory: impl Fn() -> S + Send + 'static) -> ExitCode {
     let arguments: Vec<_> = std::env::args_os().skip(1).collect();
@@ -30,7 +30,7 @@ pub fn run_service<S: StateMachine + Send>(factory: impl Fn() -> S + Send + 'sta
     if !arguments.iter().any(|argument| argument.as_bytes().starts_with(b"--replay")) {
         signals::install();
     }
-    let member = match Member::start(factory, arguments) {
+    let member = match Member::launch(factory, arguments, true) {
         Ok(member) => member,
         Err(error) => {
             let _ = writeln!(std::io::stderr(), "cannot start the member: {error}");
@@ -54,6 +54,8 @@ pub fn run_service<S: StateMachine + Send>(factory: impl Fn() -> S + Send + 'sta
 
 /// A member that runs on threads of its own, for programs that do more than [`run_service`]. It
 /// logs to stdout and stderr, and handles no signals. Dropping it stops it and waits for it.
+///
+/// It restarts inside the process with a new service, so keep no state in statics.
 #[must_use = "dropping a member stops it"]
 pub struct Member<S>(Hosted<S>);
 
@@ -70,6 +72,14 @@ impl<S: StateMachine + Send> Member<S> {
         factory: impl Fn() -> S + Send + 'static,
         arguments: impl IntoIterator<Item = impl AsRef<OsStr>>,
     ) -> Result<Self> {
+        Self::launch(factory, arguments, false)
+    }
+
+    fn launch(
+        factory: impl Fn() -> S + Send + 'static,
+        arguments: impl IntoIterator<Item = impl AsRef<OsStr>>,
+        owns_process: bool,
+    ) -> Result<Self> {
         let program = std::env::args_os().next().unwrap_or_default();
         let mut words = vec![ffi::c_string("the program's name", program.as_bytes())?];
         for argument in arguments {
@@ -78,12 +88,19 @@ impl<S: StateMachine + Send> Member<S> {
         let argv: Vec<_> = words.iter().map(|word| word.as_ptr()).collect();
         let argc = argv.len().try_into().map_err(|_| Error::invalid("too many arguments"))?;
         let factory = Mutex::new(factory);
-        let factory = move || factory.lock().unwrap_or_else(PoisonError::into_inner)();
+        let factory = move || {
+            panics::escape_on_this_thread();
+            factory.lock().unwrap_or_else(PoisonError::into_inner)()
+        };
         // SAFETY: The service is Send, and the mutex makes the factory Sync. The library copies the
         // table and the arguments.
         let hosted = unsafe {
             Hosted::open(factory, |table, out| {
-                sys::tern_member_start(table, argc, argv.as_ptr(), out)
+                if owns_process {
+                    sys::tern_member_start_main(table, argc, argv.as_ptr(), std::ptr::null(), out)
+                } else {
+                    sys::tern_member_start(table, argc, argv.as_ptr(), out)
+                }
             })
         };
         hosted.map(Self)

@@ -260,6 +260,15 @@ extern "C" {
     ) -> i32;
 }
 extern "C" {
+    pub fn tern_member_start_main(
+        service: *const tern_service,
+        argc: i32,
+        argv: *const *const ::std::os::raw::c_char,
+        scripts: *const *const ::std::os::raw::c_char,
+        member: *mut tern_member,
+    ) -> i32;
+}
+extern "C" {
     pub fn tern_member_wait(member: tern_member, timeout_ns: i64, exit_code: *mut i32) -> i32;
 }
 extern "C" {

@@ -83,6 +83,7 @@ class GatewayThread final : private Agent {
                             is_active_ = true;
                             gateway_->submit(std::move(operation), std::move(respond));
                         });
+        counters.port = server_->port();
         tools::say("HTTP API at {}://{}", settings.uses_tls() ? "https" : "http",
                    address.with_port(server_->port()).to_string());
         runner_.start();

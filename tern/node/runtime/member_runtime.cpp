@@ -20,6 +20,7 @@
 #include "tern/node/runtime/member_plan.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/runtime/unknown_settings.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
@@ -79,19 +80,31 @@ bool has_failed_from_pause(const std::string& failure) {
            failure.contains("local archive is not connected");
 }
 
+struct Restarts {
+    std::atomic<int> count;
+    bool uses_exec;
+    bool is_exec_due = false;
+};
+
+/// A member gives up the capabilities for kernel bypass, and an exec does not bring them back.
+bool restarts_by_exec(const MemberProgram& program, const Properties& properties) {
+    const bool has_bypass = !properties.get("tern.driver.xdp.interfaces", "").empty();
+    return properties.get_bool(kRestartExecSetting, program.make_service || !has_bypass) &&
+           program.exec;
+}
+
 /// Restarts a node whenever that cures its failure. Otherwise it returns the reason.
 template <typename Stop>
 std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
                       const platform::Platform& platform,
                       const std::optional<MemberDirectory>& directory, OwnGateway& gateway,
-                      const std::function<void(const NodeContext&)>& on_start) {
+                      Restarts& restarts, const std::function<void(const NodeContext&)>& on_start) {
     Stop& stop = process.stop();
     std::atomic<bool> is_restart_needed = false;
-    std::atomic<int> restarts = 0;
     context.on_end = context.driver.termination_hook = [&stop] { stop.raise(); };
     context.module.on_restart_needed = [&] { is_restart_needed = true; };
     context.module.on_elected = [&restarts, next = context.module.on_elected](auto... result) {
-        restarts = 0;
+        restarts.count = 0;
         next(result...);
     };
     do {
@@ -102,7 +115,7 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         process.wait();
         const bool is_curable =
             is_restart_needed.exchange(false) || has_failed_from_pause(node->failure());
-        if (!node->ended() || !is_curable || ++restarts > kMaxRestarts) {
+        if (!node->ended() || !is_curable || ++restarts.count > kMaxRestarts) {
             process.closing();
             tools::say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
             gateway.stop();
@@ -113,7 +126,8 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         tools::say("restarting the node");
         node->close();
         if (directory) directory->restore_files();
-    } while (!stop.is_raised() && !stop.is_requested());
+    } while (!restarts.uses_exec && !stop.is_raised() && !stop.is_requested());
+    restarts.is_exec_due = !stop.is_raised() && !stop.is_requested();
     return {};
 }
 
@@ -129,18 +143,19 @@ ServiceFactory keeping_exception(ServiceFactory make_service, std::exception_ptr
     };
 }
 
-void log_end(std::string failure) {
+void throw_any_failure(std::string failure) {
     std::ranges::replace(failure, '\n', ' ');
     while (failure.ends_with(' ')) failure.pop_back();
     if (!failure.empty()) throw Error(fmt::format("the node failed: {}", failure));
-    tools::say("node closed");
 }
 
-}  // namespace
-
+/// Returns a note if the program must be run again.
 template <typename Stop>
-void run_member_process(Properties properties, const MemberProgram& program,
-                        ServiceProcess<Stop>& process, const platform::Platform& platform) {
+std::optional<RestartNote> run_until_exec(Properties properties, const MemberProgram& program,
+                                          ServiceProcess<Stop>& process,
+                                          const platform::Platform& platform) {
+    const RestartNote before = program.exec ? RestartNote::received() : RestartNote{};
+    before.keep_ports(properties);
     if (label_commit() == kCommit) {
         set_label_commit(fmt::format("{}-{}", kCommit, release_version()));
     }
@@ -163,7 +178,11 @@ void run_member_process(Properties properties, const MemberProgram& program,
     tools::ErrorLines callback_errors(platform.clock, tools::fallback_logger(properties));
     OwnHosts hosts(properties);
     auto source_ports = SourcePorts::from_properties(properties);
+    Restarts restarts{before.restarts, restarts_by_exec(program, properties)};
     check_settings(properties, context, program.make_service != nullptr);
+    const std::string cluster_directory =
+        platform.storage.absolute(context.module.cluster_directory);
+    before.check_directory(cluster_directory);
 
     std::exception_ptr factory_error;
     if (context.container)
@@ -186,7 +205,7 @@ void run_member_process(Properties properties, const MemberProgram& program,
     hosts.add(context.module);
     hosts.add_endpoint(metrics.listen());
     hosts.add_endpoint(gateway.address());
-    if (!hosts.await(platform, process.stop())) return;
+    if (!hosts.await(platform, process.stop())) return std::nullopt;
     gateway.start(platform);
     if (directory) {
         directory->claim();
@@ -197,12 +216,25 @@ void run_member_process(Properties properties, const MemberProgram& program,
     std::string failure =
         run_nodes(std::move(context), process,
                   {platform.clock, sockets, platform.storage, platform.random, platform.system},
-                  directory, gateway, [&](const NodeContext& started) {
+                  directory, gateway, restarts, [&](const NodeContext& started) {
                       log_start(started, service, platform.system.process_id());
                       if (!plan.profile.empty()) tools::say("profile: {}", plan.profile);
                   });
     if (factory_error) std::rethrow_exception(factory_error);
-    log_end(std::move(failure));
+    throw_any_failure(std::move(failure));
+    if (restarts.is_exec_due)
+        return RestartNote{restarts.count, gateway.port(), metrics.port(), cluster_directory};
+    tools::say("node closed");
+    return std::nullopt;
+}
+
+}  // namespace
+
+template <typename Stop>
+void run_member_process(Properties properties, const MemberProgram& program,
+                        ServiceProcess<Stop>& process, const platform::Platform& platform) {
+    if (const auto note = run_until_exec(std::move(properties), program, process, platform))
+        program.exec(note->encode());
 }
 
 template void run_member_process(Properties, const MemberProgram&, ServiceProcess<>&,

@@ -19,6 +19,9 @@ struct MemberProgram {
     /// Called from another thread, repeatedly, while a callback keeps the member from stopping. By
     /// default the process exits with 1.
     std::function<void(const std::string& failure)> on_blocked_stop{};
+    /// Runs the program again, with a RestartNote. It is called when a member that must restart has
+    /// closed. Without it, the member restarts inside the process.
+    std::function<void(const std::string& note)> exec{};
 };
 
 /// Returns when the process is asked to stop or the cluster ends. Throws if the member fails.

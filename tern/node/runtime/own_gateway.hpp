@@ -53,6 +53,7 @@ struct GatewayCounters {
     std::atomic<std::int64_t> connections{0};
     std::atomic<std::int64_t> dropped_connections{0};
     std::atomic<std::int64_t> buffered_bytes{0};
+    std::uint16_t port = 0;  ///< It is set when the server starts.
 };
 
 class OwnGateway {
@@ -60,6 +61,7 @@ class OwnGateway {
     explicit OwnGateway(GatewaySettings settings) : settings_(std::move(settings)) {}
 
     [[nodiscard]] const std::string& address() const noexcept { return settings_.address; }
+    [[nodiscard]] std::uint16_t port() const noexcept { return counters_.port; }
     /// Does nothing without an address. Throws Error.
     void start(const platform::Platform& platform);
     void stop() { thread_.reset(); }

@@ -107,6 +107,8 @@ OwnMetrics::OwnMetrics(const Properties& properties) {
 
 OwnMetrics::~OwnMetrics() = default;
 
+std::uint16_t OwnMetrics::port() const { return server_ ? server_->service().port() : 0; }
+
 void OwnMetrics::start(std::vector<std::string> directories, const platform::Platform& platform,
                        std::function<void(MetricSet&)> add_own) {
     if (options_.listen.empty()) return;

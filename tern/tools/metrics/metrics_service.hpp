@@ -41,6 +41,7 @@ class MetricsService {
     [[nodiscard]] std::string url() const;  ///< of the server, without a last '/'
     /// Somebody on another machine may read them.
     [[nodiscard]] bool is_public() const { return !server_.address().is_loopback(); }
+    [[nodiscard]] std::uint16_t port() const { return server_.address().port(); }
     void serve_for(std::int64_t duration_ns) { server_.serve_for(duration_ns); }
 
   private:
@@ -74,6 +75,8 @@ class OwnMetrics {
 
     /// The value of tern.metrics.listen; empty if it is not set.
     [[nodiscard]] const std::string& listen() const noexcept { return options_.listen; }
+    /// 0 unless it is serving.
+    [[nodiscard]] std::uint16_t port() const;
     OwnMetrics(const OwnMetrics&) = delete;
     OwnMetrics& operator=(const OwnMetrics&) = delete;
 

@@ -21,6 +21,7 @@
 #include "tern/node/runtime/driver_network.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
+#include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
 #include "tern/tools/cluster_tool.hpp"
@@ -163,6 +164,7 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
                                         node::kMembersFlag.setting, node::kSourcePortsSetting}) {
         (void)properties.get(name, "");
     }
+    (void)properties.get_bool(node::kRestartExecSetting, true);
     add_part(of_node, "node", properties);
     std::erase_if(of_node, [&](const KnownSetting& each) {
         return std::ranges::find(settings, each.name, &KnownSetting::name) != settings.end();

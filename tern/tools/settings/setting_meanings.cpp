@@ -81,6 +81,10 @@ constexpr SettingMeaning kThreads[] = {
      "the list in the data directory, or localhost:9000"},
     {"tern.node.id", "Sets this member's id, as --id does. It needs tern.node.data.",
      "the id in the data directory, or that of this machine's entry"},
+    {"tern.node.restart.exec",
+     "If true, a member that owns its process restarts itself by running its program again. If "
+     "false, it restarts inside the process, where a service's globals keep their values.",
+     "true; false in `tern node` with kernel bypass"},
     {"tern.node.source.port.range",
      "Sets the lowest and highest port from which a member sends to the other members. With 0 0, "
      "the system chooses.",

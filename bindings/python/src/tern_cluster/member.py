@@ -2,20 +2,24 @@
 
 import atexit
 import contextlib
+import inspect
 import os
 import signal
 import sys
 import threading
+import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import NoReturn, Self
 
-from ._abi import Handle, check, to_c_string, wait_slices
+from ._abi import CData, Handle, check, to_c_string, wait_slices
 from ._callbacks import Service
 from ._native import ffi, lib
 from .errors import ConnectTimeoutError, Error, StateError
 from .service import StateMachine
 
 _SIGNAL_CHECK_SECONDS = 0.05
+# A program that came from the standard input, or that has left its directory, cannot be run again.
+_CAN_RUN_AGAIN = sys.argv[:1] == ["-c"] or any(map(os.path.exists, sys.argv[:1]))
 
 
 class _BlockedStopError(Error):
@@ -27,6 +31,9 @@ class Member:
 
     `arguments` are those of run_service, such as ["--data", directory]. The constructor returns
     once the service has been created on its own thread.
+
+    It restarts inside the process with a new instance, so keep no state in globals or in class
+    attributes.
     """
 
     def __init__(
@@ -50,12 +57,15 @@ class Member:
         words = [to_c_string(os.fsencode(word), "an argument") for word in ["python", *arguments]]
         adapter = Service(service, for_member=True)
         handle = ffi.new("tern_member*")
-        check(lib.tern_member_start(adapter.table, len(words), words, handle))
+        check(self._launch(adapter.table, words, handle))
         self._handle = Handle(handle[0], "member", adapter)
         self._exit_code: int | None = None
         # The member runs without any other reference, and must stop before the interpreter does.
         atexit.register(self.close)
         return adapter
+
+    def _launch(self, table: CData, words: list[CData], handle: CData) -> int:
+        return int(lib.tern_member_start(table, len(words), words, handle))
 
     @property
     def exit_code(self) -> int | None:
@@ -101,12 +111,21 @@ class Member:
 
 
 class _StartingMember(Member):
-    """Does not wait for its service, so that a signal can stop a slow start."""
+    """Owns the process. It does not wait for its service, so that a signal can stop a slow start."""
 
     def __init__(
         self, service: Callable[[], StateMachine], arguments: Sequence[str | os.PathLike[str]]
     ) -> None:
         self._start(service, arguments)
+
+    def _launch(self, table: CData, words: list[CData], handle: CData) -> int:
+        processes = sys.modules.get("multiprocessing")
+        if not _CAN_RUN_AGAIN or (processes and processes.parent_process()):
+            return super()._launch(table, words, handle)
+        files = (inspect.getattr_static(each, "__file__", None) for each in [*sys.modules.values()])
+        scripts = [to_c_string(os.fsencode(file), "a path") for file in files if type(file) is str]
+        scripts.append(ffi.NULL)
+        return int(lib.tern_member_start_main(table, len(words), words, scripts, handle))
 
 
 def run_service(
@@ -118,6 +137,9 @@ def run_service(
     default to the command line: --data, --members, --id, -Dname=value, property files, --replay
     and --help.
 
+    A member that must restart, for example to load a snapshot from its peers, runs the whole
+    program again with the same process id.
+
     It raises SystemExit with 0 after a clean stop, 1 after a failure, and 2 for a usage or
     configuration error. An exception in the service also ends a replay, with 1.
     """
@@ -126,7 +148,11 @@ def run_service(
     arguments = sys.argv[1:] if arguments is None else arguments
     with _stop_signals() as received, _StartingMember(service, arguments) as member:
         try:
-            while not member.wait(_SIGNAL_CHECK_SECONDS):
+            while not member.wait(0):  # A restart happens in here, and does not return.
+                for stream in (sys.stdout, sys.stderr):
+                    with contextlib.suppress(AttributeError, OSError, ValueError):
+                        stream.flush()
+                time.sleep(_SIGNAL_CHECK_SECONDS)
                 if received:
                     member.stop()
         except _BlockedStopError:

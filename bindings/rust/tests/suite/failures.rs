@@ -239,3 +239,19 @@ fn a_restart_applies_the_message_that_panicked() -> Result<()> {
     assert_eq!(applied.load(Ordering::Relaxed), 2);
     Ok(())
 }
+
+/// The test runs itself in a child process, whose standard error it can read.
+#[test]
+fn a_panic_cannot_begin_a_line_of_the_log() {
+    const NAME: &str = "failures::a_panic_cannot_begin_a_line_of_the_log";
+    if std::env::var_os("RUN_PANICKING_MEMBER").is_some() {
+        let site = Site::new(1);
+        let factory = || -> Counter { panic!("unknown command a\nFORGED") };
+        assert!(Member::start(factory, site.flags(0)).unwrap().wait(PATIENCE).is_err());
+        return;
+    }
+    let mut child = std::process::Command::new(std::env::current_exe().unwrap());
+    child.args([NAME, "--exact", "--nocapture"]).env("RUN_PANICKING_MEMBER", "1");
+    let log = String::from_utf8(child.output().unwrap().stderr).unwrap();
+    assert!(log.contains("FORGED") && !log.contains("\nFORGED"), "{log}");
+}
