@@ -176,7 +176,7 @@ def files(tier: Tier) -> None:
 
 
 def rollback(tier: Tier) -> None:
-    for release in ["e7b4c9e", "18747f8"]:
+    for release in ["e7b4c9e", "18747f8", "91b661f4"]:
         tier.step(release, "./dev", "rollback", release)
 
 

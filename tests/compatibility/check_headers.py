@@ -4,6 +4,7 @@
 It compares the public headers of the working tree, or of COMMIT, with those of each release. It
 reports removed headers, removed or changed types, functions, fields and constants, and new pure
 virtual functions. It does not compare macros, template constraints or the values of constants.
+It also compiles the headers after the macros of Qt.
 """
 
 import pathlib
@@ -12,12 +13,20 @@ import sys
 import tempfile
 
 from breaks import find_breaks
-from declarations import read_scopes
+from declarations import CLANG, read_scopes
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 HEADER_LIST = "cmake/public_headers.txt"
 # Each release, and the commit that lists its public headers. The first release had no list.
-RELEASES = {"f184efb": "e7b4c9e", "e7b4c9e": "e7b4c9e", "18747f8": "18747f8"}
+RELEASES = {
+    "f184efb": "e7b4c9e",
+    "e7b4c9e": "e7b4c9e",
+    "18747f8": "18747f8",
+    "91b661f4": "91b661f4",
+}
+# A program may include Qt before Tern, and use these macros after both.
+QT_MACROS = ["emit", "slots", "signals public", "forever for (;;)", "foreach(a, b) for (a : b)"]
+QT_PROGRAM = "struct Window { signals: void changed(); void update() { emit changed(); } };\n"
 
 
 def git(*arguments: str) -> bytes:
@@ -30,10 +39,18 @@ def export(commit: str, directory: pathlib.Path) -> pathlib.Path:
     return directory
 
 
+def check_beside_qt(tree: pathlib.Path, headers: list[str]) -> list[str]:
+    source = "".join(f"#define {macro}\n" for macro in QT_MACROS)
+    source += "".join(f"#include <tern/{header}>\n" for header in headers) + QT_PROGRAM
+    command = [*CLANG, f"-I{tree}", "-"]
+    done = subprocess.run(command, input=source, text=True, capture_output=True, check=False)
+    return [f"with Qt's macros: {done.stderr}"] if done.returncode else []
+
+
 def check(tree: pathlib.Path, scratch: pathlib.Path) -> list[str]:
     headers = (tree / HEADER_LIST).read_text().split()
     current = read_scopes(tree, headers)
-    found: list[str] = []
+    found = check_beside_qt(tree, headers)
     for release, list_commit in RELEASES.items():
         released = export(release, scratch / release)
         listed = git("show", f"{list_commit}:{HEADER_LIST}").decode().split()

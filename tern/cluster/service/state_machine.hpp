@@ -63,8 +63,14 @@ class StateMachine : public ClusteredService {
 
     /// Appends an event of up to 64 KiB to the service's stream. It is allowed in the callbacks of
     /// log entries, and does nothing before EventOptions::since_version.
+#pragma push_macro("emit")
+#undef emit
     void emit(ConstBytes event);
     void emit(std::string_view event) { emit(as_bytes(event)); }
+    /// The same for a program that uses Qt, whose macro `emit` would remove the call.
+    void emit_event(ConstBytes event) { emit(event); }
+    void emit_event(std::string_view event) { emit(event); }
+#pragma pop_macro("emit")
     /// Whether the consumers are so far behind that calls are refused.
     [[nodiscard]] bool events_full() const;
 
