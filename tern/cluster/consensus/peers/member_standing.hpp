@@ -85,6 +85,8 @@ class MemberStanding {
     /// from the start of the log if it is 0.
     void on_installed(std::int64_t position);
     void set_diverged(bool is_diverged);  ///< Durable.
+    /// Ends the divergence durably, because its snapshot at this position agrees with a quorum.
+    void set_agreeing(std::int64_t position);
     /// It is not stored, because each start finds the difference again in the log.
     void set_outcomes(OtherOutcomes other, std::int64_t repair_position);
     /// recording.log has the term of this member's leader. Durable at the log's sync level.
