@@ -99,7 +99,7 @@ TEST_F(ClusterRollback, DISABLED_TheEarlierBuildStopsBeforeACallThatItWouldSkip)
 
     start(absent, Build::earlier);
     EXPECT_NE(rig_.await_end(absent), 0);
-    EXPECT_THAT(rig_.output(absent), ::testing::HasSubstr("incompatible version"));
+    EXPECT_THAT(rig_.output(absent), ::testing::ContainsRegex("incompatible version|has format 2"));
     rig_.start(absent, with_calls);
     rig_.expect_same_snapshots();
 }
@@ -130,8 +130,9 @@ TEST_F(ClusterRollback, DISABLED_ExactlyOnceCallsAreUsedOnlyBetweenUpgradeAndRol
     rig_.await_all_in_office();
     add();
     roll(Build::current, {});
-    roll(Build::current, {{"tern.cluster.builtin.exactly.once", "true"}});
-    roll(Build::current, {});
+    const Settings::value_type old_format{"tern.cluster.log.format", "1"};
+    roll(Build::current, {old_format, {"tern.cluster.builtin.exactly.once", "true"}});
+    roll(Build::current, {old_format});
     roll(Build::earlier, {});
 }
 

@@ -81,11 +81,12 @@ bool OutcomeWatch::can_step_aside() const {
 
 void OutcomeWatch::stop_if_alone(const OutcomeDifference& difference) const {
     const auto has_diverged = [&](const Peer& peer) {
-        return is_fresh(peer) && peer.status->other_outcomes == OtherOutcomes::decisions;
+        return peer.is_learner ||
+               (is_fresh(peer) && peer.status->other_outcomes == OtherOutcomes::decisions);
     };
     if (!std::ranges::all_of(standing_.peers().all(), has_diverged)) return;
     throw fatal_error(fmt::format(
-        "this program computes other outcomes than callers were given {}, and no member has the "
+        "this program computes other outcomes than callers were given {}, and no voter has the "
         "recorded state. Nothing was changed. Either start the previous program, run `tern "
         "cluster-tool DIR snapshot` and start this one again, or accept the new outcomes: start "
         "with -Dtern.cluster.accept.outcomes.until={} and take a snapshot",
