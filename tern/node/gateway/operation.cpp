@@ -54,8 +54,20 @@ Refusal read_cursor(std::string_view text, Operation& operation) {
     return {};
 }
 
+/// Returns the contents of a structured field's string (RFC 8941), and any other text as it is.
+std::string unquoted(const std::string& text) {
+    if (!text.starts_with('"')) return text;
+    std::string contents;
+    for (std::size_t i = 1; i < text.size(); ++i) {
+        if (text[i] == '"') return i + 1 == text.size() ? contents : text;
+        if (text[i] == '\\' && text[++i] != '"' && text[i] != '\\') break;
+        contents += text[i];
+    }
+    return text;
+}
+
 Refusal read_idempotency_key(const Request& request, Operation& operation) {
-    operation.key = request.key.value_or("");
+    if (request.key) operation.key = unquoted(*request.key);
     if (request.key && (operation.key.empty() || operation.key.size() > cluster::kMaxKeyLength))
         return bad_request("Idempotency-Key must have 1 to 255 bytes");
     if (!request.sequence) return {};
