@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <deque>
+#include <map>
 
 #include "sim/actors/program_actor.hpp"
 #include "sim/harness/sealing.hpp"
@@ -18,18 +19,22 @@ namespace {
 
 namespace http = node::gateway;
 
-/// Replies with its caller and the number of commands.
+/// Replies with the name that its caller's session was opened with, and the number of commands.
 class CallCounter final : public cluster::StateMachine {
   public:
     explicit CallCounter(int& highest_count) : highest_count_(highest_count) {
         enable_queries();
-        enable_events({});
+        enable_events({.consumers = {"warehouse", "audit", "spare"}});
     }
 
   private:
+    void on_session_open(cluster::ClientSession& session, std::int64_t /*timestamp*/) override {
+        names_[session.id()] = as_text(session.encoded_principal());
+    }
     void on_message(cluster::ClientSession* sender, ConstBytes /*command*/) override {
         highest_count_ = std::max(highest_count_, ++count_);
-        answer(sender, fmt::format("{}:{}", as_text(sender->encoded_principal()), count_));
+        const auto name = names_.try_emplace(sender->id(), as_text(sender->encoded_principal()));
+        answer(sender, fmt::format("{}:{}", name.first->second, count_));
     }
     void on_query(std::string_view caller, ConstBytes /*query*/,
                   std::string& reply) const override {
@@ -42,10 +47,11 @@ class CallCounter final : public cluster::StateMachine {
 
     int& highest_count_;
     int count_ = 0;
+    std::map<std::int64_t, std::string> names_;
 };
 
 struct CountingCluster {
-    CountingCluster(Run& its_run, std::size_t size, std::string_view users = {})
+    CountingCluster(Run& its_run, std::size_t size, std::string_view users = {}, const NodeSettings& settings = {})
         : run(in_fair_weather(its_run)) {
         std::vector<virtual_world::Host*> hosts;
         std::vector<std::string> ips;
@@ -56,6 +62,7 @@ struct CountingCluster {
         for (auto* const host : hosts) {
             auto options = member_options(ips, nodes.size());
             options.has_data_defaults = true;
+            options.settings.insert(options.settings.end(), settings.begin(), settings.end());
             options.make_service = [this](const virtual_world::Process&) {
                 return std::make_shared<CallCounter>(highest_count);
             };
@@ -90,7 +97,7 @@ struct CountingCluster {
     std::deque<NodeActor> nodes;
 };
 
-/// A gateway on its own host, with one connection. It takes its caller for the operator "ada".
+/// A gateway on its own host, with one connection. Its first caller is the operator "ada".
 class SimulatedGateway {
   public:
     SimulatedGateway(CountingCluster& members, const std::string& name,
@@ -109,6 +116,15 @@ class SimulatedGateway {
     }
 
     [[nodiscard]] virtual_world::Host& host() const { return driver_.host(); }
+    SimulatedGateway& as(const std::string& name, PeerRole role = PeerRole::client) {
+        caller_ = {name, role};
+        return *this;
+    }
+    /// Its requests name no caller, as those of a native client.
+    SimulatedGateway& as_itself() {
+        caller_ = {.role = PeerRole::operator_};
+        return *this;
+    }
     void kill() {
         program_.kill();
         driver_.kill();
@@ -119,8 +135,10 @@ class SimulatedGateway {
             driver_.start();
             program_.start();
         }
-        request_ = fmt::format("{} HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: {}\r\n\r\n",
-                               route, key);
+        const std::string_view body = route.starts_with("PUT") && key == kAcknowledge ? "0" : "";
+        request_ = fmt::format(
+            "{} HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: {}\r\nContent-Length: {}\r\n\r\n{}",
+            route, key, body.size(), body);
         response_.clear();
     }
 
@@ -137,20 +155,25 @@ class SimulatedGateway {
                 fmt::format("{} at {}: no {} in {}", route, host().name(), text, response_));
     }
 
+    void acknowledge(std::string_view consumer, std::string_view text) {
+        expect(fmt::format("PUT /v1/consumers/{}", consumer), kAcknowledge, text);
+    }
+
   private:
+    static constexpr std::string_view kAcknowledge = "acknowledge";
     static constexpr const char* kDirectory = "/dev/shm/aeron-gateway";
 
     void serve(client::Aeron& aeron) {
         const platform::Platform platform = program_.platform();
         node::GatewayCounters counters;
         http::BufferBudget budget;
-        const http::Caller ada{"ada", PeerRole::operator_};
-        http::Site site{{.anonymous = ada}, {}, platform.clock, budget, counters};
+        http::Site site{{}, {}, platform.clock, budget, counters};
         http::Exchange exchange(site);
         http::Gateway gateway(
             {context_, aeron, platform, [this](int) { program_.pause(); }, 5 * kNanosPerSecond},
             budget);
         while (program_.pause()) {
+            site.access.anonymous = caller_;
             exchange.receive(std::exchange(request_, {}));
             if (auto operation = exchange.advance()) {
                 gateway.submit(std::move(*operation),
@@ -164,15 +187,19 @@ class SimulatedGateway {
 
     Run& run_;
     cluster::ClusterClientContext context_;
+    http::Caller caller_{"ada", PeerRole::operator_};
     std::string request_;
     std::string response_;
     DriverActor driver_;
     ProgramActor program_;
 };
 
-constexpr std::string_view kUsers = "edge s1 operator\nshop s2 client\n";
+constexpr std::string_view kUsers = "edge s1 operator\nshop s2 client\nwarehouse s3 client\n";
 constexpr std::string_view kCall = "POST /v1/call";
 constexpr std::string_view kQuery = "POST /v1/query";
+constexpr std::string_view kEvents = "GET /v1/events";
+constexpr std::string_view kForbidden = "403 Forbidden";
+constexpr std::string_view kDone = "204 No Content";
 
 /// The gateway and the leader die together: first when the command has been applied, and then at a
 /// random moment. The surviving gateway's session is older than the failover.
@@ -204,7 +231,7 @@ TEST(Gateway, ARetryIsAppliedOnceAfterItsGatewayAndTheLeaderAreKilled) {
 
 void expect_no_forwarding(SimulatedGateway& gateway) {
     for (const auto route : {kCall, kQuery, std::string_view("PUT /v1/consumers/db")})
-        gateway.expect(route, "key", "403 Forbidden");
+        gateway.expect(route, "key", kForbidden);
 }
 
 TEST(Gateway, AUserWithTheRoleClientCannotNameAnotherCaller) {
@@ -226,6 +253,72 @@ TEST(Gateway, APeerNeedsAnOperatorsCertificateToNameAnotherCaller) {
         members.start();
         expect_no_forwarding(shop);
         edge.expect(kCall, "other", "ada:1");
+    });
+}
+
+TEST(Gateway, ModeAcceptTrustsOnlyAPeerWithACertificate) {
+    expect_to_depend_on(Fault::unsealed_peer_trusted, [](sim::Run& run) {
+        Sealing sealing(run, driver::SecurityMode::accept);
+        CountingCluster members(run, 3);
+        SimulatedGateway edge(members, "edge");
+        SimulatedGateway stranger(members, "stranger");
+        sealing.set_role(edge.host(), "operator");
+        sealing.set_role(stranger.host(), "none");
+        NodeActor& leader = members.start();
+        expect_no_forwarding(stranger);
+        stranger.as_itself().expect(kCall, "first", "\n:1");
+        for (const auto route : {kCall, kQuery}) edge.expect(route, "second", "ada:2");
+        leader.kill();
+        for (const auto route : {kCall, kQuery}) edge.expect(route, "third", "ada:3");
+    });
+}
+
+/// The gateway may keep one session, so its callers take turns.
+TEST(Gateway, ASessionBelongsToItsCaller) {
+    expect_to_depend_on(Fault::session_keeps_gateway_name, [](sim::Run& run) {
+        CountingCluster members(run, 1, kUsers);
+        SimulatedGateway edge(members, "edge", "edge:s1");
+        members.start();
+        int count = 0;
+        for (const std::string name : {"web", "", "zoë", "web"}) {
+            ++count;
+            edge.as(name).expect(kCall, std::to_string(count), fmt::format("\n{}:{}", name, count));
+        }
+    });
+}
+
+TEST(Gateway, OnlyAnOwnerAcknowledgesForAConsumer) {
+    expect_to_depend_on(Fault::consumer_owner_unchecked, [](sim::Run& run) {
+        CountingCluster members(run, 3, kUsers, {{"tern.cluster.consumer.owners", "audit=shop"}});
+        SimulatedGateway edge(members, "edge", "edge:s1");
+        SimulatedGateway shop(members, "shop", "shop:s2");
+        NodeActor& leader = members.start();
+        const auto check = [&](SimulatedGateway& as_shop) {
+            as_shop.acknowledge("warehouse", kForbidden);
+            as_shop.acknowledge("audit", kDone);
+            as_shop.acknowledge("spare", kDone);
+        };
+        edge.acknowledge("warehouse", kDone);
+        edge.as("warehouse").acknowledge("warehouse", kDone);
+        edge.acknowledge("audit", kForbidden);
+        check(edge.as("shop"));
+        check(shop.as_itself());
+        leader.kill();
+        check(shop);
+    });
+}
+
+TEST(Gateway, OnlyListedCallersReadEvents) {
+    expect_to_depend_on(Fault::event_reader_unchecked, [](sim::Run& run) {
+        CountingCluster members(run, 1, kUsers, {{"tern.cluster.event.readers", "warehouse"}});
+        SimulatedGateway edge(members, "edge", "edge:s1");
+        SimulatedGateway shop(members, "shop", "shop:s2");
+        members.start();
+        edge.expect(kEvents, "-", "200 OK");
+        edge.as("warehouse").expect(kEvents, "-", "200 OK");
+        edge.as("shop").expect(kEvents, "-", kForbidden);
+        shop.as_itself().expect(kEvents, "-", kForbidden);
+        shop.expect(kQuery, "-", "shop:0");
     });
 }
 

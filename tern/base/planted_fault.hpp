@@ -308,11 +308,15 @@
     X(session_owner_unchecked, "cluster", "the first image to name a session gets it")             \
     X(reconnects_not_awaited, "cluster", "a session times out in the queue for a handshake")       \
     X(operator_unchecked, "cluster", "a client may do what only operators may")                    \
+    X(unsealed_peer_trusted, "cluster", "mode accept trusts a peer without a certificate")         \
+    X(session_keeps_gateway_name, "cluster", "a caller's session has its gateway's name")          \
+    X(consumer_owner_unchecked, "cluster", "any client may acknowledge for a consumer")            \
+    X(event_reader_unchecked, "cluster", "any client may read restricted events")                  \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {
 
-enum class Fault : std::uint8_t {
+enum class Fault : std::uint16_t {
     none,
 #define TERN_FAULT(name, room, effect) name,
     TERN_FAULT_LIST(TERN_FAULT)

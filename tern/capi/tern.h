@@ -197,8 +197,8 @@ typedef struct tern_cluster_info {
 int32_t tern_get_cluster_info(tern_context context, tern_cluster_info* info);
 /// The ids of the open sessions, in ascending order.
 int32_t tern_get_sessions(tern_context context, const int64_t** sessions, size_t* count);
-/// Who the session authenticated as, or for whom a gateway makes the current call. Do not keep it
-/// for the next call. Returns TERN_AGAIN if the session is not open.
+/// Who the session authenticated as, or the caller for whom a gateway has opened it or makes the
+/// current call. Returns TERN_AGAIN if the session is not open.
 int32_t tern_get_principal(tern_context context, int64_t session, tern_bytes* principal);
 
 // These five never wait: they queue a request, which is carried out when the callback has returned.

@@ -6,14 +6,26 @@
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::client {
+namespace {
 
 /// The driver allocates the counter before any client can allocate one.
-bool has_certificates(const memory::CountersReader& counters) {
+std::optional<std::int64_t> security_mode_of(const memory::CountersReader& counters) {
     constexpr std::int32_t kMaxStartupCounters = 256;
     for (std::int32_t id = 0; id < kMaxStartupCounters && counters.contains(id); ++id) {
-        if (counters.type_id(id) == memory::counter_type::kSecurityMode) return true;
+        if (counters.type_id(id) == memory::counter_type::kSecurityMode) return counters.value(id);
     }
-    return false;
+    return std::nullopt;
+}
+
+}  // namespace
+
+bool has_certificates(const memory::CountersReader& counters) {
+    return security_mode_of(counters).has_value();
+}
+
+bool withholds_certificate(const memory::CountersReader& counters) {
+    constexpr std::int64_t kAcceptMode = 1;
+    return security_mode_of(counters) == kAcceptMode;
 }
 
 std::string with_default_peers(std::string_view channel, std::string_view peers,

@@ -11,6 +11,8 @@
 namespace tern::client {
 
 [[nodiscard]] bool has_certificates(const memory::CountersReader& counters);
+/// Whether the driver has certificates, but sends in the clear because its mode is `accept`.
+[[nodiscard]] bool withholds_certificate(const memory::CountersReader& counters);
 
 /// Adds `peers` to a UDP channel that has none.
 [[nodiscard]] std::string with_default_peers(std::string_view channel, std::string_view peers,

@@ -206,6 +206,8 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
         .on_loss = [this, &stream](std::int64_t bytes) { record_loss(stream, bytes); },
         .admission = first.admission,
         .peer = peer,
+        .seals_control =
+            peer.is_named() && !channel.is_manual() && first.admission == Admission::any(),
         .answers = &agents_.receiver.answers(),
         .activity = active_.flag(*stream.activity_index)};
     if (services_.security != nullptr && channel.is_manual()) {

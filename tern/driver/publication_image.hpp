@@ -55,6 +55,7 @@ struct PublicationImageParams {
     std::function<void(std::int64_t bytes)> on_loss = {};
     Admission admission = {};
     PeerIdentity peer = {};                ///< of the SETUP
+    bool seals_control = false;            ///< It admits anybody, and its one sender seals.
     std::atomic<bool>* answers = nullptr;  ///< Receiver::answers(), or null
     ActivityFlag activity = {};            ///< set when track_rebuild() may have work
 };
@@ -198,6 +199,7 @@ class PublicationImage {
     };
 
     // Receiver.
+    [[nodiscard]] const Admission& control_admission() const;
     [[nodiscard]] bool is_owner(const PeerIdentity& peer, const platform::SocketAddress& source);
     void on_heartbeat(std::int64_t position, std::uint8_t flags, ReceiveDestination& destination,
                       const platform::SocketAddress& source, std::int64_t now_ns);

@@ -210,6 +210,12 @@ void PublicationImage::start(std::int64_t now_ns) {
     }
 }
 
+/// In mode `accept`, a sender with ats=true would otherwise get clear frames, which it ignores.
+const Admission& PublicationImage::control_admission() const {
+    static const Admission sealed = Admission::parse("any", true);
+    return params_.seals_control ? sealed : params_.admission;
+}
+
 bool PublicationImage::is_owner(const PeerIdentity& peer, const SocketAddress& source) {
     if (endpoint_.channel().is_manual() || planted(Fault::image_owner_unchecked)) return true;
     if (owner_.is_checked()) return owner_.is_same_as(peer);
@@ -283,7 +289,7 @@ void PublicationImage::ask_new_senders(std::int64_t told_position, std::int64_t 
         connection.time_of_question_ns = now_ns;
         const auto question = rtt_request(now_ns);
         endpoint_.send(*connection.destination, *address, wire::encode(question).bytes(),
-                       params_.admission);
+                       control_admission());
     }
 }
 
@@ -326,7 +332,7 @@ int PublicationImage::send_to_connections(ConstBytes frame, std::int64_t now_ns,
     for (const Connection& connection : connections_) {
         const SocketAddress* const address = address_of(connection, now_ns);
         if (address == nullptr ||
-            !endpoint_.send(*connection.destination, *address, frame, params_.admission)) {
+            !endpoint_.send(*connection.destination, *address, frame, control_admission())) {
             continue;
         }
         ++sent;
@@ -482,7 +488,7 @@ void PublicationImage::on_rttm(const wire::RttmFrame& rttm, ReceiveDestination& 
     reply.reception_delta_ns = 0;
     reply.receiver_id = endpoint_.receiver_id();
     endpoint_.send(destination, answer_address(destination, source), wire::encode(reply).bytes(),
-                   params_.admission);
+                   control_admission());
 }
 
 // Rejection -------------------------------------------------------------------------------------

@@ -9,6 +9,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/service/service_watcher.hpp"
 #include "tern/driver/configuration.hpp"
+#include "tern/driver/security/security.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/written_publications.hpp"
 #include "tern/node/damaged_files.hpp"
@@ -264,6 +265,13 @@ void ClusteredNode::share_directories() {
     context_.module.archive_directory = context_.archive.archive_directory;
     context_.module.low_storage_threshold = context_.archive.low_storage_space_threshold;
     context_.module.lacks_shared_memory = [this] { return driver_->lacks_shared_memory(); };
+    context_.module.role_of_peer = [this](std::string_view name) -> std::optional<PeerRole> {
+        const auto policy = driver_->security_policy();
+        if (!policy) return std::nullopt;
+        if (policy->peers.is_revoked(name)) return PeerRole::none;
+        const auto peer = policy->find(name);
+        return peer ? std::optional(peer->role) : std::nullopt;
+    };
     context_.driver.serves_member = true;
     context_.module.unread_images = context_.driver.unread_images =
         std::make_shared<memory::UnreadImages>();

@@ -5,6 +5,7 @@ tests/http/http_test.py build/debug/bin [-k PATTERN]
 """
 
 import base64
+import concurrent.futures
 import json
 import os
 import pathlib
@@ -89,6 +90,14 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(api.batch("call", [b""] * 1024).results[-1], (200, b":1028"))
         self.assertEqual(api.send("GET /v1/openapi.json").json, OPENAPI)
         self.assertEqual(api.send("GET /v1/status").json["members"][0]["role"], "leader")
+
+    def test_a_quoted_key_equals_the_bare_one(self) -> None:
+        api = Caller(self.member().port)
+        for count, spellings in enumerate([["k", '"k"'], ['a"\\', r'"a\"\\"'], ['"k'], ['"k"k']]):
+            for key in spellings:
+                self.assertEqual(api.call(idempotency_key=key).body, b":%d" % (count + 1))
+        self.assertEqual(api.call(idempotency_key='""').error, INVALID)
+        self.assertEqual(api.call(idempotency_key=f'"{"k" * 255}"').status, 200)
 
     def test_events_and_consumers(self) -> None:
         member = self.member(METRICS)
@@ -298,6 +307,39 @@ class HttpTest(unittest.TestCase):
             self.assertEqual(api.send(request, authorization=shop).error, FORBIDDEN)
             self.assertEqual(api.send(request, authorization=boss).status, 204)
 
+    def test_more_callers_than_sessions(self) -> None:
+        names = [f"user{number}" for number in range(5)]
+        with open("users", "a") as users:
+            users.writelines(f"{name} s client\n" for name in names)
+        secured = "--users users --credentials boss"
+        member = self.member(f"{secured} -Daeron.cluster.max.sessions=4")
+
+        def call_as(name: str, port: int) -> None:
+            api = Caller(port)
+            for _ in range(5):
+                reply = api.call(authorization=basic(f"{name}:s"))
+                self.assertEqual(reply.body.partition(b":")[0], name.encode())
+
+        with concurrent.futures.ThreadPoolExecutor(len(names)) as pool:
+            list(pool.map(call_as, names, [member.port] * len(names)))
+        # This gateway does not know that only two sessions are left.
+        port = self.start("tern", f"gateway --listen 0 {secured}").port
+        for name in names[:3]:
+            call_as(name, port)
+
+    def test_a_certificate_owns_its_consumer_in_mode_accept(self) -> None:
+        for words in ["init c --mode accept", "issue c m member:0", "issue c web client"]:
+            tern(f"certs {words}")
+        tern("certs issue c db client")
+        port = self.member("--certs c/m").port
+        with self.assertRaises(subprocess.CalledProcessError):
+            tern("events add db")
+        tern("events add db --certs c/m")
+        web, db = (Caller(port, tls(each)) for each in ["c/web", "c/db"])
+        self.assertEqual([web.call().body, web.send("POST /v1/query").body], [b"web:1"] * 2)
+        self.assertEqual(web.send("PUT /v1/consumers/db", b"0").error, FORBIDDEN)
+        self.assertEqual(db.send("PUT /v1/consumers/db", b"0").status, 204)
+
     def test_certificates(self) -> None:
         for words in [
             "init c",
@@ -355,6 +397,7 @@ class HttpTest(unittest.TestCase):
             ("gateway --listen 0 --certs c/web", "operator's certificate"),
             ("gateway --listen 0 --http-origin *", "wildcard"),
             ("node --data d --http http://localhost:8080", "HOST:PORT"),
+            ("node --data d -Dtern.cluster.consumer.owners=db", "CONSUMER=NAME"),
             ("gateway --listen 70000", "HOST:PORT"),
             ("gateway --listen 0 -Daeron.cluster.ingress.channel=x", "aeron:"),
             ("certs issue c web --host api", "members and operators"),

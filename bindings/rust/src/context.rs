@@ -136,8 +136,8 @@ impl Context {
         (0..count).map(|index| Session(unsafe { *ids.add(index) })).collect()
     }
 
-    /// Returns who the session authenticated as, or `None` if it is not open. A gateway's session
-    /// has another principal in each call, so do not keep it.
+    /// Returns who the session authenticated as, or `None` if it is not open. For a gateway's
+    /// session, that is the caller behind the gateway.
     pub fn principal(&self, session: Session) -> Option<Vec<u8>> {
         // SAFETY: The library validates the context, and the output is writable.
         let name = ffi::try_get(|out| unsafe { sys::tern_get_principal(self.raw, session.0, out) });

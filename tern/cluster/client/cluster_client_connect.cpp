@@ -7,6 +7,7 @@
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
 #include "tern/cluster/client/async_cluster_client_impl.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -164,6 +165,11 @@ void AsyncClusterClient::Impl::prepare_connect_request() {
                                       .response_channel = response_channel_,
                                       .encoded_credentials = credentials,
                                       .client_info = client_info});
+    const auto& principal = context_.session_principal;
+    CallerNotice{static_cast<std::uint8_t>(context_.offers_certificate),
+                 static_cast<std::uint8_t>(principal.has_value()),
+                 principal ? as_bytes(*principal) : ConstBytes{}}
+        .append_to(buffer_);
 }
 
 int AsyncClusterClient::Impl::send_message() {

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 
 #include "tern/archive/client/async_archive_client.hpp"
@@ -72,6 +73,12 @@ struct ClusterClientContext {
     CredentialsSupplier credentials;  ///< empty: none are sent
     EgressListener listener;
     ErrorHandler error_handler;  ///< for errors that no call and no end reports; may be empty
+
+    /// The caller for whom a gateway opens the session, which the service sees as its principal.
+    /// The leader ignores it unless this client is a member or an operator.
+    std::optional<std::string> session_principal{};
+    /// For Tern's own use: ExactlyOnceClient can connect again with its driver's certificate.
+    bool offers_certificate = false;
 
     /// The properties aeron.cluster.message.timeout, .ingress.channel and so on.
     [[nodiscard]] static ClusterClientContext from_properties(const Properties& properties);

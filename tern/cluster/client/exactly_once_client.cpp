@@ -9,7 +9,9 @@
 
 #include "tern/base/retry_delay.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/client/call_window.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
 #include "tern/cluster/client/query_client.hpp"
 #include "tern/cluster/impairments.hpp"
@@ -95,6 +97,7 @@ class ExactlyOnceClient::Impl {
     std::optional<QueryId> add(const ServiceQuery& query);
     void on_query_result(const QueryResult& result);
     void on_result(const CallResult& result);
+    void open_session();
     int keep_session(std::int64_t now_ns);
     int send();
 
@@ -122,8 +125,10 @@ class ExactlyOnceClient::Impl {
     bool was_connected_ = false;
     bool is_reconnecting_ = false;
     bool wants_session_ = false;
-    bool is_session_inherited_ = false;  // Another leader has opened it.
     bool needs_own_role_ = false;
+    bool is_role_in_doubt_ = false;  // The leader may not have seen the secret or the certificate.
+    bool withholds_certificate_ = false;
+    bool must_seal_ = false;  // for the next session
     std::optional<AsyncClusterClient> session_;
     std::optional<QueryClient> queries_;  // from the first query on
     std::map<QueryId, std::shared_ptr<QueryOutcome>> awaited_queries_;
@@ -165,7 +170,8 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
     };
     listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
         window_.resend();
-        is_reconnecting_ = is_session_inherited_ = true;
+        is_reconnecting_ = true;
+        is_role_in_doubt_ = withholds_certificate_ || context_.credentials.encoded_credentials;
         if (next) next(event);
     };
     listener.on_session_event = [this, next = listener.on_session_event](const auto& event) {
@@ -184,8 +190,8 @@ std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command,
                                                    const CallAttributes* attributes) {
     if (is_closed_) throw CallError("the client is closed", CallStatus::not_applied);
     wants_session_ = true;
-    if (attributes != nullptr && attributes->needs_trust() &&
-        context_.credentials.encoded_credentials)
+    if (attributes != nullptr &&
+        (attributes->needs_trust() || attributes->operation == CallOperation::acknowledge))
         needs_own_role_ = true;
     return window_.add(command, attributes);
 }
@@ -286,12 +292,21 @@ int ExactlyOnceClient::Impl::poll() {
     return session_ ? work + send() : work;
 }
 
+void ExactlyOnceClient::Impl::open_session() {
+    ClusterClientContext context = context_;
+    withholds_certificate_ = client::withholds_certificate(aeron_.counters_reader());
+    context.offers_certificate = withholds_certificate_ && needs_own_role_;
+    is_role_in_doubt_ = withholds_certificate_ && !needs_own_role_;
+    if (std::exchange(must_seal_, false))
+        context.ingress_channel = sealed_channel(context.ingress_channel);
+    session_.emplace(std::move(context), aeron_, platform_);
+}
+
 int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     if (!session_) {
         if (now_ns < connect_ns_ || (is_refused_ && window_.size() == 0)) return 0;
         if (queries_ && !wants_session_ && !was_connected_) return 0;
-        is_session_inherited_ = false;
-        session_.emplace(context_, aeron_, platform_);
+        open_session();
     }
     const int work = session_->do_work();
     if (!session_->is_closed()) return work;
@@ -300,8 +315,9 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     obstacle_ =
         fmt::format("no leader was reached; the last session ended with: {}", session_->error());
     is_refused_ = reason == EndReason::authentication_rejected || reason == EndReason::aeron_closed;
-    connect_ns_ = now_ns + connect_delay_.next(now_ns);
     const std::string error = session_->error();
+    must_seal_ = error == kSealText;
+    connect_ns_ = now_ns + (must_seal_ ? 0 : connect_delay_.next(now_ns));
     if (error == kNoSpaceText) obstacle_ = error;
     if (error == kSessionLimitText) {
         obstacle_ = fmt::format(
@@ -321,8 +337,7 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
 }
 
 int ExactlyOnceClient::Impl::send() {
-    if (needs_own_role_ && is_session_inherited_) {
-        // Only the leader that has seen a user's secret knows that user's role.
+    if (needs_own_role_ && is_role_in_doubt_) {
         session_->begin_close();
         return 0;
     }

@@ -83,6 +83,12 @@ bool ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted) noe
     return is_accepted;
 }
 
+void ExtendedCall::forbid(Bytes message) noexcept {
+    std::byte* const header = message.data() + CallEnvelope::kLength;
+    header[offsetof(ExtendedCallHeader, is_trusted)] = std::byte{0};
+    header[offsetof(ExtendedCallHeader, has_principal)] = std::byte{1};
+}
+
 std::string_view describe_refusal(CallRefusal refusal) noexcept {
     switch (refusal) {
         case CallRefusal::unsupported:
@@ -94,7 +100,8 @@ std::string_view describe_refusal(CallRefusal refusal) noexcept {
                    "'-' and '.'";
         case CallRefusal::forbidden:
             return "only a member or an operator may call for another principal, or add and remove "
-                   "consumers";
+                   "consumers, and only they or a consumer's owner may acknowledge for it: use "
+                   "such a certificate or user, or set tern.cluster.consumer.owners";
         case CallRefusal::key_reused:
             return "the idempotency key was used for another command: use a new key for each "
                    "command";

@@ -25,6 +25,8 @@ struct ExtendedCall {
     [[nodiscard]] static bool needs_decision(ConstBytes message) noexcept;
     /// Returns whether the message is now an extended call.
     static bool decide(Bytes message, bool is_supported, bool is_trusted) noexcept;
+    /// Makes every release refuse an extended call, which now names a principal without trust.
+    static void forbid(Bytes message) noexcept;
 };
 
 /// What has happened and what to do about it.

@@ -1,5 +1,8 @@
 #include "tern/cluster/client/reader_connection.hpp"
 
+#include "tern/client/peer_channels.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
+
 namespace tern::cluster {
 
 int ReaderConnection::poll(MessageQueue& responses) {
@@ -18,6 +21,8 @@ int ReaderConnection::poll(MessageQueue& responses) {
         const auto& supplier = context_.credentials.encoded_credentials;
         const auto credentials = supplier ? supplier() : std::vector<std::byte>();
         encode_into(handshake_, ReaderConnect{token_, stream_id, *channel, credentials});
+        if (client::withholds_certificate(aeron_.counters_reader()))
+            CallerNotice{.offers_certificate = 1}.append_to(handshake_);
         has_asked_ = true;
     }
     if (!handshake_.empty() && ingress_.is_connected() && offer(handshake_)) handshake_.clear();
@@ -39,6 +44,13 @@ void ReaderConnection::on_message(ConstBytes message) {
         if (!is_open_) end_ = End{result.status, std::string(result.error)};
     } else if (const auto event = wire::decode<sbe::SessionEvent>(message);
                event && event->correlation_id == token_) {
+        if (event->detail == kSealText) {
+            ingress_.close();
+            ingress_.begin(aeron_, sealed_channel(channel_), context_.ingress_stream_id);
+            has_asked_ = false;
+            ++token_;
+            return;
+        }
         end_ =
             End{event->code == sbe::EventCode::authentication_rejected ? QueryStatus::forbidden
                                                                        : QueryStatus::unavailable,

@@ -39,7 +39,9 @@ struct ClusterSession {
     std::int32_t response_stream_id = 0;
     std::string response_channel;
     std::vector<std::byte> encoded_principal;
-    PeerIdentity caller;  ///< Known only to the member that took the connect request.
+    PeerIdentity caller;       ///< Known only to the member that took the connect request.
+    bool is_unsealed = false;  ///< for a reader; see callers.hpp
+    std::optional<std::string> on_behalf_of;  ///< the caller for whom a gateway has opened it
     std::optional<AuthenticatorEntry> authenticator_entry;
 
     std::int64_t opened_log_position = INT64_MAX;
@@ -65,7 +67,8 @@ struct ClusterSession {
     }
     /// An authenticator that gives no principal leaves the caller's name in its place.
     void set_principal(ConstBytes given) {
-        const ConstBytes principal = given.empty() ? as_bytes(caller.name) : given;
+        ConstBytes principal = given.empty() ? as_bytes(caller.name) : given;
+        if (on_behalf_of) principal = as_bytes(*on_behalf_of);
         encoded_principal.assign(principal.begin(), principal.end());
     }
     void disconnect() noexcept {

@@ -98,7 +98,7 @@ class ConsensusModule::Impl {
     ServiceMessages service_messages_{
         core_, [this](const auto& request) { configurations_.on_tool_request(request); }};
     ReadRounds read_rounds_{core_, core_.standing, core_.links};
-    Readers readers_{core_, core_.standing, read_rounds_};
+    Readers readers_{core_, core_.standing, read_rounds_, core_.event_rights};
     Ingress ingress_{core_, readers_, [this](ConstBytes request, const client::Header& header) {
                          backups_.on_message(request, header);
                      }};

@@ -99,6 +99,8 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
 /// Who must be known to be let in must not be served by a node that does not ask.
 void read_security(ConsensusModuleContext& ctx, const Properties& p) {
     ctx.auth_file = p.get("tern.cluster.auth.file", "");
+    ctx.consumer_owners = p.get("tern.cluster.consumer.owners", "");
+    ctx.event_readers = p.get("tern.cluster.event.readers", "");
     const auto authenticator = p.get("aeron.cluster.authenticator.supplier", "");
     require(authenticator.empty() || authenticator == ctx.authenticator_name,
             fmt::format("aeron.cluster.authenticator.supplier={}: only the default is built in; "

@@ -16,6 +16,7 @@
 #include "tern/archive/client/async_archive_client.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/event_teller.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/unread_images.hpp"
@@ -201,6 +202,12 @@ struct ConsensusModuleContext {
     /// That needs services that do not change their state while they save it, which those with
     /// canonical snapshots promise. This makes the promise for any others.
     bool is_saving_read_only = false;
+    /// Entries such as `warehouse=etl`, and names, each separated by commas (docs/security.md).
+    std::string consumer_owners{};
+    std::string event_readers{};
+    /// Looks a name up in the driver's peers file, where a revoked one has the role `none`. A node
+    /// sets it.
+    std::function<std::optional<PeerRole>(std::string_view name)> role_of_peer{};
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -6,6 +6,8 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/peer_channels.hpp"
+#include "tern/cluster/client/call_envelope.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/control/request.hpp"
@@ -37,6 +39,7 @@ Ingress::Ingress(ModuleCore& core, Readers& readers, client::FragmentHandler on_
 
 void Ingress::connect() {
     const auto& ctx = core_.ctx;
+    has_certificates_ = client::has_certificates(core_.aeron->counters_reader());
     const auto channel =
         ingress_subscription_channel(ctx.ingress_channel, core_.own_member().endpoints.ingress);
     const auto uri = wire::ChannelUri::parse(channel);
@@ -229,18 +232,48 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
     return ControlledAction::continue_;
 }
 
-/// Returns nothing under back pressure.
+/// Returns nothing under back pressure, or if it has closed the session.
 [[gnu::noinline]] ConstBytes Ingress::decide_on_call(ConstBytes call, const ClusterSession& session,
                                                      const client::Header& header) {
     decided_call_.assign(call.begin(), call.end());
+    const client::Image* const image = header.context();
+    const bool is_sender_trusted =
+        trusts(core_.callers.role_in_session(image, session.caller.role), image);
     const bool is_accepted = ExtendedCall::decide(
         decided_call_,
         core_.versions.have_all_calls() &&
             std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls),
-        is_trusted(core_.callers.role_in_session(header.context(), session.caller.role),
-                   core_.ctx.authenticator_supplier != nullptr));
+        is_sender_trusted);
     if (is_accepted && !core_.log_publisher.ensure_fence(arrival().cluster_time)) return {};
+    const auto extended = ExtendedCall::read(call.subspan(CallEnvelope::kLength));
+    if (!is_accepted || !extended || extended->attributes.operation != CallOperation::acknowledge)
+        return decided_call_;
+    const auto& forwarded = extended->attributes.principal;
+    const std::string_view consumer = as_text(extended->command);
+    if ((is_sender_trusted && !forwarded) || !core_.event_rights.has_owner(consumer))
+        return decided_call_;
+    const auto name = forwarded ? std::string(*forwarded) : principal_of(session, image);
+    if (!name) {
+        // The client authenticates again, and repeats its calls.
+        arrival_.reset();
+        core_.sessions.on_service_close(session.id, true, core_.now());
+        return {};
+    }
+    if (!core_.event_rights.may_acknowledge(*name, consumer)) ExtendedCall::forbid(decided_call_);
     return decided_call_;
+}
+
+bool Ingress::trusts(PeerRole role, const client::Image* image) const {
+    return is_trusted(role, core_.ctx.authenticator_supplier != nullptr ||
+                                (role == PeerRole::none && is_unsealed(image, has_certificates_)));
+}
+
+std::optional<std::string> Ingress::principal_of(const ClusterSession& session,
+                                                 const client::Image* image) const {
+    if (session.authenticator_entry) return std::string(as_text(session.encoded_principal));
+    if (image == nullptr || !image->peer().is_named() || core_.ctx.authenticator_supplier)
+        return std::nullopt;
+    return image->peer().name;
 }
 
 void Ingress::on_connect(ConstBytes message, const client::Header& header) {
@@ -251,6 +284,12 @@ void Ingress::on_connect(ConstBytes message, const client::Header& header) {
         return;
     }
     const auto* image = header.context();
+    const auto caller = core_.callers.identify(image, request->encoded_credentials);
+    const auto notice = CallerNotice::behind(*request, message);
+    std::optional<std::string> on_behalf_of;
+    if (notice.has_principal != 0 && notice.principal.size() <= kMaxKeyLength && caller &&
+        trusts(caller->role, image) && !planted(Fault::session_keeps_gateway_name))
+        on_behalf_of = as_text(notice.principal);
     core_.fitness.on_connect_request();
     core_.sessions.on_connect(
         {.correlation_id = request->correlation_id,
@@ -263,9 +302,11 @@ void Ingress::on_connect(ConstBytes message, const client::Header& header) {
          .image_session_id = header.session_id(),
          .source_identity = image == nullptr ? "" : std::string_view(image->source_identity()),
          .image = image,
-         .caller = core_.callers.identify(image, request->encoded_credentials),
+         .caller = caller,
          .client_host = core_.callers.host_to_bind(image),
-         .lacks_space = is_refusing_},
+         .lacks_space = is_refusing_,
+         .must_seal = notice.offers_certificate != 0 && is_unsealed(image, has_certificates_),
+         .on_behalf_of = std::move(on_behalf_of)},
         is_leader(), core_.now());
 }
 

@@ -83,6 +83,10 @@ class Ingress {
     /// Returns a copy of an extended call that says what the services are to do with it.
     [[nodiscard]] ConstBytes decide_on_call(ConstBytes call, const ClusterSession& session,
                                             const client::Header& header);
+    [[nodiscard]] bool trusts(PeerRole role, const client::Image* image) const;
+    /// Returns nothing if only an earlier leader has known the session's principal.
+    [[nodiscard]] std::optional<std::string> principal_of(const ClusterSession& session,
+                                                          const client::Image* image) const;
     /// All but the messages of sessions.
     void on_request(ConstBytes message, const client::Header& header);
     void on_connect(ConstBytes message, const client::Header& header);
@@ -112,6 +116,7 @@ class Ingress {
     Assembler ipc_assembler_;
     EgressPublisher egress_;
     bool is_refusing_ = false;
+    bool has_certificates_ = false;
 };
 
 }  // namespace tern::cluster

@@ -11,7 +11,7 @@
 #include <string_view>
 #include <utility>
 
-#include "tern/cluster/consensus/access/callers.hpp"
+#include "tern/cluster/consensus/access/event_rights.hpp"
 #include "tern/cluster/consensus/election/election_memory.hpp"
 #include "tern/cluster/consensus/fitness/fitness.hpp"
 #include "tern/cluster/consensus/fitness/suspicions.hpp"
@@ -53,6 +53,7 @@ class ModuleCore : public ReplicaState {
         : ReplicaState(std::move(context), host) {}
 
     const Callers callers{ctx.auth_file, platform.storage};
+    const EventRights event_rights{ctx, callers};
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
     Fitness fitness{*this, standing};

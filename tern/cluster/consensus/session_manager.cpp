@@ -8,6 +8,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/base/version.hpp"
 #include "tern/client/peer_channels.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
 #include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/impairments.hpp"
@@ -151,6 +152,9 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
         reject(*session, EventCode::error,
                fmt::format("invalid client version {}, cluster is {}",
                            version_text(request.version), version_text(kClientProtocolVersion)));
+    } else if (request.must_seal) {
+        session->reject_code = EventCode::error;
+        session->reject_detail = kSealText;
     } else if (!request.caller) {
         errors_.event("refused a client whose name and secret are not in the users file");
         session->reject_code = EventCode::authentication_rejected;
@@ -166,6 +170,7 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
         session->reject_detail = kNoSpaceText;
     } else {
         session->caller = *request.caller;
+        session->on_behalf_of = request.on_behalf_of;
         session->ingress_image_correlation_id = request.image_correlation_id;
         begin_authentication(*session, request.encoded_credentials, now.epoch_ms);
         pending_.push_back(std::move(session));

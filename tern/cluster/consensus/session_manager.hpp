@@ -46,6 +46,8 @@ struct SessionConnect {
         PeerIdentity();         ///< empty if the users file has refused it
     std::string client_host{};  ///< empty unless the session is tied to its host
     bool lacks_space = false;   ///< The log cannot take a new session.
+    bool must_seal = false;     ///< The client has to present the certificate that it offers.
+    std::optional<std::string> on_behalf_of{};
 };
 
 /// The times of one tick.

@@ -22,18 +22,21 @@ void Gateway::submit(Operation operation, Respond respond) {
         return;
     }
     auto job = std::make_shared<Job>(std::move(operation), std::move(respond), budget_);
-    Lane& reads = route == Route::events ? events_ : queries_;
-    if (job->admit()) (route == Route::call ? calls_ : reads).add(std::move(job));
+    if (!job->admit()) return;
+    if (route == Route::call) return calls_.add(std::move(job));
+    (route == Route::events ? events_ : queries_).add(std::move(job));
 }
 
 int Gateway::poll() {
     int work = poll_status();
-    for (Lane* const lane : {&calls_, &queries_, &events_}) work += lane->poll();
+    work += calls_.poll();
+    for (Lane* const lane : {&queries_, &events_}) work += lane->poll();
     return work;
 }
 
 void Gateway::abandon() {
-    for (Lane* const lane : {&calls_, &queries_, &events_}) lane->abandon();
+    calls_.abandon();
+    for (Lane* const lane : {&queries_, &events_}) lane->abandon();
     for (const auto& [caller, respond] : std::exchange(status_readers_, {}))
         respond(busy_response());
 }

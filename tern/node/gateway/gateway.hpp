@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "tern/cluster/tool/status_poll.hpp"
-#include "tern/node/gateway/lane.hpp"
+#include "tern/node/gateway/caller_lanes.hpp"
 
 namespace tern::node::gateway {
 
@@ -29,7 +29,7 @@ class Gateway {
 
     ClusterLink link_;
     BufferBudget& budget_;
-    Lane calls_{link_};
+    CallerLanes calls_{link_};
     Lane queries_{link_};
     Lane events_{link_};  // Its queries wait for events, and would fill the others' window.
 

@@ -10,19 +10,24 @@ namespace {
 std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, const Job& job) {
     const Operation& operation = job.operation();
     const ConstBytes item = as_bytes(job.next_item());
+    std::optional<std::string_view> principal = operation.caller.principal;
+    // The members may not know this gateway's users, so an operator borrows the gateway's rights.
+    if (cluster::may_operate(operation.caller.role) &&
+        (operation.route == Route::events || operation.action == cluster::CallOperation::acknowledge))
+        principal.reset();
     if (operation.route == Route::call) {
         return client.call_async(item,
                                  {.key = operation.key,
                                   .key_sequence = operation.sequence,
                                   .key_index = operation.key.empty() ? 0 : job.next_index(),
-                                  .principal = operation.caller.principal,
+                                  .principal = principal,
                                   .operation = operation.action,
                                   .cursor = operation.cursor.value_or(cluster::EventCursor{})});
     }
     cluster::ServiceQuery query{.request = item,
                                 .after = operation.cursor,
                                 .max_bytes = operation.max_bytes,
-                                .principal = operation.caller.principal};
+                                .principal = principal};
     if (operation.route == Route::events) query.kind = cluster::QueryKind::events;
     if (operation.route == Route::consumers) query.kind = cluster::QueryKind::event_status;
     return client.query_async(query);
@@ -31,7 +36,6 @@ std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, cons
 }  // namespace
 
 void Lane::add(std::shared_ptr<Job> job) {
-    if (!client_) connect();
     waiting_.push_back({std::move(job), link_.platform.clock.nano_time() + link_.timeout_ns});
 }
 
@@ -44,15 +48,16 @@ void Lane::connect() {
             }
         };
     };
-    client_.emplace(link_.context,
+    auto context = link_.context;
+    context.session_principal = principal_;
+    client_.emplace(std::move(context),
                     cluster::CallOptions{.on_result = finish_with(call_response),
                                          .timeout_ns = link_.timeout_ns,
                                          .on_query_result = finish_with(query_response)},
                     link_.aeron, link_.platform, link_.idle);
 }
 
-int Lane::poll() {
-    if (!client_) return 0;
+int Lane::poll(bool may_send) {
     int work = 0;
     while (!waiting_.empty()) {
         const auto& [job, deadline_ns] = waiting_.front();
@@ -60,11 +65,13 @@ int Lane::poll() {
             refuse_first();
             continue;
         }
+        if (!may_send) break;
+        if (!client_) connect();
         while (job->has_unsent() && send_item(job)) ++work;
         if (job->has_unsent()) break;
         waiting_.pop_front();
     }
-    return work + client_->poll();
+    return client_ ? work + client_->poll() : work;
 }
 
 bool Lane::send_item(const std::shared_ptr<Job>& job) {

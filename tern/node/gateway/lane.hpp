@@ -19,14 +19,25 @@ struct ClusterLink {
     cluster::ClusterClient::Idle idle;  ///< runs while a client closes
     std::int64_t timeout_ns = 0;
     std::int32_t consensus_stream_id = cluster::kConsensusStreamId;
+    std::size_t max_sessions = 1;
 };
 
 class Lane {
   public:
-    explicit Lane(const ClusterLink& link) : link_(link) {}
+    /// The lane's session belongs to `principal`, if there is one.
+    explicit Lane(const ClusterLink& link, std::optional<std::string> principal = {})
+        : link_(link), principal_(std::move(principal)) {}
 
+    [[nodiscard]] const std::optional<std::string>& principal() const noexcept {
+        return principal_;
+    }
     void add(std::shared_ptr<Job> job);
-    int poll();
+    /// Without `may_send`, it only finishes what it has sent, and opens no session.
+    int poll(bool may_send = true);
+    [[nodiscard]] bool has_sent() const noexcept { return !sent_.empty(); }
+    [[nodiscard]] bool is_connected() const noexcept { return client_ && client_->is_connected(); }
+    /// Closes the session. Nothing that it has sent may be unfinished.
+    void disconnect() { client_.reset(); }
     [[nodiscard]] bool is_idle() const noexcept { return waiting_.empty() && sent_.empty(); }
     /// Ends every job as unavailable.
     void abandon();
@@ -47,6 +58,7 @@ class Lane {
     void refuse_first();
 
     const ClusterLink& link_;
+    std::optional<std::string> principal_;
     std::deque<Waiting> waiting_;
     std::unordered_map<std::uint64_t, Sent> sent_;
     std::optional<cluster::ExactlyOnceClient> client_;  // It is made for the first job.

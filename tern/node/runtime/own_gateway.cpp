@@ -35,6 +35,7 @@ void read_http_settings(GatewaySettings& settings, const Properties& properties,
     settings.is_insecure = properties.get_bool(kHttpInsecureFlag.setting, false);
     settings.max_connections =
         properties.get_int("tern.http.max.connections", settings.max_connections, 1);
+    settings.max_sessions = properties.get_int("tern.http.max.sessions", settings.max_sessions, 1);
     settings.max_buffered_bytes =
         properties.get_size("tern.http.buffer.length", settings.max_buffered_bytes, 2 << 20);
     // A read of events takes a second if there are none.
@@ -99,7 +100,14 @@ GatewaySettings GatewaySettings::of_member(const Properties& properties, const N
     settings.client.ingress_stream_id = member.module.ingress_stream_id;
     settings.consensus_stream_id = member.module.consensus_stream_id;
     std::string& list = settings.client.ingress_endpoints;
-    for (const auto& each : cluster::parse_cluster_members(member.module.cluster_members)) {
+    const auto members = cluster::parse_cluster_members(member.module.cluster_members);
+    if (!properties.find("tern.http.max.sessions")) {
+        // The members' gateways leave half of the sessions to other clients.
+        const std::int64_t share = member.module.max_concurrent_sessions / 2 /
+                                   std::max<std::int64_t>(std::ssize(members), 1);
+        settings.max_sessions = std::clamp<std::int64_t>(share, 1, settings.max_sessions);
+    }
+    for (const auto& each : members) {
         const std::string& endpoint = each.endpoints.ingress;
         // Queries go to the first member in the list.
         const bool is_own = each.id == member.module.member_id;

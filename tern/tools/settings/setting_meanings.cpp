@@ -629,6 +629,12 @@ constexpr SettingMeaning kCluster[] = {
      "Names the file that lists the cluster's users with their secrets and roles, for clients "
      "without a certificate (see docs/security.md). The option is `--users`.",
      "none"},
+    {"tern.cluster.consumer.owners",
+     "Lists who may acknowledge events for a consumer, as in `warehouse=etl,relay=archiver`. A "
+     "consumer that is not listed belongs to the peer or user of the same name, if there is one.",
+     "none"},
+    {"tern.cluster.event.readers",
+     "Lists the callers that may read events, besides members and operators.", "any caller"},
     {"tern.cluster.credentials.file",
      "Names a file with the NAME:SECRET that a tool, a backup or a client with an embedded driver "
      "sends to a cluster with a users file. The option is `--credentials`.",
@@ -794,6 +800,9 @@ constexpr SettingMeaning kHttpApi[] = {
     {"tern.http.origins", "Lists the origins of web pages that may use it, separated by commas."},
     {"tern.http.host.names", "Lists further names for the Host header, separated by commas."},
     {"tern.http.max.connections", "Limits the open connections."},
+    {"tern.http.max.sessions",
+     "Limits the cluster sessions that a gateway keeps, one for each caller. Further callers take "
+     "turns. In a member, the default is lower if aeron.cluster.max.sessions is."},
     {"tern.http.buffer.length", "Limits the bytes held for requests and responses above 8 KiB."},
     {"tern.http.timeout", "Sets how long a request waits for the cluster, at least 2s."},
     {"tern.http.transfer.timeout",

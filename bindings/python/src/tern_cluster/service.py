@@ -98,7 +98,7 @@ class Cluster:
     def principal(self, session: int) -> bytes | None:
         """Returns who the session authenticated as, or None if it is not open.
 
-        A gateway's session has another principal in each call, so do not keep it.
+        For a gateway's session, that is the caller behind the gateway.
         """
         view = ffi.new("tern_bytes*")
         found = check(lib.tern_get_principal(self._current(), to_integer(session, "session"), view))

@@ -37,11 +37,14 @@ std::optional<PeerIdentity> Callers::identify(const client::Image* image,
     if (peer.is_named() || !users_) return peer;
     const std::string* const name = users_->authenticate(credentials);
     if (name == nullptr) return std::nullopt;
-    const auto bits = users_->rights_of(*name);
-    return PeerIdentity{.name = *name,
-                        .role = bits >= bit_of_user_role("operator") ? PeerRole::operator_
-                                : bits >= bit_of_user_role("backup") ? PeerRole::backup
-                                                                     : PeerRole::client};
+    return PeerIdentity{.name = *name, .role = role_of_user(*name).value_or(PeerRole::client)};
+}
+
+std::optional<PeerRole> Callers::role_of_user(std::string_view name) const {
+    const std::uint8_t bits = users_ ? users_->rights_of(name) : 0;
+    if (bits == 0) return std::nullopt;
+    if (bits >= bit_of_user_role("operator")) return PeerRole::operator_;
+    return bits >= bit_of_user_role("backup") ? PeerRole::backup : PeerRole::client;
 }
 
 PeerRole Callers::role_in_session(const client::Image* image, PeerRole opened_as) const {
@@ -60,8 +63,13 @@ bool may_operate(PeerRole role) noexcept {
            (role == PeerRole::client && planted(Fault::operator_unchecked));
 }
 
-bool is_trusted(PeerRole role, bool has_authenticator) noexcept {
-    return may_operate(role) || (role == PeerRole::none && !has_authenticator) ||
+bool is_unsealed(const client::Image* image, bool has_certificates) {
+    return has_certificates && image != nullptr && image->source_identity() != wire::kIpcChannel &&
+           !image->peer().is_checked() && !planted(Fault::unsealed_peer_trusted);
+}
+
+bool is_trusted(PeerRole role, bool needs_proof) noexcept {
+    return may_operate(role) || (role == PeerRole::none && !needs_proof) ||
            planted(Fault::forwarding_unchecked);
 }
 

@@ -24,6 +24,7 @@ class Callers {
     /// and the credentials do not match it. The role is `none` if nothing has been checked.
     [[nodiscard]] std::optional<PeerIdentity> identify(const client::Image* image,
                                                        ConstBytes credentials) const;
+    [[nodiscard]] std::optional<PeerRole> role_of_user(std::string_view name) const;
     /// The role for a later request of a session whose caller had the role `opened_as`.
     [[nodiscard]] PeerRole role_in_session(const client::Image* image, PeerRole opened_as) const;
     /// The host that a new session is tied to, if only the users file vouches for its client.
@@ -34,9 +35,12 @@ class Callers {
 };
 
 [[nodiscard]] bool may_operate(PeerRole role) noexcept;
-/// Whether a caller may act for other principals and manage consumers. Where nobody is
-/// authenticated, everybody may.
-[[nodiscard]] bool is_trusted(PeerRole role, bool has_authenticator) noexcept;
+/// Whether a member with certificates has admitted this sender unchecked, as the modes before
+/// `require` do. A program on the member's own driver has that driver's identity.
+[[nodiscard]] bool is_unsealed(const client::Image* image, bool has_certificates);
+/// Whether a caller may act for other principals and manage consumers. One without a role may,
+/// unless it should have proven who it is.
+[[nodiscard]] bool is_trusted(PeerRole role, bool needs_proof) noexcept;
 
 /// Records the host in a session's response channel, which the log and snapshots keep.
 [[nodiscard]] std::string with_client_host(std::string_view response_channel,

@@ -9,6 +9,7 @@
 #include "tern/base/version.hpp"
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/checked_record.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/consensus/peers/member_figures.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
@@ -210,10 +211,17 @@ bool BackupSessions::take(ConstBytes message, const client::Header& header) {
     if (image != nullptr) session.ingress_image_correlation_id = image->correlation_id();
     connect(*request);
     const auto version = version_of(*decoded);
+    session.is_unsealed =
+        is_unsealed(image, client::has_certificates(core_.aeron->counters_reader()));
     if (version_major(version) != version_major(kClientProtocolVersion)) {
         reject(*request, msg::EventCode::error,
                fmt::format("invalid client version {}, cluster={}", version_text(version),
                            version_text(kClientProtocolVersion)));
+    } else if (session.is_unsealed &&
+               CallerNotice::behind(*decoded, message).offers_certificate != 0) {
+        session.reject_code = msg::EventCode::error;
+        session.reject_detail = kSealText;
+        session.state = State::rejected;
     } else if (!caller) {
         reject(*request, msg::EventCode::authentication_rejected, std::string(kUnknownUserText));
     } else {
@@ -355,8 +363,9 @@ bool BackupSessions::tell_rejection(Request& request) {
 bool BackupSessions::answer(Request& request, const ClusterNow& now) {
     auto& session = request.session;
     if (request.template_id == ReaderConnect::kId)
-        return readers_.admit(
-            session, is_trusted(session.caller.role, core_.ctx.authenticator_supplier != nullptr));
+        return readers_.admit(session, is_trusted(session.caller.role,
+                                                  session.is_unsealed ||
+                                                      core_.ctx.authenticator_supplier != nullptr));
     const bool is_notice = request.template_id == msg::StandbySnapshot::kId;
     if (is_notice && !notices_.is_accepting()) {
         reject(request, msg::EventCode::error, "Not configured to accept StandbySnapshot");

@@ -10,6 +10,8 @@ namespace {
 constexpr std::int32_t kReadStreamId = 30014;
 constexpr std::string_view kDivergedReaderText =
     "this member's state differs from that of the others";
+constexpr std::string_view kNoEventReaderText =
+    "this caller may not read events: add its name to tern.cluster.event.readers on every member";
 
 }  // namespace
 
@@ -67,6 +69,8 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     push(id, opened);
     Reader& reader = readers_[id];
     reader.correlation_id = session.correlation_id;
+    reader.is_trusted = is_trusted;
+    reader.principal = as_text(session.encoded_principal);
     reader.response.begin(*replica_.aeron, replica_.aeron->async_add_publication(
                                                response.channel(), response.stream_id()));
     return true;
@@ -81,8 +85,33 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     }
     if (waiting_.total_length() >= kMaxWaitingBytes) return false;
     reader->second.was_active = true;
+    if (rights_.restricts_reading()) {
+        const auto decoded = wire::decode<ReadRequest>(request);
+        if (decoded && !is_allowed(reader->second, decoded->query())) {
+            return tell(reader->second, {.id = decoded->query_id,
+                                         .status = QueryStatus::forbidden,
+                                         .error = kNoEventReaderText});
+        }
+    }
     push(id, request);
     return true;
+}
+
+/// The container refuses a principal that an untrusted reader names.
+bool Readers::is_allowed(const Reader& reader, const ServiceQuery& query) const {
+    return query.kind != QueryKind::events || (reader.is_trusted && !query.principal) ||
+           rights_.may_read(query.principal.value_or(reader.principal));
+}
+
+bool Readers::tell(Reader& reader, const QueryResult& result) {
+    try {
+        auto* const response = reader.response.poll();
+        return response != nullptr &&
+               response->offer(
+                   encode_into(scratch_, ReadResponse::of(reader.correlation_id, result))) > 0;
+    } catch (const Error&) {
+        return true;  // The driver has refused the publication, or is gone.
+    }
 }
 
 void Readers::push(std::int64_t id, ConstBytes message) {
@@ -94,16 +123,7 @@ void Readers::close(std::int64_t id, std::string_view reason) {
     const auto reader = readers_.extract(id);
     if (!reader) return;
     push(id, {});
-    try {
-        if (auto* const response = reader.mapped().response.poll()) {
-            static_cast<void>(response->offer(encode_into(
-                scratch_,
-                ReadResponse::of(reader.mapped().correlation_id,
-                                 {.status = QueryStatus::unavailable, .error = reason}))));
-        }
-    } catch (const Error&) {
-        return;  // The driver has refused the publication, or is gone.
-    }
+    tell(reader.mapped(), {.status = QueryStatus::unavailable, .error = reason});
 }
 
 void Readers::close_all(std::string_view reason) {

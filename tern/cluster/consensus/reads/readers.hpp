@@ -7,6 +7,7 @@
 #include <map>
 
 #include "tern/cluster/client/message_queue.hpp"
+#include "tern/cluster/consensus/access/event_rights.hpp"
 #include "tern/cluster/consensus/cluster_session.hpp"
 #include "tern/cluster/consensus/reads/read_rounds.hpp"
 #include "tern/cluster/service/read_stream.hpp"
@@ -18,8 +19,9 @@ class Readers {
     /// While this much is waiting, readers meet back pressure.
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{4} << 20;
 
-    Readers(ReplicaState& replica, const MemberStanding& standing, ReadRounds& rounds)
-        : replica_(replica), standing_(standing), rounds_(rounds) {}
+    Readers(ReplicaState& replica, const MemberStanding& standing, ReadRounds& rounds,
+            const EventRights& rights)
+        : replica_(replica), standing_(standing), rounds_(rounds), rights_(rights) {}
 
     /// Opens or refuses the connection of an authenticated client. Returns false if that has to be
     /// tried again.
@@ -39,8 +41,13 @@ class Readers {
         std::int64_t correlation_id = 0;
         client::AsyncResource<client::Publication> response;
         bool was_active = true;  // since the last check
+        bool is_trusted = false;
+        std::string principal;
     };
 
+    [[nodiscard]] bool is_allowed(const Reader& reader, const ServiceQuery& query) const;
+    /// Returns false if there is no room now.
+    bool tell(Reader& reader, const QueryResult& result);
     [[nodiscard]] QueryResult admission() const;
     [[nodiscard]] bool open_stream();
     void push(std::int64_t id, ConstBytes message);
@@ -49,6 +56,7 @@ class Readers {
     ReplicaState& replica_;
     const MemberStanding& standing_;
     ReadRounds& rounds_;
+    const EventRights& rights_;
     std::map<std::int64_t, Reader> readers_;
     client::AsyncResource<client::ExclusivePublication> stream_;
     bool is_stream_announced_ = false;
