@@ -1,6 +1,8 @@
 """The conformance suite. `clients/check test` runs it where it has installed the clients."""
 
+import contextlib
 import functools
+import http.client
 import http.server
 import json
 import os
@@ -71,6 +73,26 @@ def secured_member():
     users.write_text("shop s3:cret client\n")
     command = [*MEMBER, "--certs", "certs/m0", "--users", "users"]
     return address(unittest.enterModuleContext(running_cluster(command)).members[0])
+
+
+@functools.cache
+def forgetful_member():
+    """The only member of another cluster, which keeps a key for a second."""
+    command = [TERN, "bench", "tally-member", "--key-seconds=1", "--", "--http", "0"]
+    return address(unittest.enterModuleContext(running_cluster(command)).members[0])
+
+
+def await_forgetting():
+    """Returns when that member has forgotten the keys that it has now."""
+
+    def call(stamp):
+        headers = {"Idempotency-Key": str(next(ids)), "Tern-Stamp": stamp}
+        with contextlib.closing(http.client.HTTPConnection(forgetful_member())) as member:
+            member.request("POST", "/v1/call", b"", headers)
+            return member.getresponse()
+
+    now = call("0").headers["Tern-Stamp"]
+    wait_for("the keys to expire", lambda: call(now).status == http.HTTPStatus.CONFLICT)
 
 
 def address(member):
@@ -281,6 +303,39 @@ class Conformance(Fixture):
         through = self.proxy(then=refuse(503, *UNKNOWN))
         client = self.client(through, timeout=3600, key_lifetime=2 * SHORT)
         wait_for("an attempt", lambda: client.call().error() == UNKNOWN)
+
+    def test_a_request_that_outlives_its_key_is_not_applied_again(self):
+        frozen = self.enterContext(proxy.Proxy(forgetful_member(), then=lambda _: None))
+        client = self.client(frozen, forgetful_member())
+        name = next(ids)
+        self.assertEqual(client.call(f"add {name}").reply(), f"{name}=1")
+        await_forgetting()
+        frozen.seen[0].forward()
+        # The client has been idle for longer than a key lasts.
+        self.assertEqual(client.call(f"add {name}").reply(), f"{name}=2")
+
+    def test_does_not_refresh_the_stamp_of_a_request_that_may_have_been_applied(self):
+        def forget(exchange):
+            if exchange.forward()[0] == http.HTTPStatus.OK:
+                await_forgetting()
+            else:
+                through.faults.append(forget)
+                relay(exchange)
+
+        through = self.enterContext(proxy.Proxy(forgetful_member(), forget))
+        name = next(ids)
+        call = self.client(through, timeout=2).call(f"add {name}")
+        self.assertEqual(call.error(), UNKNOWN)
+        self.assertEqual(self.client(forgetful_member()).query(f"get {name}").reply(), f"{name}=1")
+
+    def test_accepts_no_answer_from_another_cluster(self):
+        through, name = self.proxy(), next(ids)
+        clients = [self.client(through, address(members()[1])) for _ in range(2)]
+        self.assertEqual(clients[0].call(f"add {name}").reply(), f"{name}=1")
+        self.assertEqual(clients[1].query(f"get {name}").reply(), f"{name}=1")
+        through.member = forgetful_member()
+        self.assertEqual(clients[0].call(f"add {name}").reply(), f"{name}=2")
+        self.assertEqual(clients[1].query(f"get {name}").reply(), f"{name}=2")
 
     def test_a_timeout_does_not_disturb_the_batch(self):
         timeouts = (SHORT * 2**n for n in range(1, 8))

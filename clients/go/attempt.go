@@ -16,14 +16,14 @@ const maxResponse = 256 << 20
 
 // attempt returns a result for each request. If a reused connection breaks, net/http sends the
 // request again by itself, and the results then say nothing about the first copy.
-func (c *Client) attempt(member string, batch []*request, l *lane) (results []result, wasResent bool) {
+func (c *Client) attempt(member string, batch []*request, l *lane, stamp string) (results []result, wasResent bool) {
 	ctx, cancel := context.WithTimeout(c.lifetime, c.config.AttemptTimeout+batch[0].longPoll)
 	defer cancel()
 	var copies atomic.Int32
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { copies.Add(1) },
 	})
-	response, body, err := c.exchange(ctx, member, batch, l)
+	response, body, err := c.exchange(ctx, member, batch, l, stamp)
 	if err != nil {
 		status := OutcomeUnknown
 		if copies.Load() == 0 {
@@ -37,8 +37,8 @@ func (c *Client) attempt(member string, batch []*request, l *lane) (results []re
 	return results, copies.Load() > 1
 }
 
-func (c *Client) exchange(ctx context.Context, member string, batch []*request, l *lane) (*http.Response, []byte, error) {
-	first, body, header := batch[0], batch[0].body, http.Header{}
+func (c *Client) exchange(ctx context.Context, member string, batch []*request, l *lane, stamp string) (*http.Response, []byte, error) {
+	first, body, header := batch[0], batch[0].body, http.Header{"Tern-Stamp": {stamp}}
 	for name, value := range first.headers {
 		header.Set(name, value)
 	}
@@ -66,6 +66,7 @@ func (c *Client) exchange(ctx context.Context, member string, batch []*request, 
 		return nil, nil, err
 	}
 	defer response.Body.Close()
+	c.stamps.learn(response.Header.Get("Tern-Stamp"))
 	if length := response.ContentLength; length >= 0 && length <= maxBody {
 		body = make([]byte, length)
 		_, err = io.ReadFull(response.Body, body)

@@ -44,6 +44,7 @@ type Client struct {
 	transport *http.Transport
 	lifetime  context.Context
 	stop      context.CancelFunc
+	stamps    stamps
 
 	mutex                   sync.Mutex
 	calls, queries, singles queue

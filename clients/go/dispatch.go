@@ -182,7 +182,7 @@ func (c *Client) unlocked(wait func()) {
 
 // deliver finishes every request of a batch. It holds the mutex except while it waits.
 func (c *Client) deliver(batch []*request, l *lane) {
-	begin, pause, isPinned := time.Now(), firstPause, false
+	begin, pause, isPinned, isRestamped := time.Now(), firstPause, false, false
 	for attempts := 1; c.mayAttempt(begin); attempts++ {
 		wanted := unfinished(batch)
 		if len(wanted) == 0 {
@@ -198,13 +198,17 @@ func (c *Client) deliver(batch []*request, l *lane) {
 		member := c.preferred
 		var results []result
 		var wasResent bool
-		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], batch, l) })
+		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], batch, l, c.stamps.before(begin)) })
 		var failure *Error
 		if failure, isPinned = settle(batch, results, isPinned || wasResent); failure == nil {
 			c.lastFailure = ""
 			return
 		}
 		c.lastFailure = "; " + c.members[member] + ": " + failure.Message
+		if failure.Code == "too_old" && !isRestamped {
+			isRestamped = true // The refusal has brought a fresh stamp.
+			continue
+		}
 		if c.preferred == member {
 			c.preferred = (member + 1) % len(c.members)
 		}
@@ -220,10 +224,8 @@ func (c *Client) deliver(batch []*request, l *lane) {
 	}
 }
 
-// mayAttempt also reads the wall clock, because keys expire while this machine is suspended.
 func (c *Client) mayAttempt(begin time.Time) bool {
-	limit := c.config.KeyLifetime / 2
-	return c.lifetime.Err() == nil && time.Since(begin) <= limit && time.Since(begin.Round(0)) <= limit
+	return c.lifetime.Err() == nil && age(begin) <= c.config.KeyLifetime/2
 }
 
 func unfinished(batch []*request) []*request {

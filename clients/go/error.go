@@ -35,8 +35,11 @@ func (e *Error) Error() string {
 // Unwrap returns context.Canceled or context.DeadlineExceeded if that ended the request.
 func (e *Error) Unwrap() error { return e.cause }
 
-func (e *Error) isRefusal() bool  { return e != nil && e.Status == NotApplied }
-func (e *Error) needsRetry() bool { return e != nil && e.Code == "unavailable" }
+func (e *Error) isRefusal() bool { return e != nil && e.Status == NotApplied }
+
+func (e *Error) needsRetry() bool {
+	return e != nil && (e.Code == "unavailable" || e.Code == "other_cluster" || e.Code == "too_old")
+}
 
 func unavailable(status Status, format string, args ...any) *Error {
 	return &Error{Code: "unavailable", Status: status, Message: fmt.Sprintf(format, args...)}

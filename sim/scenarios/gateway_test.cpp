@@ -22,7 +22,8 @@ namespace http = node::gateway;
 /// Replies with the name that its caller's session was opened with, and the number of commands.
 class CallCounter final : public cluster::StateMachine {
   public:
-    explicit CallCounter(int& highest_count) : highest_count_(highest_count) {
+    CallCounter(int& highest_count, std::int64_t key_timeout_ns) : highest_count_(highest_count) {
+        enable_exactly_once({.key_timeout_ns = key_timeout_ns});
         enable_queries();
         enable_events({.consumers = {"warehouse", "audit", "spare"}});
     }
@@ -51,12 +52,13 @@ class CallCounter final : public cluster::StateMachine {
 };
 
 struct CountingCluster {
-    CountingCluster(Run& its_run, std::size_t size, std::string_view users = {}, const NodeSettings& settings = {})
+    CountingCluster(Run& its_run, std::size_t size, std::string_view users = {},
+                    const NodeSettings& settings = {}, std::string_view name = "node")
         : run(in_fair_weather(its_run)) {
         std::vector<virtual_world::Host*> hosts;
         std::vector<std::string> ips;
         while (hosts.size() < size) {
-            hosts.push_back(&run.world().add_host(fmt::format("node-{}", hosts.size())));
+            hosts.push_back(&run.world().add_host(fmt::format("{}-{}", name, hosts.size())));
             ips.push_back(ip_of(*hosts.back()));
         }
         for (auto* const host : hosts) {
@@ -64,7 +66,7 @@ struct CountingCluster {
             options.has_data_defaults = true;
             options.settings.insert(options.settings.end(), settings.begin(), settings.end());
             options.make_service = [this](const virtual_world::Process&) {
-                return std::make_shared<CallCounter>(highest_count);
+                return std::make_shared<CallCounter>(highest_count, key_timeout_ns);
             };
             if (!users.empty()) {
                 auto& editor = host->start("editor");
@@ -93,6 +95,7 @@ struct CountingCluster {
 
     Run& run;
     int highest_count = 0;
+    std::int64_t key_timeout_ns = cluster::ExactlyOnceLimits{}.key_timeout_ns;
     std::string endpoints;
     std::deque<NodeActor> nodes;
 };
@@ -125,6 +128,15 @@ class SimulatedGateway {
         caller_ = {.role = PeerRole::operator_};
         return *this;
     }
+    void use_stamp(std::string_view stamp) {
+        stamp_ = stamp.empty() ? "" : fmt::format("Tern-Stamp: {}\r\n", stamp);
+    }
+    [[nodiscard]] std::string last_stamp() const {
+        std::string_view rest = response_;
+        while (!rest.empty() && !rest.starts_with("Tern-Stamp:")) http::take_item(rest, '\n');
+        http::take_item(rest, ':');
+        return std::string(http::take_item(rest, '\r'));
+    }
     void kill() {
         program_.kill();
         driver_.kill();
@@ -137,15 +149,16 @@ class SimulatedGateway {
         }
         const std::string_view body = route.starts_with("PUT") && key == kAcknowledge ? "0" : "";
         request_ = fmt::format(
-            "{} HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: {}\r\nContent-Length: {}\r\n\r\n{}",
-            route, key, body.size(), body);
+            "{} HTTP/1.1\r\nHost: localhost\r\nIdempotency-Key: {}\r\n{}Content-Length: "
+            "{}\r\n\r\n{}",
+            route, key, stamp_, body.size(), body);
         response_.clear();
     }
 
     /// Repeats the request after a 503, as a client does.
-    void expect(std::string_view route, std::string_view key, std::string_view text) {
-        constexpr int kMaxAttempts = 10;
-        for (int attempt = 0; attempt < kMaxAttempts; ++attempt) {
+    void expect(std::string_view route, std::string_view key, std::string_view text,
+                int max_attempts = 10) {
+        for (int attempt = 0; attempt < max_attempts; ++attempt) {
             send(route, key);
             run_.await("a response", kStoryPatienceNs, [&] { return !response_.empty(); });
             if (!response_.starts_with("HTTP/1.1 503")) break;
@@ -188,6 +201,7 @@ class SimulatedGateway {
     Run& run_;
     cluster::ClusterClientContext context_;
     http::Caller caller_{"ada", PeerRole::operator_};
+    std::string stamp_;
     std::string request_;
     std::string response_;
     DriverActor driver_;
@@ -319,6 +333,52 @@ TEST(Gateway, OnlyListedCallersReadEvents) {
         edge.as("shop").expect(kEvents, "-", kForbidden);
         shop.as_itself().expect(kEvents, "-", kForbidden);
         shop.expect(kQuery, "-", "shop:0");
+    });
+}
+
+TEST(Gateway, ARequestThatHasOutlivedItsKeyIsRefused) {
+    expect_to_depend_on(Fault::old_request_applied, [](sim::Run& run) {
+        CountingCluster members(run, 3);
+        members.key_timeout_ns = 3 * kNanosPerSecond;
+        SimulatedGateway edge(members, "edge");
+        NodeActor& leader = members.start();
+        edge.use_stamp("0");
+        edge.expect(kCall, "first", "ada:1");
+        const std::string stamp = edge.last_stamp();
+        edge.use_stamp(stamp);
+        edge.expect(kCall, "second", "ada:2");
+        run.pass(2 * members.key_timeout_ns);
+        // The gateway has been idle, and gets a fresh stamp for a caller that sends none.
+        edge.use_stamp("");
+        edge.expect(kCall, "third", "ada:3", 1);
+        leader.kill();
+        for (const std::string& old : {stamp, std::string("0")}) {
+            edge.use_stamp(old);
+            edge.expect(kCall, "second", "too_old");
+        }
+        edge.use_stamp(edge.last_stamp());
+        edge.expect(kCall, "fourth", "ada:4");
+    });
+}
+
+TEST(Gateway, NobodyFollowsAnEmptyMember) {
+    expect_to_depend_on(Fault::other_cluster_followed, [](sim::Run& run) {
+        CountingCluster members(run, 1);
+        CountingCluster empty(run, 1, {}, {}, "empty");
+        SimulatedGateway astray(empty, "astray");
+        members.endpoints = empty.endpoints + members.endpoints;
+        SimulatedGateway edge(members, "edge");
+        NodeActor& leader = members.start();
+        edge.expect(kCall, "first", "ada:1");
+        astray.use_stamp(edge.last_stamp());
+        empty.start();
+        for (const auto route : {kQuery, kCall}) astray.expect(route, "second", "other_cluster");
+        edge.expect(kQuery, "-", "ada:1");
+        leader.kill();
+        edge.expect(kCall, "second", "another cluster", 3);
+        members.start();
+        edge.expect(kCall, "second", "ada:2");
+        if (empty.highest_count != 0) run.violation("the empty member has applied a command");
     });
 }
 

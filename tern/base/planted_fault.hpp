@@ -312,6 +312,8 @@
     X(session_keeps_gateway_name, "cluster", "a caller's session has its gateway's name")          \
     X(consumer_owner_unchecked, "cluster", "any client may acknowledge for a consumer")            \
     X(event_reader_unchecked, "cluster", "any client may read restricted events")                  \
+    X(old_request_applied, "cluster", "a request is applied after its key was forgotten")          \
+    X(other_cluster_followed, "cluster", "a client accepts the answers of another cluster")        \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {

@@ -5,7 +5,7 @@
 namespace tern::capi {
 namespace {
 
-static_assert(static_cast<int>(cluster::CallRefusal::other_history) == TERN_REFUSAL_OTHER_HISTORY);
+static_assert(static_cast<int>(cluster::CallRefusal::too_old) == TERN_REFUSAL_TOO_OLD);
 static_assert(static_cast<int>(cluster::CallOperation::acknowledge) == TERN_REQUEST_ACKNOWLEDGE);
 static_assert(static_cast<int>(cluster::QueryKind::event_status) + TERN_REQUEST_QUERY ==
               TERN_REQUEST_EVENT_STATUS);

@@ -373,8 +373,9 @@ enum tern_refusal {
     TERN_REFUSAL_EVENTS_FULL = 7,
     TERN_REFUSAL_UNKNOWN_CONSUMER = 8,
     TERN_REFUSAL_TOO_MANY_CONSUMERS = 9,
-    TERN_REFUSAL_TRIMMED = 10,       ///< events after the cursor have been dropped
-    TERN_REFUSAL_OTHER_HISTORY = 11  ///< the cursor does not belong to this stream
+    TERN_REFUSAL_TRIMMED = 10,        ///< events after the cursor have been dropped
+    TERN_REFUSAL_OTHER_HISTORY = 11,  ///< the cursor does not belong to this stream
+    TERN_REFUSAL_TOO_OLD = 12         ///< the call has waited until its key may have been forgotten
 };
 
 typedef struct tern_service_event {

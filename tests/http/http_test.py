@@ -99,6 +99,21 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(api.call(idempotency_key='""').error, INVALID)
         self.assertEqual(api.call(idempotency_key=f'"{"k" * 255}"').status, 200)
 
+    def test_stamps(self) -> None:
+        api = Caller(self.member().port)
+        other = f"{1:016x}-0"
+        self.assertEqual(api.send("POST /v1/query", tern_stamp=other).status, 421)
+        stamp = api.call(idempotency_key="k", tern_stamp="0").headers["Tern-Stamp"]
+        for request in ["POST /v1/call", "POST /v1/query", "GET /v1/consumers"]:
+            self.assertEqual(api.send(request, tern_stamp=stamp).status, 200)
+            for headers in [{"tern_stamp": other}, {"accept": f"*/*;tern-stamp={other}"}]:
+                refused = api.send(request, b"", **headers)
+                self.assertEqual(refused.error, "421 other_cluster not_applied")
+        self.assertEqual(api.batch("query", [b""]).headers["Tern-Stamp"][:17], stamp[:17])
+        self.assertEqual(api.send("POST /v1/query").body, b":2")
+        for garbage in ["", "1-1", stamp + "x", stamp[:17], stamp[:17] + "-1", stamp + "9" * 20]:
+            self.assertEqual(api.call(tern_stamp=garbage).error, INVALID)
+
     def test_events_and_consumers(self) -> None:
         member = self.member(METRICS)
         api = Caller(member.port)

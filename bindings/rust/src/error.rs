@@ -63,6 +63,8 @@ pub enum Refusal {
     Trimmed,
     /// The cursor does not belong to this stream of events.
     OtherHistory,
+    /// The call has waited for so long that its key may have been forgotten.
+    TooOld,
 }
 
 /// A failure, with a message for people.

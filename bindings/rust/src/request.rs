@@ -177,6 +177,7 @@ fn refusal_of(raw: &sys::tern_response) -> Option<Refusal> {
         sys::TERN_REFUSAL_TOO_MANY_CONSUMERS => Refusal::TooManyConsumers,
         sys::TERN_REFUSAL_TRIMMED => Refusal::Trimmed,
         sys::TERN_REFUSAL_OTHER_HISTORY => Refusal::OtherHistory,
+        sys::TERN_REFUSAL_TOO_OLD => Refusal::TooOld,
         _ => return None,
     })
 }

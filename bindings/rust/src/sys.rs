@@ -397,6 +397,7 @@ pub const TERN_REFUSAL_UNKNOWN_CONSUMER: tern_refusal = 8;
 pub const TERN_REFUSAL_TOO_MANY_CONSUMERS: tern_refusal = 9;
 pub const TERN_REFUSAL_TRIMMED: tern_refusal = 10;
 pub const TERN_REFUSAL_OTHER_HISTORY: tern_refusal = 11;
+pub const TERN_REFUSAL_TOO_OLD: tern_refusal = 12;
 pub type tern_refusal = ::std::os::raw::c_uint;
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -22,6 +22,10 @@ function browserPlatform(credentials?: RequestCredentials): Platform {
     requiresTls: false,
     resendsSilently: true,
     randomKey: () => crypto.getRandomValues(new Uint32Array(4)).join("-"),
+    stamp(headers, stamp) {
+      // An older gateway does not allow other origins to send Tern-Stamp.
+      headers.Accept = `${headers.Accept ?? "*/*"};tern-stamp=${stamp}`;
+    },
     async exchange(url, exchange, onSend) {
       onSend();
       const body = exchange.body as BodyInit | undefined;

@@ -1,6 +1,7 @@
 // Batches requests and retries them across members. clients/README.md states the rules.
 
 import type { Platform, Response } from "./platform.js";
+import { Stamps } from "./stamps.js";
 import { type RequestOptions, TernError } from "./types.js";
 import * as wire from "./wire.js";
 
@@ -10,6 +11,7 @@ const MAX_WAITING = 1 << 18;
 const FIRST_PAUSE_MS = 20;
 const LONGEST_PAUSE_MS = 500;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const RETRIED_CODES = ["unavailable", "other_cluster", "too_old"];
 
 export interface Request<T> {
   method: string;
@@ -68,7 +70,7 @@ const refusal = (code: string, message: string) => new TernError(code, "not_appl
 const closed = () => refusal("closed", "the client is closed");
 const isRefusal = (it: unknown) => it instanceof TernError && it.status === "not_applied";
 const needsRetry = (it: unknown): it is TernError =>
-  it instanceof TernError && it.code === "unavailable";
+  it instanceof TernError && RETRIED_CODES.includes(it.code);
 const after = (ms: number, action: () => void) =>
   setTimeout(action, Math.min(ms, LONGEST_TIMER_MS));
 
@@ -92,6 +94,7 @@ export class Dispatcher {
     singles: new Queue(SINGLE_LANES, 1),
   };
   private readonly unfinished = new Set<Pending>();
+  private readonly stamps = new Stamps();
   private preferred = 0;
   private lastFailure = "";
   private isClosed = false;
@@ -160,6 +163,7 @@ export class Dispatcher {
     const [begin, wallBegin] = [performance.now(), Date.now()];
     const elapsedMs = () => Math.max(performance.now() - begin, Date.now() - wallBegin);
     let isPinned = false;
+    let isRestamped = false;
     for (let attempts = 1, pauseMs = FIRST_PAUSE_MS; elapsedMs() <= retryLimitMs; attempts++) {
       const wanted = batch.filter((request) => this.unfinished.has(request));
       if (wanted.length === 0) return;
@@ -169,7 +173,7 @@ export class Dispatcher {
       }
       for (const request of batch) request.inDoubt = true;
       const member = this.preferred;
-      const results = await this.attempt(members[member], batch, lane);
+      const results = await this.attempt(members[member], batch, lane, elapsedMs());
       const failure = results.find(needsRetry);
       isPinned ||= this.platform.resendsSilently || (!!failure && !results.every(isRefusal));
       for (const [i, result] of results.entries()) {
@@ -178,6 +182,10 @@ export class Dispatcher {
       }
       this.lastFailure = failure ? `; ${members[member]}: ${failure.message}` : "";
       if (!failure) return;
+      if (failure.code === "too_old" && !isRestamped) {
+        isRestamped = true; // The refusal has brought a fresh stamp.
+        continue;
+      }
       if (this.preferred === member) this.preferred = (member + 1) % members.length;
       if (attempts % members.length === 0) {
         await new Promise<void>((resume) => after(pauseMs * (1 - Math.random() / 2), resume));
@@ -188,9 +196,15 @@ export class Dispatcher {
   }
 
   /** Returns a value or a TernError for each request. */
-  private async attempt(member: string, batch: Pending[], lane: Lane): Promise<unknown[]> {
+  private async attempt(
+    member: string,
+    batch: Pending[],
+    lane: Lane,
+    ageMs: number,
+  ): Promise<unknown[]> {
     const { method, path, longPollMs = 0 } = batch[0];
     const headers = { ...this.settings.headers, ...batch[0].headers };
+    this.platform.stamp(headers, this.stamps.before(ageMs));
     let body = batch[0].body;
     if (lane.key) {
       headers["Idempotency-Key"] = lane.key;
@@ -210,6 +224,7 @@ export class Dispatcher {
         exchange,
         () => (wasSent = true),
       );
+      this.stamps.learn(response.header("tern-stamp"));
       return decode(response, batch);
     } catch (cause) {
       const message = limit.signal.aborted ? "timed out" : String(cause);

@@ -25,6 +25,9 @@ function nodePlatform(tls?: ConnectionOptions): Platform {
     requiresTls: tls !== undefined,
     resendsSilently: false,
     randomKey: randomUUID,
+    stamp(headers, stamp) {
+      headers["Tern-Stamp"] = stamp;
+    },
     async exchange(url, { body, ...options }, onSend) {
       const isSecure = url.startsWith("https:");
       const response = await new Promise<http.IncomingMessage>((resolve, reject) => {

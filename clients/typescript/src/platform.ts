@@ -19,6 +19,8 @@ export interface Platform {
   requiresTls: boolean;
   /** Whether exchange() may send a request twice without saying so. */
   resendsSilently: boolean;
+  /** Adds a stamp to the headers of a request. */
+  stamp(headers: Record<string, string>, stamp: string): void;
   /** Calls `onSend` before the first byte of the request can leave. */
   exchange(url: string, exchange: Exchange, onSend: () => void): Promise<Response>;
   randomKey(): string;

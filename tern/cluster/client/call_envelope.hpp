@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "tern/base/bytes.hpp"
+#include "tern/cluster/client/cluster_stamp.hpp"
 
 namespace tern::cluster {
 
@@ -43,7 +44,8 @@ struct CallEnvelope {
     Kind kind = Kind::probe;
     std::uint64_t client = 0;
     std::uint32_t registration = 0;
-    /// The number of commands before this one whose replies the client still waits for.
+    /// The number of commands before this one whose replies the client still waits for. In the
+    /// outcome of a command, it is the low bits of ClusterStamp::elapsed_ms, or 0.
     std::uint32_t unanswered = 0;
 
     /// Returns nothing for a plain message. Version and kind may be unknown ones.
@@ -85,6 +87,12 @@ struct CallEnvelope {
     static constexpr std::uint64_t kMarkMask = 0xFF'FF'FF'FF'FF'FF;
     static constexpr int kVersionShift = 48;
     static constexpr int kKindShift = 56;
+};
+
+/// The payload of `supported`, from log format 2 on.
+struct ProbeReply {
+    ClusterStamp stamp;
+    std::int64_t key_timeout_ms = 0;
 };
 
 }  // namespace tern::cluster

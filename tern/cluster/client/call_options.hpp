@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -39,6 +40,8 @@ enum class CallRefusal : std::uint8_t {
     too_many_consumers,
     trimmed,
     other_history,
+    too_old,        ///< The request has waited for so long that its key may have been forgotten.
+    other_cluster,  ///< The request's stamp is that of another cluster.
 };
 
 /// For all but `command`, the call's bytes are the name of a consumer of events.
@@ -60,6 +63,9 @@ struct CallAttributes {
     std::optional<std::string_view> principal{};
     CallOperation operation = CallOperation::command;
     EventCursor cursor{};  ///< for `acknowledge`
+    /// For a gateway: the stamp that its caller had before it first sent this request. Without one,
+    /// the client uses its own.
+    std::optional<ClusterStamp> stamp{};
 
     /// Whether only members and operators may make this call.
     [[nodiscard]] bool needs_trust() const noexcept {
@@ -75,6 +81,7 @@ struct CallResult {
     ConstBytes reply{};        ///< empty unless the status is `ok`
     std::string_view error{};  ///< empty if the status is `ok`
     CallRefusal refusal = CallRefusal::none;
+    ClusterStamp stamp{};  ///< the latest that the client has received
 };
 
 /// A blocking call has ended with a status other than `ok`.
@@ -105,6 +112,9 @@ struct CallOptions {
     /// Receives the result of each query_async() once, in any order. Queries have the timeout of
     /// calls, and a window of their own with the same limits.
     std::function<void(const QueryResult&)> on_query_result{};
+    /// Holds the identity of the first cluster that responds, after which the client accepts no
+    /// other. Clients that run on one thread can share it. By default, each has its own.
+    std::shared_ptr<std::uint64_t> cluster{};
 };
 
 }  // namespace tern::cluster

@@ -11,9 +11,24 @@
 namespace tern::cluster {
 namespace {
 
-/// A call in the window begins with its deadline, and a byte that is 1 if it has attributes.
+/// A call in the window begins with its deadline, and a byte with the flags below.
 constexpr std::size_t kCallFlagOffset = sizeof(std::int64_t);
 constexpr std::size_t kCallPrefixLength = kCallFlagOffset + 1;
+constexpr std::byte kHasAttributes{1};
+constexpr std::byte kHasKey{2};
+constexpr std::byte kHasGivenStamp{4};
+constexpr std::byte kHasTrailer = kHasKey | kHasGivenStamp;  // It ends with a CallTrailer.
+constexpr std::byte kSendsStamp{8};  // The message includes that trailer's first field.
+
+struct CallTrailer {
+    std::int64_t sent_ms = 0;
+    std::uint64_t cluster = 0;
+};
+
+bool has_call_flag(ConstBytes call, std::byte flag) {
+    return (call[kCallFlagOffset] & flag) != std::byte{};
+}
+
 constexpr std::string_view kNotEnabledAdvice =
     "check that the service calls enable_exactly_once(), or that a built-in service runs with "
     "tern.cluster.builtin.exactly.once=true";
@@ -26,6 +41,7 @@ CallWindow::CallWindow(CallOptions options, platform::Random& random)
         throw ConfigurationError(
             "CallOptions: timeout_ns, max_calls and max_bytes must be positive");
     }
+    if (!options_.cluster) options_.cluster = std::make_shared<std::uint64_t>();
 }
 
 std::optional<CallId> CallWindow::add(ConstBytes command, const CallAttributes* attributes) {
@@ -37,6 +53,14 @@ std::optional<CallId> CallWindow::add(ConstBytes command, const CallAttributes* 
         head_[kCallFlagOffset] = static_cast<char>(head_.size() > kBlank.size());
     }
     calls_.push(attributes != nullptr ? as_bytes(head_) : kBlank, command);
+    if (attributes != nullptr && (attributes->stamp || !attributes->key.empty())) {
+        const auto& given = attributes->stamp;
+        const auto trailer = given ? CallTrailer{given->elapsed_ms, given->cluster} : CallTrailer{};
+        calls_.extend(std::as_bytes(std::span(&trailer, 1)));
+        std::byte& flags = calls_[size() - 1][kCallFlagOffset];
+        if (given) flags |= kHasGivenStamp;
+        if (!attributes->key.empty()) flags |= kHasKey;
+    }
     return end_id() - 1;
 }
 
@@ -68,6 +92,7 @@ void CallWindow::check_progress(std::int64_t now_ns) {
     if (phase_ == Phase::registered && sent_end_ <= first_id_ && idle_ms > client_timeout_ms_ / 2) {
         renew_client();
     }
+    is_stamp_stale_ = stamp_.cluster != 0 && std::cmp_greater(idle_ms, key_timeout_ms_ / 2);
     if (has_plain_response_) {
         grace_end_ns_ = std::min(grace_end_ns_, now_ns + kProbeGraceNs);
         if (now_ns < grace_end_ns_) return;
@@ -86,13 +111,20 @@ void CallWindow::check_progress(std::int64_t now_ns) {
 }
 
 ConstBytes CallWindow::next_message() {
-    if (next_id_ == end_id() || first_id_ < doomed_end_ || is_request_sent_) return {};
+    if (next_id_ == end_id() || first_id_ < doomed_end_ || is_request_sent_ || is_foreign_)
+        return {};
     if (phase_ == Phase::probing) return request(Kind::probe);
     if (phase_ == Phase::registering) return request(Kind::register_client);
-    const bool is_cancelled = !cancelled_.empty() && cancelled_.contains(next_id_);
     const Bytes call = calls_[next_id_ - first_id_];
-    const Bytes message = call.subspan(kCallPrefixLength);
-    const bool is_extended = call[kCallFlagOffset] != std::byte{};
+    Bytes message = call.subspan(kCallPrefixLength);
+    if (!needs_probe_ && has_call_flag(call, kHasTrailer)) {
+        needs_probe_ = next_id_ >= sent_end_ && !stamp(call);
+        const std::size_t sent = has_call_flag(call, kSendsStamp) ? sizeof CallTrailer::sent_ms : 0;
+        message = message.first(message.size() - sizeof(CallTrailer) + sent);
+    }
+    if (needs_probe_) return request(Kind::probe);
+    const bool is_cancelled = !cancelled_.empty() && cancelled_.contains(next_id_);
+    const bool is_extended = has_call_flag(call, kHasAttributes);
     CallEnvelope{.sequence = next_id_,
                  .kind = is_cancelled || is_extended ? Kind::cancel : Kind::command,
                  .client = client_,
@@ -100,6 +132,27 @@ ConstBytes CallWindow::next_message() {
                  .unanswered = static_cast<std::uint32_t>(next_id_ - first_id_)}
         .write(message);
     return is_cancelled ? message.first(CallEnvelope::kLength) : message;
+}
+
+bool CallWindow::stamp(Bytes call) {
+    std::byte* const place = call.last(sizeof(CallTrailer)).data();
+    const auto trailer = load<CallTrailer>(place);
+    if (!ClusterStamp{trailer.cluster}.is_for(stamp_.cluster)) {
+        // The cluster may have got its identity since the last probe, so it is asked once more.
+        if (std::exchange(asked_again_for_, next_id_) != next_id_ && stamp_.cluster == 0)
+            return false;
+        constexpr auto kRefusal = CallRefusal::other_cluster;
+        cancelled_.try_emplace(next_id_,
+                               Cancellation{kRefusal, std::string(describe_refusal(kRefusal))});
+    } else if (stamp_.cluster != 0 && has_call_flag(call, kHasKey)) {
+        if (!has_call_flag(call, kHasGivenStamp)) {
+            if (is_stamp_stale_) return false;
+            store(place, stamp_.elapsed_ms);
+        }
+        call[kCallFlagOffset] |= kSendsStamp;
+        ExtendedCall::mark_stamped(call.subspan(kCallPrefixLength));
+    }
+    return true;
 }
 
 ConstBytes CallWindow::request(Kind kind) {
@@ -112,7 +165,7 @@ ConstBytes CallWindow::farewell() {
 }
 
 void CallWindow::on_sent() noexcept {
-    if (phase_ == Phase::registered) {
+    if (phase_ == Phase::registered && !needs_probe_) {
         sent_end_ = std::max(sent_end_, ++next_id_);
     } else {
         is_request_sent_ = true;
@@ -125,8 +178,16 @@ void CallWindow::resend() noexcept {
     resend_ns_ = grace_end_ns_ = kNever;
 }
 
+void CallWindow::on_new_session() noexcept {
+    is_foreign_ = false;
+    if (*options_.cluster == 0) return;
+    needs_probe_ = phase_ == Phase::registered;
+    if (!needs_probe_) enter(Phase::probing);
+}
+
 void CallWindow::enter(Phase phase) noexcept {
     phase_ = phase;
+    needs_probe_ = false;
     resend();
 }
 
@@ -144,17 +205,44 @@ bool CallWindow::on_message(ConstBytes message) {
         return false;
     }
     if (response->client != client_ || response->version != CallEnvelope::kVersion) return true;
+    const ConstBytes payload = message.subspan(CallEnvelope::kLength);
+    if (response->kind == Kind::supported && !on_probe_reply(payload)) return true;
     if (phase_ != Phase::registered) {
         on_handshake(*response);
+    } else if (response->kind == Kind::supported ||
+               (response->kind == Kind::unsupported && needs_probe_)) {
+        has_response_ = true;
+        needs_probe_ = is_request_sent_ = false;
     } else if (response->kind == Kind::unknown_client) {
         renew_client();
         fail_before(
             sent_end_,
             "the service has evicted this client, which it had not heard from for too long");
     } else if (response->sequence == first_id_ && first_id_ < sent_end_) {
-        on_outcome(response->kind, message.subspan(CallEnvelope::kLength));
+        on_elapsed(response->unanswered);
+        on_outcome(response->kind, payload);
     }
     return true;
+}
+
+bool CallWindow::on_probe_reply(ConstBytes reply) {
+    const auto said =
+        reply.size() < sizeof(ProbeReply) ? ProbeReply{} : load<ProbeReply>(reply.data());
+    is_foreign_ = !ClusterStamp{*options_.cluster}.is_for(said.stamp.cluster);
+    if (is_foreign_) return false;
+    *options_.cluster = said.stamp.cluster;
+    stamp_ = said.stamp;
+    key_timeout_ms_ = said.key_timeout_ms;
+    return true;
+}
+
+/// A stored response has an earlier time, which is ignored.
+void CallWindow::on_elapsed(std::uint32_t low_bits) noexcept {
+    if (low_bits == 0) return;
+    needs_probe_ = needs_probe_ || stamp_.cluster == 0;  // The log has changed its format.
+    const auto step =
+        static_cast<std::int32_t>(low_bits - static_cast<std::uint32_t>(stamp_.elapsed_ms));
+    if (step > 0 && stamp_.elapsed_ms <= INT64_MAX - step) stamp_.elapsed_ms += step;
 }
 
 void CallWindow::on_handshake(const CallEnvelope& response) {
@@ -190,10 +278,10 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
                      "the service threw an exception while it applied the command: `tern errors` "
                      "shows it on any member");
     } else if (const auto found = cancelled_.find(first_id_); found != cancelled_.end()) {
-        const std::string error = "the command is too long: " + found->second;
+        const auto [refusal, error] = found->second;
         finish_first(
             kind == Kind::cancelled ? CallStatus::not_applied : CallStatus::outcome_unknown, {},
-            error, kind == Kind::cancelled ? CallRefusal::invalid : CallRefusal::none);
+            error, kind == Kind::cancelled ? refusal : CallRefusal::none);
     } else if (kind == Kind::cancelled) {
         finish_first(CallStatus::not_applied, {},
                      "keys, consumers and gateways need a later release of Tern than one member "
@@ -202,6 +290,9 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
     } else if (kind == Kind::refused) {
         const auto refusal =
             reply.empty() ? CallRefusal::invalid : static_cast<CallRefusal>(reply.front());
+        // The key timeout may have been lowered. The next probe has the new one.
+        if (refusal == CallRefusal::too_old && !has_call_flag(calls_[0], kHasGivenStamp))
+            needs_probe_ = true;
         finish_first(refusal == CallRefusal::stale_sequence ? CallStatus::outcome_unknown
                                                             : CallStatus::not_applied,
                      {}, describe_refusal(refusal), refusal);
@@ -215,7 +306,10 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
 void CallWindow::refuse(std::size_t length, std::string_view reason) {
     for (CallId id = first_id_; id < end_id(); ++id) {
         if (calls_[id - first_id_].size() - kCallPrefixLength < length) continue;
-        if (cancelled_.try_emplace(id, reason).second) next_id_ = std::min(next_id_, id);
+        Cancellation cancellation{CallRefusal::invalid,
+                                  fmt::format("the command is too long: {}", reason)};
+        if (cancelled_.try_emplace(id, std::move(cancellation)).second)
+            next_id_ = std::min(next_id_, id);
     }
 }
 
@@ -244,8 +338,12 @@ void CallWindow::finish_first(CallStatus status, ConstBytes reply, std::string_v
     calls_.pop();
     if (!cancelled_.empty()) cancelled_.erase(id);
     next_id_ = std::max(next_id_, first_id_);
-    options_.on_result(
-        {.id = id, .status = status, .reply = reply, .error = error, .refusal = refusal});
+    options_.on_result({.id = id,
+                        .status = status,
+                        .reply = reply,
+                        .error = error,
+                        .refusal = refusal,
+                        .stamp = stamp_});
 }
 
 }  // namespace tern::cluster

@@ -47,6 +47,10 @@ class CallWindow {
     void on_sent() noexcept;
     /// The leader or the session has changed, so whatever was sent may be lost.
     void resend() noexcept;
+    /// The session is new, so it may lead to another cluster.
+    void on_new_session() noexcept;
+    /// Whether it does. Nothing more is sent until the next session.
+    [[nodiscard]] bool is_foreign() const noexcept { return is_foreign_; }
     /// Returns false for a plain message, which is the application's.
     bool on_message(ConstBytes message);
 
@@ -64,8 +68,18 @@ class CallWindow {
     using Kind = CallEnvelope::Kind;
     static constexpr std::int64_t kNever = INT64_MAX;
 
+    struct Cancellation {
+        CallRefusal refusal;
+        std::string reason;
+    };
+
     [[nodiscard]] CallId end_id() const noexcept { return first_id_ + calls_.size(); }
     [[nodiscard]] ConstBytes request(Kind kind);
+    /// Prepares a call's first transmission. Returns false if a fresh stamp must come first.
+    [[nodiscard]] bool stamp(Bytes call);
+    /// Returns false if the reply is from another cluster.
+    [[nodiscard]] bool on_probe_reply(ConstBytes reply);
+    void on_elapsed(std::uint32_t low_bits) noexcept;
     void enter(Phase phase) noexcept;
     void renew_client() noexcept;
     void check_progress(std::int64_t now_ns);
@@ -81,7 +95,7 @@ class CallWindow {
     platform::Random& random_;
 
     std::string head_;       // scratch
-    MessageQueue calls_;     // each is a deadline, a kind, an envelope and a command
+    MessageQueue calls_;     // each is a deadline, a kind, an envelope, a command and maybe a stamp
     CallId first_id_ = 1;    // of calls_[0]
     CallId next_id_ = 1;     // the next to send
     CallId sent_end_ = 1;    // No call from here on has ever been sent.
@@ -89,7 +103,7 @@ class CallWindow {
     CallId doomed_end_ = 1;  // The calls before this one fail, and must not be sent again.
     std::string doom_;       // the reason for that
     CallRefusal doom_refusal_ = CallRefusal::none;
-    std::map<CallId, std::string> cancelled_;  // with the reasons
+    std::map<CallId, Cancellation> cancelled_;
 
     Phase phase_ = Phase::probing;
     std::uint64_t client_;
@@ -97,6 +111,13 @@ class CallWindow {
     std::uint64_t client_timeout_ms_ = 0;
     std::array<std::byte, CallEnvelope::kLength> request_{};
     bool is_request_sent_ = false;  // the probe or the registration
+
+    ClusterStamp stamp_;
+    std::int64_t key_timeout_ms_ = 0;
+    CallId asked_again_for_ = 0;
+    bool is_stamp_stale_ = false;
+    bool needs_probe_ = false;  // although it is registered
+    bool is_foreign_ = false;
 
     bool has_response_ = false;        // since the last advance()
     bool has_plain_response_ = false;  // since the probe was sent

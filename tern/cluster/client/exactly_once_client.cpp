@@ -12,6 +12,8 @@
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/client/call_window.hpp"
 #include "tern/cluster/client/caller_notice.hpp"
+#include "tern/cluster/client/extended_call.hpp"
+#include "tern/cluster/client/ingress_members.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
 #include "tern/cluster/client/query_client.hpp"
 #include "tern/cluster/impairments.hpp"
@@ -129,6 +131,9 @@ class ExactlyOnceClient::Impl {
     bool is_role_in_doubt_ = false;  // The leader may not have seen the secret or the certificate.
     bool withholds_certificate_ = false;
     bool must_seal_ = false;  // for the next session
+    /// After meeting another cluster, the client asks one member at a time, because that cluster
+    /// might always be the first to answer.
+    std::optional<std::size_t> sole_member_;
     std::optional<AsyncClusterClient> session_;
     std::optional<QueryClient> queries_;  // from the first query on
     std::map<QueryId, std::shared_ptr<QueryOutcome>> awaited_queries_;
@@ -152,6 +157,7 @@ ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
 }
 
 CallOptions ExactlyOnceClient::Impl::intercept(CallOptions options) {
+    if (!options.cluster) options.cluster = std::make_shared<std::uint64_t>();
     on_query_result_ = std::exchange(
         options.on_query_result, [this](const QueryResult& result) { on_query_result(result); });
     on_result_ =
@@ -266,6 +272,7 @@ std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttribut
 
 void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
     turns_.wake_others();
+    if (result.status == CallStatus::ok) sole_member_.reset();
     if (const auto awaited = awaited_.extract(result.id)) {
         *awaited.mapped() = {
             result.status,
@@ -288,7 +295,7 @@ int ExactlyOnceClient::Impl::poll() {
         if (std::exchange(is_reconnecting_, false) && options_.on_reconnect)
             options_.on_reconnect();
     }
-    window_.advance(now_ns, is_connected() ? refusal_ : obstacle_);
+    window_.advance(now_ns, is_connected() && !sole_member_ ? refusal_ : obstacle_);
     return session_ ? work + send() : work;
 }
 
@@ -297,6 +304,12 @@ void ExactlyOnceClient::Impl::open_session() {
     withholds_certificate_ = client::withholds_certificate(aeron_.counters_reader());
     context.offers_certificate = withholds_certificate_ && needs_own_role_;
     is_role_in_doubt_ = withholds_certificate_ && !needs_own_role_;
+    if (sole_member_ && !context.ingress_endpoints.empty()) {
+        const auto members = parse_ingress_endpoints(context.ingress_endpoints);
+        if (!must_seal_) ++*sole_member_;
+        context.ingress_endpoints = members[*sole_member_ % members.size()].endpoint;
+    }
+    window_.on_new_session();
     if (std::exchange(must_seal_, false))
         context.ingress_channel = sealed_channel(context.ingress_channel);
     session_.emplace(std::move(context), aeron_, platform_);
@@ -309,6 +322,7 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
         open_session();
     }
     const int work = session_->do_work();
+    if (window_.is_foreign()) session_->begin_close();
     if (!session_->is_closed()) return work;
     using EndReason = AsyncClusterClient::EndReason;
     const EndReason reason = session_->end_reason();
@@ -319,6 +333,8 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     must_seal_ = error == kSealText;
     connect_ns_ = now_ns + (must_seal_ ? 0 : connect_delay_.next(now_ns));
     if (error == kNoSpaceText) obstacle_ = error;
+    if (window_.is_foreign()) sole_member_ = sole_member_.value_or(0);
+    if (sole_member_) obstacle_ = describe_refusal(CallRefusal::other_cluster);
     if (error == kSessionLimitText) {
         obstacle_ = fmt::format(
             "the cluster refused this client: {}. Close other clients, or raise "

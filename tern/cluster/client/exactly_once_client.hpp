@@ -12,6 +12,7 @@
 // It connects in the background of call() and poll(), and again whenever its session ends.
 // `context.listener` is optional here. It receives the service's plain messages, which are
 // delivered at most once. A client that has made only queries opens no session.
+// Once a cluster has responded, the client treats the members of any other as unavailable.
 //
 // Callbacks run inside call(), poll() and close(). They may use call_async(), but not those three.
 // Their exceptions leave through those calls, and the unfinished calls go on.

@@ -6,9 +6,12 @@
 namespace tern::cluster {
 namespace {
 
+constexpr std::byte kTrustedCall{1};
+constexpr std::byte kStampedCall{2};
+
 /// The principal, the key and, for an acknowledgement, the cursor follow it.
 struct ExtendedCallHeader {
-    std::uint8_t is_trusted;
+    std::byte flags;
     CallOperation operation;
     std::uint8_t has_principal;
     std::uint8_t principal_length;
@@ -26,15 +29,18 @@ std::optional<ExtendedCall> ExtendedCall::read(ConstBytes payload) noexcept {
     const std::size_t key_offset = sizeof header + header.principal_length;
     const std::size_t cursor_offset = key_offset + header.key_length;
     const std::size_t end = cursor_offset + (has_cursor ? sizeof(EventCursor) : 0);
-    if (payload.size() < end || header.key_length > kMaxKeyLength ||
+    const bool is_stamped = (header.flags & ~kTrustedCall) == kStampedCall;
+    const std::size_t stamp_length = is_stamped ? sizeof(std::int64_t) : 0;
+    if (payload.size() < end + stamp_length || header.key_length > kMaxKeyLength ||
         header.key_index > kMaxKeyIndex || header.operation > CallOperation::acknowledge)
         return std::nullopt;
     ExtendedCall call{{.key = as_text(payload.subspan(key_offset, header.key_length)),
                        .key_sequence = header.key_sequence,
                        .key_index = header.key_index,
                        .operation = header.operation},
-                      header.is_trusted != 0,
-                      payload.subspan(end)};
+                      (is_stamped ? header.flags & kTrustedCall : header.flags) != std::byte{},
+                      payload.subspan(end, payload.size() - end - stamp_length)};
+    if (is_stamped) call.sent_ms = load<std::int64_t>(payload.last(stamp_length).data());
     if (header.has_principal != 0)
         call.attributes.principal =
             as_text(payload.subspan(sizeof header, header.principal_length));
@@ -55,7 +61,8 @@ void ExtendedCall::append(std::string& message, const CallAttributes& attributes
             CallStatus::not_applied, CallRefusal::invalid);
     }
     append_packed(message,
-                  ExtendedCallHeader{0, attributes.operation,
+                  ExtendedCallHeader{{},
+                                     attributes.operation,
                                      static_cast<std::uint8_t>(attributes.principal.has_value()),
                                      static_cast<std::uint8_t>(principal.size()),
                                      static_cast<std::uint16_t>(attributes.key.size()),
@@ -67,6 +74,10 @@ void ExtendedCall::append(std::string& message, const CallAttributes& attributes
         append_packed(message, attributes.cursor);
 }
 
+void ExtendedCall::mark_stamped(Bytes message) noexcept {
+    message[CallEnvelope::kLength] = kStampedCall;
+}
+
 bool ExtendedCall::needs_decision(ConstBytes message) noexcept {
     const auto envelope = CallEnvelope::read(message);
     return envelope && envelope->version == CallEnvelope::kVersion &&
@@ -74,18 +85,22 @@ bool ExtendedCall::needs_decision(ConstBytes message) noexcept {
             envelope->kind == CallEnvelope::Kind::extended);
 }
 
-bool ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted) noexcept {
+bool ExtendedCall::decide(Bytes message, bool is_supported, bool is_trusted,
+                          bool takes_stamps) noexcept {
     auto envelope = CallEnvelope::read(message).value_or(CallEnvelope{});
-    const bool is_accepted = is_supported && message.size() > CallEnvelope::kLength;
+    const bool has_flags = message.size() > CallEnvelope::kLength;
+    const std::byte stamped =
+        has_flags ? message[CallEnvelope::kLength] & kStampedCall : std::byte{};
+    const bool is_accepted = is_supported && has_flags && (takes_stamps || stamped == std::byte{});
     envelope.kind = is_accepted ? CallEnvelope::Kind::extended : CallEnvelope::Kind::cancel;
     envelope.write(message);
-    if (is_accepted) message[CallEnvelope::kLength] = static_cast<std::byte>(is_trusted);
+    if (is_accepted) message[CallEnvelope::kLength] = static_cast<std::byte>(is_trusted) | stamped;
     return is_accepted;
 }
 
 void ExtendedCall::forbid(Bytes message) noexcept {
     std::byte* const header = message.data() + CallEnvelope::kLength;
-    header[offsetof(ExtendedCallHeader, is_trusted)] = std::byte{0};
+    header[offsetof(ExtendedCallHeader, flags)] &= ~kTrustedCall;
     header[offsetof(ExtendedCallHeader, has_principal)] = std::byte{1};
 }
 
@@ -124,6 +139,13 @@ std::string_view describe_refusal(CallRefusal refusal) noexcept {
         case CallRefusal::other_history:
             return "the cursor does not belong to this cluster's events: it comes from another "
                    "cluster, or from before a restore";
+        case CallRefusal::too_old:
+            return "the request is older than the service's memory of idempotency keys, so this "
+                   "copy "
+                   "was not applied: find out whether an earlier one was before you repeat it";
+        case CallRefusal::other_cluster:
+            return "the member belongs to another cluster than the one that this client has used: "
+                   "check its data directory, or restart the client if the cluster was replaced";
         case CallRefusal::none:
             break;
     }

@@ -15,16 +15,22 @@ struct ExtendedCall {
     CallAttributes attributes{};
     bool is_trusted = false;  ///< The leader has found the sender to be a member or an operator.
     ConstBytes command{};
+    /// No copy of the call was sent before this elapsed time.
+    std::optional<std::int64_t> sent_ms{};
 
     /// Returns nothing if the payload of the envelope is malformed.
     [[nodiscard]] static std::optional<ExtendedCall> read(ConstBytes payload) noexcept;
     /// Appends nothing for default attributes. Throws CallError if they exceed their limits.
     static void append(std::string& message, const CallAttributes& attributes);
 
+    /// Marks a whole message as one whose last eight bytes are `sent_ms`.
+    static void mark_stamped(Bytes message) noexcept;
+
     /// Whether the leader must call decide() for this whole message, before it goes into the log.
     [[nodiscard]] static bool needs_decision(ConstBytes message) noexcept;
     /// Returns whether the message is now an extended call.
-    static bool decide(Bytes message, bool is_supported, bool is_trusted) noexcept;
+    static bool decide(Bytes message, bool is_supported, bool is_trusted,
+                       bool takes_stamps = false) noexcept;
     /// Makes every release refuse an extended call, which now names a principal without trust.
     static void forbid(Bytes message) noexcept;
 };

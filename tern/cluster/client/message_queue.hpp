@@ -30,6 +30,11 @@ class MessageQueue {
         if (!tail.empty()) bytes_.insert(bytes_.end(), tail.begin(), tail.end());
         ends_.push_back(bytes_.size());
     }
+    /// Lengthens the newest message.
+    void extend(ConstBytes more) {
+        bytes_.insert(bytes_.end(), more.begin(), more.end());
+        ends_.back() = bytes_.size();
+    }
     /// The queue must not be empty.
     void pop() {
         ++popped_;

@@ -8,6 +8,7 @@
 
 #include "tern/base/bytes.hpp"
 #include "tern/base/error.hpp"
+#include "tern/cluster/client/cluster_stamp.hpp"
 #include "tern/cluster/client/events.hpp"
 
 namespace tern::cluster {
@@ -55,6 +56,8 @@ struct QueryResult {
     /// The last event that the reply reflects or holds. After `trimmed`, it is the oldest cursor
     /// that works. It is empty if the service has no events.
     std::optional<EventCursor> cursor{};
+    /// It is empty unless a service with exactly-once calls has answered.
+    std::optional<ClusterStamp> stamp{};
 };
 
 struct QueryReply {

@@ -6,6 +6,7 @@
 #include <ranges>
 
 #include "tern/base/duration.hpp"
+#include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/client/ingress_members.hpp"
 
 namespace tern::cluster {
@@ -99,6 +100,8 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
     } catch (const Error& error) {
         end = {QueryStatus::unavailable, error.what()};
     }
+    if (!check_cluster())
+        end = {QueryStatus::unavailable, std::string(describe_refusal(CallRefusal::other_cluster))};
     if (!responses_.empty() || was_open != connection_->is_open()) progress_ns_ = now_ns;
     if (!responses_.empty()) {
         failures_ = timeouts_ = 0;
@@ -117,6 +120,21 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
     }
     if (end) try_next_member(*end, now_ns);
     return work;
+}
+
+bool QueryClient::check_cluster() {
+    for (std::size_t i = responses_.size(); i-- > 0;) {
+        const auto stamp = wire::decode<ReadResponse>(responses_[i])->result().stamp;
+        if (!stamp) continue;
+        if (ClusterStamp{*options_.cluster}.is_for(stamp->cluster)) {
+            *options_.cluster = stamp->cluster;
+            break;
+        }
+        responses_ = {};
+        delivered_ = 0;
+        return false;
+    }
+    return true;
 }
 
 /// A refusal counts only when no other member accepts, because members differ during an upgrade.

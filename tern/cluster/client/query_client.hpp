@@ -23,7 +23,7 @@ class QueryClient {
     /// While it uses another member, it tries the first one this often, beside that connection.
     static constexpr std::int64_t kReturnIntervalNs = 30 * kNanosPerSecond;
 
-    /// `context` outlives it. `options.on_query_result` must be set.
+    /// `context` outlives it. `options.on_query_result` and `options.cluster` must be set.
     QueryClient(const ClusterClientContext& context, CallOptions options, client::Aeron& aeron,
                 platform::Random& random);
 
@@ -45,6 +45,8 @@ class QueryClient {
     void use(std::unique_ptr<ReaderConnection> connection, std::int64_t now_ns);
     void try_first_member(std::int64_t now_ns);
     int poll_connection(std::int64_t now_ns);
+    /// Learns the cluster's identity. Returns false, and drops the responses, if it is another's.
+    [[nodiscard]] bool check_cluster();
     void try_next_member(const ReaderConnection::End& end, std::int64_t now_ns);
     int send(ReaderConnection& connection);
     void expire(std::int64_t now_ns);

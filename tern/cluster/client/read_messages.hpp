@@ -87,12 +87,14 @@ struct ReadRequest {
 /// Query id 0 stands for the connection: `ok` opens it, and any other status ends it.
 struct ReadResponse {
     static constexpr wire::Template kId{wire::cluster::kSchema, 30012};
+    static constexpr ClusterStamp kNoStamp{0, -1};
     std::int64_t correlation_id = -1;
     std::uint64_t query_id = 0;
     EventCursor cursor{};
     std::uint8_t status = 0;
     std::uint8_t has_cursor = 0;
     ConstBytes body{};  ///< the reply, or the text of the error
+    ClusterStamp stamp = kNoStamp;
 
     [[nodiscard]] static ReadResponse of(std::int64_t correlation_id, const QueryResult& result) {
         return {correlation_id,
@@ -100,16 +102,20 @@ struct ReadResponse {
                 result.cursor.value_or(EventCursor{}),
                 static_cast<std::uint8_t>(result.status),
                 static_cast<std::uint8_t>(result.cursor.has_value()),
-                result.status == QueryStatus::ok ? result.reply : as_bytes(result.error)};
+                result.status == QueryStatus::ok ? result.reply : as_bytes(result.error),
+                result.stamp.value_or(kNoStamp)};
     }
     [[nodiscard]] QueryResult result() const {
         const auto known = static_cast<QueryStatus>(status) > QueryStatus::other_history
                                ? QueryStatus::unsupported
                                : static_cast<QueryStatus>(status);
         const bool is_ok = known == QueryStatus::ok;
-        return {query_id, known, is_ok ? body : ConstBytes{},
+        return {query_id,
+                known,
+                is_ok ? body : ConstBytes{},
                 is_ok ? std::string_view{} : as_text(body),
-                has_cursor != 0 ? std::optional(cursor) : std::nullopt};
+                has_cursor != 0 ? std::optional(cursor) : std::nullopt,
+                stamp.elapsed_ms >= 0 ? std::optional(stamp) : std::nullopt};
     }
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -119,6 +125,8 @@ struct ReadResponse {
         visit("checksum", m.cursor.checksum);
         visit("status", m.status);
         visit("hasCursor", m.has_cursor);
+        visit("cluster", m.stamp.cluster, 1);  // Tern 1.0 sends neither of these two.
+        visit("elapsedMs", m.stamp.elapsed_ms, 1);
         visit.data("body", m.body);
     }
 };

@@ -44,7 +44,7 @@ std::string Access::cors_headers(const Request& request) const {
     return fmt::format(
         "Access-Control-Allow-Origin: {}\r\n"
         "Access-Control-Allow-Credentials: true\r\n"
-        "Access-Control-Expose-Headers: Tern-Status, Tern-Cursor\r\n"
+        "Access-Control-Expose-Headers: Tern-Status, Tern-Cursor, Tern-Stamp\r\n"
         "Vary: Origin\r\n",
         *request.origin);
 }
@@ -69,7 +69,7 @@ Response preflight_response() {
             .headers =
                 "Access-Control-Allow-Methods: GET, POST, PUT, DELETE\r\n"
                 "Access-Control-Allow-Headers: Authorization, Cache-Control, Content-Type, "
-                "Idempotency-Key, Last-Event-ID, Tern-Sequence\r\n"
+                "Idempotency-Key, Last-Event-ID, Tern-Sequence, Tern-Stamp\r\n"
                 "Access-Control-Max-Age: 600\r\n"};
 }
 

@@ -77,7 +77,7 @@ class GatewayThread final : private Agent {
                                              throw TimeoutError("the session did not close");
                                      },
                                      settings.timeout_ns, settings.consensus_stream_id,
- static_cast<std::size_t>(settings.max_sessions)},
+                                     static_cast<std::size_t>(settings.max_sessions)},
                          budget_);
         server_.emplace(address, connection_limit(settings), site_,
                         [this](Operation operation, Respond respond) {

@@ -48,7 +48,7 @@ void Job::finish(std::uint32_t index, Response response) {
         results_[index] = batch_result(response);
         result_bytes_ += results_[index].size();
         if (++finished_ < results_.size()) return;
-        response = {.content_type = kBatchType};
+        response = {.content_type = kBatchType, .stamp = response.stamp};
         response.body.reserve(result_bytes_);
         for (const std::string& result : results_) response.body += result;
     }

@@ -13,16 +13,17 @@ std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, cons
     std::optional<std::string_view> principal = operation.caller.principal;
     // The members may not know this gateway's users, so an operator borrows the gateway's rights.
     if (cluster::may_operate(operation.caller.role) &&
-        (operation.route == Route::events || operation.action == cluster::CallOperation::acknowledge))
+        (operation.route == Route::events ||
+         operation.action == cluster::CallOperation::acknowledge))
         principal.reset();
     if (operation.route == Route::call) {
-        return client.call_async(item,
-                                 {.key = operation.key,
-                                  .key_sequence = operation.sequence,
-                                  .key_index = operation.key.empty() ? 0 : job.next_index(),
-                                  .principal = principal,
-                                  .operation = operation.action,
-                                  .cursor = operation.cursor.value_or(cluster::EventCursor{})});
+        return client.call_async(item, {.key = operation.key,
+                                        .key_sequence = operation.sequence,
+                                        .key_index = operation.key.empty() ? 0 : job.next_index(),
+                                        .principal = principal,
+                                        .operation = operation.action,
+                                        .cursor = operation.cursor.value_or(cluster::EventCursor{}),
+                                        .stamp = operation.stamp});
     }
     cluster::ServiceQuery query{.request = item,
                                 .after = operation.cursor,
@@ -53,7 +54,8 @@ void Lane::connect() {
     client_.emplace(std::move(context),
                     cluster::CallOptions{.on_result = finish_with(call_response),
                                          .timeout_ns = link_.timeout_ns,
-                                         .on_query_result = finish_with(query_response)},
+                                         .on_query_result = finish_with(query_response),
+                                         .cluster = link_.cluster},
                     link_.aeron, link_.platform, link_.idle);
 }
 

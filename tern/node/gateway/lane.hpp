@@ -20,6 +20,7 @@ struct ClusterLink {
     std::int64_t timeout_ns = 0;
     std::int32_t consensus_stream_id = cluster::kConsensusStreamId;
     std::size_t max_sessions = 1;
+    std::shared_ptr<std::uint64_t> cluster = std::make_shared<std::uint64_t>();  ///< its identity
 };
 
 class Lane {

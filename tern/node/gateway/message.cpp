@@ -38,6 +38,8 @@ std::string response_head(const Response& response, bool keeps_alive) {
             append_format(head, "Content-Length: {}\r\n", response.body.size());
     }
     if (!response.cursor.empty()) append_format(head, "Tern-Cursor: {}\r\n", response.cursor);
+    if (response.stamp.cluster != 0)
+        head.append("Tern-Stamp: ").append(response.stamp.to_string()).append("\r\n");
     head += keeps_alive ? "\r\n" : "Connection: close\r\n\r\n";
     return head;
 }

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "tern/cluster/client/cluster_stamp.hpp"
+
 namespace tern::node::gateway {
 
 inline constexpr std::size_t kMaxHeaderBytes = 16 << 10;
@@ -31,6 +33,7 @@ struct Request {
     Header accept{};
     Header key{};
     Header sequence{};
+    Header stamp{};
     Header last_event_id{};
     std::string body{};
     bool keeps_alive = false;
@@ -43,6 +46,7 @@ struct Response {
     std::string headers{};  ///< further lines, each with its CRLF
     std::string body{};
     std::string cursor{};
+    cluster::ClusterStamp stamp{};
 };
 
 /// The form of HTP-2. `more_fields` is JSON that begins with a comma.

@@ -77,6 +77,21 @@ Refusal read_idempotency_key(const Request& request, Operation& operation) {
     return {};
 }
 
+/// A web page puts the stamp into Accept, because an older gateway would not allow it the header.
+Refusal read_stamp(const Request& request, Operation& operation) {
+    constexpr std::string_view kParameter = "tern-stamp=";
+    std::optional<std::string_view> text = request.stamp;
+    if (!text && request.accept && request.accept->contains(kParameter)) {
+        text = *request.accept;
+        text->remove_prefix(text->find(kParameter) + kParameter.size());
+        text = text->substr(0, text->find_first_of(",; "));
+    }
+    if (!text) return {};
+    operation.stamp = cluster::ClusterStamp::parse(*text);
+    if (!operation.stamp) return bad_request("a stamp is 0, or CLUSTER-TIME as in Tern-Stamp");
+    return {};
+}
+
 Refusal read_items(const Request& request, Operation& operation) {
     if (!header_lists(lower_case(request.content_type.value_or("")), kBatchType)) return {};
     operation.content_type = kBatchType;
@@ -152,6 +167,7 @@ Refusal read_route(const Request& request, Operation& operation) {
     if (!parameters.empty() && (row->route == Route::call || row->route == Route::query))
         return bad_request("this path takes no parameters; use the body and the headers");
     operation.route = row->route;
+    if (auto refusal = read_stamp(request, operation)) return refusal;
     if (names_consumer)
         return read_consumer_change(request, path.substr(kConsumerPath.size()), operation);
     if (row->route == Route::call) {

@@ -21,6 +21,7 @@ struct Operation {
     cluster::CallOperation action = cluster::CallOperation::command;
     std::string key{};
     std::uint64_t sequence = 0;
+    std::optional<cluster::ClusterStamp> stamp{};
     std::optional<cluster::EventCursor> cursor{};
     std::uint32_t max_bytes = cluster::kDefaultEventBatchBytes;
 

@@ -75,6 +75,7 @@ std::string_view RequestParser::take_fields() {
         {"content-type", &request_.content_type},
         {"idempotency-key", &request_.key},
         {"tern-sequence", &request_.sequence},
+        {"tern-stamp", &request_.stamp},
         {"last-event-id", &request_.last_event_id},
         {"transfer-encoding", &encoding_},
         {"content-encoding", &compression_},

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/base/append_format.hpp"
+#include "tern/cluster/client/extended_call.hpp"
 #include "tern/node/event_text.hpp"
 
 namespace tern::node::gateway {
@@ -54,13 +55,12 @@ std::string member_json(const cluster::ClusterMember& member, bool is_leader,
     return json + '}';
 }
 
-}  // namespace
-
-std::string_view unsent_outcome(const Operation& operation) {
-    return operation.key.empty() ? "not_applied" : "outcome_unknown";
+Response other_cluster_response() {
+    return error_response(421, "other_cluster",
+                          describe_refusal(cluster::CallRefusal::other_cluster));
 }
 
-Response call_response(const Operation& operation, const cluster::CallResult& result) {
+Response unstamped_response(const Operation& operation, const cluster::CallResult& result) {
     const std::string_view text = result.error;
     switch (result.refusal) {
         using enum cluster::CallRefusal;
@@ -88,6 +88,11 @@ Response call_response(const Operation& operation, const cluster::CallResult& re
             return error_response(410, "trimmed", text);
         case other_history:
             return error_response(409, "other_history", text);
+        case too_old:
+            if (operation.stamp) return error_response(409, "too_old", text);
+            return error_response(503, "unavailable", text, unsent_outcome(operation));
+        case other_cluster:
+            return other_cluster_response();
     }
     switch (result.status) {
         using enum cluster::CallStatus;
@@ -106,7 +111,7 @@ Response call_response(const Operation& operation, const cluster::CallResult& re
     return {.content_type = kBytesType, .body = std::string(as_text(result.reply))};
 }
 
-Response query_response(const Operation& operation, const cluster::QueryResult& result) {
+Response unstamped_response(const Operation& operation, const cluster::QueryResult& result) {
     const std::string_view text = result.error;
     switch (result.status) {
         using enum cluster::QueryStatus;
@@ -135,6 +140,27 @@ Response query_response(const Operation& operation, const cluster::QueryResult& 
     } catch (const Error& malformed) {
         return error_response(503, "unavailable", malformed.what());
     }
+}
+
+}  // namespace
+
+std::string_view unsent_outcome(const Operation& operation) {
+    return operation.key.empty() ? "not_applied" : "outcome_unknown";
+}
+
+Response call_response(const Operation& operation, const cluster::CallResult& result) {
+    Response response = unstamped_response(operation, result);
+    response.stamp = result.stamp;
+    return response;
+}
+
+Response query_response(const Operation& operation, const cluster::QueryResult& result) {
+    const bool is_foreign =
+        operation.stamp && result.stamp && !operation.stamp->is_for(result.stamp->cluster);
+    Response response =
+        is_foreign ? other_cluster_response() : unstamped_response(operation, result);
+    response.stamp = result.stamp.value_or(cluster::ClusterStamp{});
+    return response;
 }
 
 Response status_response(const std::vector<cluster::MemberStatus>& statuses, const Caller& caller) {

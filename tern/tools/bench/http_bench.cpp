@@ -24,7 +24,8 @@ namespace {
 /// Anything else is echoed.
 class TallyMachine final : public cluster::StateMachine {
   public:
-    explicit TallyMachine(const cluster::EventOptions& events) {
+    TallyMachine(const cluster::EventOptions& events, std::int64_t key_seconds) {
+        enable_exactly_once({.key_timeout_ns = key_seconds * kNanosPerSecond});
         enable_queries();
         enable_events(events);
     }
@@ -180,16 +181,21 @@ class TallyLoad {
 
 void add_tally_member(Command& bench) {
     auto events = std::make_shared<cluster::EventOptions>();
+    auto key_seconds = std::make_shared<int>(
+        static_cast<int>(cluster::ExactlyOnceLimits{}.key_timeout_ns / kNanosPerSecond));
     auto flags = std::make_shared<std::vector<std::string>>();
     Command command = bench.add_command("tally-member", "Run a member for ./dev bench http");
     command.add_option("--event-bytes", events->max_bytes, "Size of the event table").as_size();
+    command.add_option("--key-seconds", *key_seconds, "Lifetime of an idempotency key")
+        .in_range(1, 86'400);
     command.add_option("flags", *flags, "The member's flags, after --").required();
     command.footer("Example: tern bench tally-member -- --data tally --members localhost:9000");
-    command.run_for_code([events, flags] {
+    command.run_for_code([events, key_seconds, flags] {
         std::vector<const char*> argv{"tern"};
         for (const std::string& flag : *flags) argv.push_back(flag.c_str());
-        return node::run_member([&] { return std::make_shared<TallyMachine>(*events); },
-                                static_cast<int>(argv.size()), argv.data());
+        return node::run_member(
+            [&] { return std::make_shared<TallyMachine>(*events, *key_seconds); },
+            static_cast<int>(argv.size()), argv.data());
     });
 }
 

@@ -10,6 +10,7 @@ from typing import Any, Self, cast
 from . import _wire
 from ._dispatcher import Dispatcher, Request
 from ._member import Member, Response
+from ._stamp import Stamps
 from ._wire import Error, Event, EventStatus, Reading, Status
 
 _LONG_POLL = 1.0
@@ -71,9 +72,11 @@ class Client:
             token = base64.b64encode(f"{name}:{secret}".encode()).decode()
             headers["Authorization"] = f"Basic {token}"
         self._timeout = timeout
+        stamps = Stamps()
         self._new_dispatcher: Callable[[], Dispatcher] = lambda: Dispatcher(
             [Member(address.strip(), tls) for address in addresses],
             headers,
+            stamps,
             attempt_timeout=min(attempt_timeout, key_lifetime / 2),
             retry_limit=key_lifetime / 2,
         )

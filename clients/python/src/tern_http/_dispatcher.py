@@ -11,12 +11,14 @@ from typing import Any
 
 from . import _wire
 from ._member import Member, NotSent, Response
+from ._stamp import Stamps
 from ._wire import Error, Status
 
 BATCH_LANES = 4
 SINGLE_LANES = 256
 FIRST_PAUSE = 0.02
 LONGEST_PAUSE = 0.5
+RETRIED_CODES = ("unavailable", "other_cluster", "too_old")
 
 
 @dataclass(eq=False)
@@ -82,7 +84,7 @@ def _is_refusal(result: Any) -> bool:
 
 
 def _needs_retry(result: Any) -> bool:
-    return isinstance(result, Error) and result.code == "unavailable"
+    return isinstance(result, Error) and result.code in RETRIED_CODES
 
 
 class Dispatcher:
@@ -90,6 +92,7 @@ class Dispatcher:
         self,
         members: Sequence[Member],
         headers: Mapping[str, str],
+        stamps: Stamps,
         attempt_timeout: float,
         retry_limit: float,
     ) -> None:
@@ -98,6 +101,7 @@ class Dispatcher:
         self.singles = Queue(SINGLE_LANES, 1)
         self._members = members
         self._headers = headers
+        self._stamps = stamps
         self._attempt_timeout = attempt_timeout
         self._retry_limit = retry_limit
         self._lock = threading.RLock()  # A signal handler may call close().
@@ -156,11 +160,15 @@ class Dispatcher:
     def _deliver(self, batch: list[Request], lane: Lane | None) -> None:
         # The monotonic clock stops while the machine is suspended, but keys go on expiring.
         begin, wall_begin = time.monotonic(), time.time()
-        is_pinned = False
+
+        def age() -> float:
+            return max(time.monotonic() - begin, time.time() - wall_begin)
+
+        is_pinned = is_restamped = False
         attempts, pause = 0, FIRST_PAUSE
         while True:
             with self._lock:
-                if max(time.monotonic() - begin, time.time() - wall_begin) > self._retry_limit:
+                if age() > self._retry_limit:
                     for request in batch:
                         request.finish(self._timed_out())
                 if not (wanted := [each for each in batch if not each.done.is_set()]):
@@ -172,7 +180,7 @@ class Dispatcher:
                 for request in batch:
                     request.in_doubt = True
                 member = self._preferred
-            results = self._attempt(self._members[member], batch, lane)
+            results = self._attempt(self._members[member], batch, lane, self._stamps.before(age))
             failure = next(filter(_needs_retry, results), None)
             is_pinned = is_pinned or (failure is not None and not all(map(_is_refusal, results)))
             with self._lock:
@@ -184,6 +192,9 @@ class Dispatcher:
                     self._last_failure = ""
                     return
                 self._last_failure = f"; {self._members[member].name}: {failure.message}"
+                if failure.code == "too_old" and not is_restamped:
+                    is_restamped = True  # The refusal has brought a fresh stamp.
+                    continue
                 if self._preferred == member:
                     self._preferred = (member + 1) % len(self._members)
             attempts += 1
@@ -191,10 +202,12 @@ class Dispatcher:
                 time.sleep(random.SystemRandom().uniform(pause / 2, pause))
                 pause = min(2 * pause, LONGEST_PAUSE)
 
-    def _attempt(self, member: Member, batch: list[Request], lane: Lane | None) -> list[Any]:
+    def _attempt(
+        self, member: Member, batch: list[Request], lane: Lane | None, stamp: str
+    ) -> list[Any]:
         """Returns a value or an Error for each request."""
         first = batch[0]
-        headers, body = {**self._headers, **first.headers}, first.body
+        headers, body = {**self._headers, **first.headers, "Tern-Stamp": stamp}, first.body
         if lane:
             headers |= {"Idempotency-Key": lane.key, "Tern-Sequence": str(lane.sequence)}
         if len(batch) > 1:
@@ -206,6 +219,7 @@ class Dispatcher:
         except (NotSent, OSError, ValueError, http.client.HTTPException) as error:
             status = Status.NOT_APPLIED if isinstance(error, NotSent) else Status.OUTCOME_UNKNOWN
             return [Error("unavailable", status, str(error))] * len(batch)
+        self._stamps.learn(response.stamp)
         try:
             return _decode(response, batch)
         except _wire.MALFORMED:

@@ -23,6 +23,7 @@ class Response(NamedTuple):
     status: int
     cursor: str | None
     body: bytes
+    stamp: str | None
 
 
 def _time_left(deadline: float) -> float:
@@ -129,5 +130,5 @@ def _receive(connection: socket.socket, deadline: float) -> tuple[Response, bool
         if response.length or len(body) > MAX_RESPONSE:
             raise ValueError("the response is truncated or too long")
         is_ok = response.status in (200, 204) and response.getheader("Tern-Status") == "ok"
-        cursor = response.getheader("Tern-Cursor")
-        return Response(is_ok, response.status, cursor, bytes(body)), not response.will_close
+        cursor, stamp = response.getheader("Tern-Cursor"), response.getheader("Tern-Stamp")
+        return Response(is_ok, response.status, cursor, bytes(body), stamp), not response.will_close
