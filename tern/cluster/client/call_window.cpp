@@ -206,7 +206,8 @@ bool CallWindow::on_message(ConstBytes message) {
     }
     if (response->client != client_ || response->version != CallEnvelope::kVersion) return true;
     const ConstBytes payload = message.subspan(CallEnvelope::kLength);
-    if (response->kind == Kind::supported && !on_probe_reply(payload)) return true;
+    const bool has_stamp = response->kind == Kind::supported || response->kind == Kind::registered;
+    if (has_stamp && !on_probe_reply(payload)) return true;
     if (phase_ != Phase::registered) {
         on_handshake(*response);
     } else if (response->kind == Kind::supported ||

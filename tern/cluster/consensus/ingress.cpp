@@ -245,7 +245,7 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         decided_call_,
         core_.versions.have_all_calls() &&
             std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls),
-        is_sender_trusted);
+        is_sender_trusted, core_.outcomes.is_logged());
     if (is_accepted && !core_.log_publisher.ensure_fence(arrival().cluster_time)) return {};
     const auto extended = ExtendedCall::read(call.subspan(CallEnvelope::kLength));
     if (!is_accepted || !extended || extended->attributes.operation != CallOperation::acknowledge)

@@ -3,6 +3,7 @@
 #include <array>
 #include <utility>
 
+#include "tern/cluster/client/packed.hpp"
 #include "tern/cluster/service/container_session.hpp"
 
 namespace tern::cluster {
@@ -38,6 +39,13 @@ std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
     }
     if (request.kind == CallEnvelope::Kind::probe && !is_announced_) {
         send(sender, request.response(CallEnvelope::Kind::unsupported));
+    } else if ((request.kind == CallEnvelope::Kind::probe ||
+                request.kind == CallEnvelope::Kind::register_client) &&
+               tables_.elapsed_ns()) {
+        std::string response(as_text(decision.response));
+        append_packed(response, ProbeReply{tables_.stamp(),
+                                           tables_.limits().key_timeout_ns / kNanosPerMilli});
+        send(sender, as_bytes(response));
     } else if (!decision.response.empty()) {
         send(sender, decision.response);
     }
@@ -61,7 +69,7 @@ std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& req
     if (!attributes.key.empty()) {
         const auto [refusal, earlier] = tables_.keys().decide(
             attributes.principal.value_or(as_text(caller_->encoded_principal())), *call,
-            tables_.age_clock_ns(now_ns()));
+            tables_.age_clock_ns(now_ns()), tables_.forgotten_until_ns());
         if (refusal != CallRefusal::none) return settle(request, refusal);
         if (earlier != nullptr) {
             answer(*caller_, as_bytes(earlier->reply));
@@ -99,8 +107,9 @@ void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
 }
 
 /// The reply is stored first, because sending can fail, and only on the leader.
-void CallDispatcher::end_call(const CallEnvelope& outcome) {
+void CallDispatcher::end_call(CallEnvelope outcome) {
     ClientSession& caller = *std::exchange(caller_, nullptr);
+    outcome.unanswered = static_cast<std::uint32_t>(tables_.stamp().elapsed_ms);
     outcome.write(response_);
     if (own_principal_) caller.swap_principal(*own_principal_);
     own_principal_.reset();

@@ -75,7 +75,7 @@ class CallDispatcher {
 
     /// Ends the call without the service. `none` reports a success.
     std::nullopt_t settle(const CallEnvelope& request, CallRefusal refusal);
-    void end_call(const CallEnvelope& outcome);
+    void end_call(CallEnvelope outcome);
     void send(ClientSession& receiver, ConstBytes response);
     void send(ClientSession& receiver, const CallEnvelope& response);
 

@@ -44,7 +44,7 @@ void KeyTable::expire(std::int64_t now_ns) {
 }
 
 KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCall& call,
-                                    std::int64_t now_ns) {
+                                    std::int64_t now_ns, std::int64_t forgotten_until_ns) {
     const CallAttributes& attributes = call.attributes;
     name_.clear();
     append_short_text(name_, attributes.key);
@@ -53,6 +53,10 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     if (keys_.empty() || keys_.back().name != name_) {
         if (const auto found = index_.find(name_); found != index_.end()) {
             keys_.splice(keys_.end(), keys_, found->second);
+        } else if (call.sent_ms && forgotten_until_ns >= 0 &&
+                   *call.sent_ms <= forgotten_until_ns / kNanosPerMilli &&
+                   !planted(Fault::old_request_applied)) {
+            return {CallRefusal::too_old};
         } else if (was_full) {
             return {CallRefusal::keys_full};
         } else {

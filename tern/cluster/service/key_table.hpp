@@ -42,8 +42,9 @@ class KeyTable {
     /// Times count from 0 again, and every key has just been used.
     void restart_clock();
     void expire(std::int64_t now_ns);
+    /// A call with an unknown key is too old if its stamp is at or before `forgotten_until_ns`.
     [[nodiscard]] Decision decide(std::string_view principal, const ExtendedCall& call,
-                                  std::int64_t now_ns);
+                                  std::int64_t now_ns, std::int64_t forgotten_until_ns = -1);
     /// Stores the result of the command that decide() has just found to be new.
     void store(bool has_failed, ConstBytes reply);
 

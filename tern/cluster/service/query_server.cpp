@@ -123,6 +123,7 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
         result = {.status = QueryStatus::too_long, .error = reply_};
     }
     result.id = request->query_id;
+    if (service_.tables != nullptr) result.stamp = service_.tables->stamp();
     const ConstBytes response =
         encode_into(response_, ReadResponse::of(reader.correlation_id, result));
     if (unconfirmed == 0) return send(reader, response) ? nullptr : &reader.delayed;

@@ -6,6 +6,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/packed.hpp"
+#include "tern/cluster/service/crc64.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -40,6 +41,8 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
             logged_.limits_digest = entry.value;
             logged_.limits_position = position;
             if (outcomes_.is_on()) return;
+            // The entry has the time at which this cluster served its first call.
+            logged_.cluster = crc64(bytes, static_cast<std::uint64_t>(position)) | 1U;
             replies_.restart_clock();
             keys_.restart_clock();
             return outcomes_.restore({.decided_end = position, .pending = {}, .open = {}});

@@ -46,6 +46,10 @@ class ServiceTables {
     [[nodiscard]] std::int64_t forgotten_until_ns() const noexcept {
         return logged_.forgotten_until_ns;
     }
+    /// Its identity is 0 before log format 2.
+    [[nodiscard]] ClusterStamp stamp() const noexcept {
+        return {logged_.cluster, logged_.elapsed_ns / kNanosPerMilli};
+    }
     /// The time by which keys and clients expire.
     [[nodiscard]] std::int64_t age_clock_ns(std::int64_t cluster_time_ns) const noexcept;
 
@@ -79,6 +83,7 @@ class ServiceTables {
         std::int64_t elapsed_ns = 0;
         std::int64_t forgotten_until_ns = INT64_MIN;
         std::int64_t service_count = 1;
+        std::uint64_t cluster = 0;  ///< the identity that clients know
     };
 
     void take_limits(PackedReader& reader, std::int32_t service_id, std::int32_t service_version);

@@ -33,8 +33,8 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
 /// Format 2 begins before the first call, so a cluster that has only plain clients never gets it.
 [[gnu::noinline]] bool OutcomeLog::log_elapsed(ConstBytes message, std::int64_t now_ns,
                                                std::int64_t timestamp) {
-    // A probe changes no state, and the service may be about to turn it down.
-    if (CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe) return true;
+    // A probe begins no format, because the service may be about to turn it down.
+    if (!is_logged() && CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe) return true;
     if (!is_logged()) return !find_obstacle().empty() || begin_format(timestamp);
     const std::int64_t elapsed_ns = std::max<std::int64_t>(0, now_ns - term_.elapsed_at_ns);
     if (!append(OutcomeEntry::Kind::elapsed, {.value = elapsed_ns}, timestamp)) return false;
