@@ -319,6 +319,12 @@
     X(session_owner_unchecked, "cluster", "the first image to name a session gets it")             \
     X(reconnects_not_awaited, "cluster", "a session times out in the queue for a handshake")       \
     X(operator_unchecked, "cluster", "a client may do what only operators may")                    \
+    X(unsealed_peer_trusted, "cluster", "mode accept trusts a peer without a certificate")         \
+    X(session_keeps_gateway_name, "cluster", "a caller's session has its gateway's name")          \
+    X(consumer_owner_unchecked, "cluster", "any client may acknowledge for a consumer")            \
+    X(event_reader_unchecked, "cluster", "any client may read restricted events")                  \
+    X(old_request_applied, "cluster", "a request is applied after its key was forgotten")          \
+    X(other_cluster_followed, "cluster", "a client accepts the answers of another cluster")        \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {

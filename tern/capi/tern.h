@@ -197,8 +197,8 @@ typedef struct tern_cluster_info {
 int32_t tern_get_cluster_info(tern_context context, tern_cluster_info* info);
 /// The ids of the open sessions, in ascending order.
 int32_t tern_get_sessions(tern_context context, const int64_t** sessions, size_t* count);
-/// Who the session authenticated as, or for whom a gateway makes the current call. Do not keep it
-/// for the next call. Returns TERN_AGAIN if the session is not open.
+/// Who the session authenticated as, or the caller for whom a gateway has opened it or makes the
+/// current call. Returns TERN_AGAIN if the session is not open.
 int32_t tern_get_principal(tern_context context, int64_t session, tern_bytes* principal);
 
 // These five never wait: they queue a request, which is carried out when the callback has returned.
@@ -379,8 +379,9 @@ enum tern_refusal {
     TERN_REFUSAL_EVENTS_FULL = 7,
     TERN_REFUSAL_UNKNOWN_CONSUMER = 8,
     TERN_REFUSAL_TOO_MANY_CONSUMERS = 9,
-    TERN_REFUSAL_TRIMMED = 10,       ///< events after the cursor have been dropped
-    TERN_REFUSAL_OTHER_HISTORY = 11  ///< the cursor does not belong to this stream
+    TERN_REFUSAL_TRIMMED = 10,        ///< events after the cursor have been dropped
+    TERN_REFUSAL_OTHER_HISTORY = 11,  ///< the cursor does not belong to this stream
+    TERN_REFUSAL_TOO_OLD = 12         ///< the call has waited until its key may have been forgotten
 };
 
 typedef struct tern_service_event {

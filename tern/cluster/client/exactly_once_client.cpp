@@ -9,7 +9,11 @@
 
 #include "tern/base/retry_delay.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/client/call_window.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
+#include "tern/cluster/client/extended_call.hpp"
+#include "tern/cluster/client/ingress_members.hpp"
 #include "tern/cluster/client/polling_turns.hpp"
 #include "tern/cluster/client/query_client.hpp"
 #include "tern/cluster/impairments.hpp"
@@ -95,6 +99,7 @@ class ExactlyOnceClient::Impl {
     std::optional<QueryId> add(const ServiceQuery& query);
     void on_query_result(const QueryResult& result);
     void on_result(const CallResult& result);
+    void open_session();
     int keep_session(std::int64_t now_ns);
     int send();
 
@@ -122,8 +127,13 @@ class ExactlyOnceClient::Impl {
     bool was_connected_ = false;
     bool is_reconnecting_ = false;
     bool wants_session_ = false;
-    bool is_session_inherited_ = false;  // Another leader has opened it.
     bool needs_own_role_ = false;
+    bool is_role_in_doubt_ = false;  // The leader may not have seen the secret or the certificate.
+    bool withholds_certificate_ = false;
+    bool must_seal_ = false;  // for the next session
+    /// After meeting another cluster, the client asks one member at a time, because that cluster
+    /// might always be the first to answer.
+    std::optional<std::size_t> sole_member_;
     std::optional<AsyncClusterClient> session_;
     std::optional<QueryClient> queries_;  // from the first query on
     std::map<QueryId, std::shared_ptr<QueryOutcome>> awaited_queries_;
@@ -147,6 +157,7 @@ ExactlyOnceClient::Impl::Impl(ClusterClientContext context, CallOptions options,
 }
 
 CallOptions ExactlyOnceClient::Impl::intercept(CallOptions options) {
+    if (!options.cluster) options.cluster = std::make_shared<std::uint64_t>();
     on_query_result_ = std::exchange(
         options.on_query_result, [this](const QueryResult& result) { on_query_result(result); });
     on_result_ =
@@ -165,7 +176,8 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
     };
     listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
         window_.resend();
-        is_reconnecting_ = is_session_inherited_ = true;
+        is_reconnecting_ = true;
+        is_role_in_doubt_ = withholds_certificate_ || context_.credentials.encoded_credentials;
         if (next) next(event);
     };
     listener.on_session_event = [this, next = listener.on_session_event](const auto& event) {
@@ -184,8 +196,8 @@ std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command,
                                                    const CallAttributes* attributes) {
     if (is_closed_) throw CallError("the client is closed", CallStatus::not_applied);
     wants_session_ = true;
-    if (attributes != nullptr && attributes->needs_trust() &&
-        context_.credentials.encoded_credentials)
+    if (attributes != nullptr &&
+        (attributes->needs_trust() || attributes->operation == CallOperation::acknowledge))
         needs_own_role_ = true;
     return window_.add(command, attributes);
 }
@@ -260,6 +272,7 @@ std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttribut
 
 void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
     turns_.wake_others();
+    if (result.status == CallStatus::ok) sole_member_.reset();
     if (const auto awaited = awaited_.extract(result.id)) {
         *awaited.mapped() = {
             result.status,
@@ -282,27 +295,46 @@ int ExactlyOnceClient::Impl::poll() {
         if (std::exchange(is_reconnecting_, false) && options_.on_reconnect)
             options_.on_reconnect();
     }
-    window_.advance(now_ns, is_connected() ? refusal_ : obstacle_);
+    window_.advance(now_ns, is_connected() && !sole_member_ ? refusal_ : obstacle_);
     return session_ ? work + send() : work;
+}
+
+void ExactlyOnceClient::Impl::open_session() {
+    ClusterClientContext context = context_;
+    withholds_certificate_ = client::withholds_certificate(aeron_.counters_reader());
+    context.offers_certificate = withholds_certificate_ && needs_own_role_;
+    is_role_in_doubt_ = withholds_certificate_ && !needs_own_role_;
+    if (sole_member_ && !context.ingress_endpoints.empty()) {
+        const auto members = parse_ingress_endpoints(context.ingress_endpoints);
+        if (!must_seal_) ++*sole_member_;
+        context.ingress_endpoints = members[*sole_member_ % members.size()].endpoint;
+    }
+    window_.on_new_session();
+    if (std::exchange(must_seal_, false))
+        context.ingress_channel = sealed_channel(context.ingress_channel);
+    session_.emplace(std::move(context), aeron_, platform_);
 }
 
 int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     if (!session_) {
         if (now_ns < connect_ns_ || (is_refused_ && window_.size() == 0)) return 0;
         if (queries_ && !wants_session_ && !was_connected_) return 0;
-        is_session_inherited_ = false;
-        session_.emplace(context_, aeron_, platform_);
+        open_session();
     }
     const int work = session_->do_work();
+    if (window_.is_foreign()) session_->begin_close();
     if (!session_->is_closed()) return work;
     using EndReason = AsyncClusterClient::EndReason;
     const EndReason reason = session_->end_reason();
     obstacle_ =
         fmt::format("no leader was reached; the last session ended with: {}", session_->error());
     is_refused_ = reason == EndReason::authentication_rejected || reason == EndReason::aeron_closed;
-    connect_ns_ = now_ns + connect_delay_.next(now_ns);
     const std::string error = session_->error();
+    must_seal_ = error == kSealText;
+    connect_ns_ = now_ns + (must_seal_ ? 0 : connect_delay_.next(now_ns));
     if (error == kNoSpaceText) obstacle_ = error;
+    if (window_.is_foreign()) sole_member_ = sole_member_.value_or(0);
+    if (sole_member_) obstacle_ = describe_refusal(CallRefusal::other_cluster);
     if (error == kSessionLimitText) {
         obstacle_ = fmt::format(
             "the cluster refused this client: {}. Close other clients, or raise "
@@ -321,8 +353,7 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
 }
 
 int ExactlyOnceClient::Impl::send() {
-    if (needs_own_role_ && is_session_inherited_) {
-        // Only the leader that has seen a user's secret knows that user's role.
+    if (needs_own_role_ && is_role_in_doubt_) {
         session_->begin_close();
         return 0;
     }

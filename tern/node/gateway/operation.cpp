@@ -54,14 +54,41 @@ Refusal read_cursor(std::string_view text, Operation& operation) {
     return {};
 }
 
+/// Returns the contents of a structured field's string (RFC 8941), and any other text as it is.
+std::string unquoted(const std::string& text) {
+    if (!text.starts_with('"')) return text;
+    std::string contents;
+    for (std::size_t i = 1; i < text.size(); ++i) {
+        if (text[i] == '"') return i + 1 == text.size() ? contents : text;
+        if (text[i] == '\\' && text[++i] != '"' && text[i] != '\\') break;
+        contents += text[i];
+    }
+    return text;
+}
+
 Refusal read_idempotency_key(const Request& request, Operation& operation) {
-    operation.key = request.key.value_or("");
+    if (request.key) operation.key = unquoted(*request.key);
     if (request.key && (operation.key.empty() || operation.key.size() > cluster::kMaxKeyLength))
         return bad_request("Idempotency-Key must have 1 to 255 bytes");
     if (!request.sequence) return {};
     if (!request.key) return bad_request("Tern-Sequence needs an Idempotency-Key");
     operation.sequence = positive_number(*request.sequence);
     if (operation.sequence == 0) return bad_request("Tern-Sequence must be a positive number");
+    return {};
+}
+
+/// A web page puts the stamp into Accept, because an older gateway would not allow it the header.
+Refusal read_stamp(const Request& request, Operation& operation) {
+    constexpr std::string_view kParameter = "tern-stamp=";
+    std::optional<std::string_view> text = request.stamp;
+    if (!text && request.accept && request.accept->contains(kParameter)) {
+        text = *request.accept;
+        text->remove_prefix(text->find(kParameter) + kParameter.size());
+        text = text->substr(0, text->find_first_of(",; "));
+    }
+    if (!text) return {};
+    operation.stamp = cluster::ClusterStamp::parse(*text);
+    if (!operation.stamp) return bad_request("a stamp is 0, or CLUSTER-TIME as in Tern-Stamp");
     return {};
 }
 
@@ -140,6 +167,7 @@ Refusal read_route(const Request& request, Operation& operation) {
     if (!parameters.empty() && (row->route == Route::call || row->route == Route::query))
         return bad_request("this path takes no parameters; use the body and the headers");
     operation.route = row->route;
+    if (auto refusal = read_stamp(request, operation)) return refusal;
     if (names_consumer)
         return read_consumer_change(request, path.substr(kConsumerPath.size()), operation);
     if (row->route == Route::call) {
