@@ -53,8 +53,9 @@ class CallCounter final : public cluster::StateMachine {
 
 struct CountingCluster {
     CountingCluster(Run& its_run, std::size_t size, std::string_view users = {},
-                    const NodeSettings& settings = {}, std::string_view name = "node")
-        : run(in_fair_weather(its_run)) {
+                    const NodeSettings& settings = {}, bool is_second = false)
+        : run(is_second ? its_run : in_fair_weather(its_run)) {
+        const std::string_view name = is_second ? "other" : "node";
         std::vector<virtual_world::Host*> hosts;
         std::vector<std::string> ips;
         while (hosts.size() < size) {
@@ -364,7 +365,7 @@ TEST(Gateway, ARequestThatHasOutlivedItsKeyIsRefused) {
 TEST(Gateway, NobodyFollowsAnEmptyMember) {
     expect_to_depend_on(Fault::other_cluster_followed, [](sim::Run& run) {
         CountingCluster members(run, 1);
-        CountingCluster empty(run, 1, {}, {}, "empty");
+        CountingCluster empty(run, 1, {}, {}, /*is_second=*/true);
         SimulatedGateway astray(empty, "astray");
         members.endpoints = empty.endpoints + members.endpoints;
         SimulatedGateway edge(members, "edge");
