@@ -125,7 +125,10 @@ TEST(ALostQuorum, StopsTheClusterUntilAnOperatorAcceptsTheLoss) {
         trio.expect_no_leader("after the loss of a quorum");
         EXPECT_TRUE(has_line(trio.first->node->notices, "recover --accept-loss"));
         trio.stop(*trio.leader);
-        const auto next = on_host(*trio.leader, cluster::accept_loss);
+        const auto next =
+            on_host(*trio.leader, [](platform::Platform platform, const auto& directory) {
+                return cluster::accept_loss(platform, directory);
+            });
         trio.serve_again("from the last log");
         trio.await_voters();
         trio.pass(kNanosPerSecond);
