@@ -100,11 +100,12 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
     } catch (const Error& error) {
         end = {QueryStatus::unavailable, error.what()};
     }
-    if (!check_cluster())
+    const bool is_foreign = !check_cluster();
+    if (is_foreign)
         end = {QueryStatus::unavailable, std::string(describe_refusal(CallRefusal::other_cluster))};
     if (!responses_.empty() || was_open != connection_->is_open()) progress_ns_ = now_ns;
     if (!responses_.empty()) {
-        failures_ = timeouts_ = 0;
+        failures_ = timeouts_ = foreign_failures_ = 0;
         refusal_.reset();
     }
     const std::size_t doublings =
@@ -118,8 +119,21 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
                was_open ? "it has not replied, so its service is busy or it cannot reach a quorum"
                         : "it is down, in an election, or runs a release without queries"};
     }
-    if (end) try_next_member(*end, now_ns);
+    if (!end) return work;
+    foreign_failures_ = is_foreign ? foreign_failures_ + 1 : 0;
+    try_next_member(*end, now_ns);
+    if (foreign_failures_ > endpoints_.size()) fail_event_queries(end->reason);
     return work;
+}
+
+/// Every member is another cluster's, so a consumer would wait for its events in vain.
+void QueryClient::fail_event_queries(const std::string& reason) {
+    const QueryId last = last_id_;
+    for (auto next = queries_.begin(); next != queries_.end() && next->first <= last;) {
+        const auto& [id, query] = *next++;
+        if (query.waits_for_events)
+            finish({.id = id, .status = QueryStatus::other_history, .error = reason});
+    }
 }
 
 bool QueryClient::check_cluster() {

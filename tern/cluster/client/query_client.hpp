@@ -52,6 +52,7 @@ class QueryClient {
     void expire(std::int64_t now_ns);
     void finish(const QueryResult& result);
     void fail_all(QueryStatus status, const std::string& reason);
+    void fail_event_queries(const std::string& reason);
     void learn_members(std::string_view endpoints);
 
     const ClusterClientContext& context_;
@@ -76,8 +77,9 @@ class QueryClient {
     std::int64_t progress_ns_ = 0;
     bool was_idle_ = true;
     std::int64_t connect_ns_ = INT64_MIN;
-    std::size_t failures_ = 0;  // since the last reply
-    std::size_t timeouts_ = 0;  // failures in which an open connection timed out
+    std::size_t failures_ = 0;          // since the last reply
+    std::size_t timeouts_ = 0;          // failures in which an open connection timed out
+    std::size_t foreign_failures_ = 0;  // the latest failures, if another cluster caused them
     std::optional<ReaderConnection::End> refusal_;
     std::string obstacle_ = "no member has replied";
 };

@@ -7,6 +7,7 @@
 
 #include "tern/client/context.hpp"
 #include "tern/cluster/cluster_member.hpp"
+#include "tern/cluster/consensus/access/event_rights.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/memory/mark_file.hpp"
 
@@ -104,6 +105,7 @@ void read_security(ConsensusModuleContext& ctx, const Properties& p) {
     ctx.auth_file = p.get("tern.cluster.auth.file", "");
     ctx.consumer_owners = p.get("tern.cluster.consumer.owners", "");
     ctx.event_readers = p.get("tern.cluster.event.readers", "");
+    static_cast<void>(EventRights(ctx, Callers()));  // It refuses malformed lists.
     const auto authenticator = p.get("aeron.cluster.authenticator.supplier", "");
     require(authenticator.empty() || authenticator == ctx.authenticator_name,
             fmt::format("aeron.cluster.authenticator.supplier={}: only the default is built in; "

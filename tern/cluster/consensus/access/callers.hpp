@@ -17,6 +17,7 @@ inline constexpr std::string_view kUnknownUserText =
 
 class Callers {
   public:
+    Callers() = default;
     /// An empty `users_file` means that there is none. Throws ConfigurationError.
     Callers(const std::string& users_file, platform::Storage& storage);
 
