@@ -9,7 +9,9 @@ namespace {
 constexpr std::int64_t kIdleSessionNs = 60 * kNanosPerSecond;
 constexpr std::int64_t kSessionPatienceNs = 500 * kNanosPerMilli;
 /// Lanes without jobs are polled only this often.
-constexpr std::int64_t kIdleRoundNs = kNanosPerMilli;
+constexpr std::int64_t kIdleRoundNs = 5 * kNanosPerMilli;
+/// A closed session keeps its sockets and buffers for seconds, so turns must not change too often.
+constexpr std::int64_t kTurnIntervalNs = 10 * kNanosPerMilli;
 
 }  // namespace
 
@@ -43,19 +45,20 @@ int CallerLanes::poll_open(std::int64_t now_ns) {
     const bool is_round_due = now_ns >= next_round_ns_;
     if (is_round_due) next_round_ns_ = now_ns + kIdleRoundNs;
     const bool frees_idle = is_round_due && is_starved(now_ns);
-    std::size_t wanted = queued_.size();
+    bool needs_seat = !queued_.empty() && now_ns >= next_turn_ns_;
     int work = 0;
     for (auto next = open_.begin(); next != open_.end();) {
         const auto seat = next++;
         Lane& lane = seat->lane;
-        const bool yields = wanted > 0 && (seat->has_had_turn || lane.is_idle());
-        if (yields) --wanted;
+        const bool yields = needs_seat && (seat->has_had_turn || lane.is_idle());
+        if (yields) needs_seat = false;
         if (!lane.is_idle()) seat->used_ns = now_ns;
         if (!lane.is_idle() || is_round_due) work += lane.poll(!yields);
         seat->has_had_turn = seat->has_had_turn || lane.has_sent();
         const bool is_unused =
             lane.is_idle() && (frees_idle || now_ns - seat->used_ns > kIdleSessionNs);
         if (!is_unused && (!yields || lane.has_sent())) continue;
+        if (yields) next_turn_ns_ = now_ns + kTurnIntervalNs;
         close(seat);
         ++work;
     }

@@ -41,6 +41,7 @@ class CallerLanes {
     Seats queued_;  // These have jobs, but may not open a session yet.
     std::map<std::optional<std::string>, Seats::iterator> index_;
     std::int64_t next_round_ns_ = INT64_MIN;
+    std::int64_t next_turn_ns_ = INT64_MIN;
     std::optional<std::int64_t> connecting_since_ns_;
 };
 

@@ -25,7 +25,7 @@ struct GatewaySettings {
     std::vector<std::string> origins;
     bool is_insecure = false;
     std::int64_t max_connections = 16'384;
-    std::int64_t max_sessions = 64;
+    std::int64_t max_sessions = 128;
     std::int64_t max_buffered_bytes = 256 << 20;
     std::int64_t timeout_ns = 5 * kNanosPerSecond;
     std::int64_t transfer_timeout_ns = 10 * kNanosPerSecond;
