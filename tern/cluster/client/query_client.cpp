@@ -120,14 +120,12 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
                         : "it is down, in an election, or runs a release without queries"};
     }
     if (!end) return work;
-    const std::size_t listed = std::max<std::size_t>(listed_count_, 1);
-    if (member_ < listed) foreign_failures_ = is_foreign ? foreign_failures_ + 1 : 0;
     try_next_member(*end, now_ns);
-    if (foreign_failures_ > listed) fail_event_queries(end->reason);
+    if (is_foreign && ++foreign_failures_ > endpoints_.size()) fail_event_queries(end->reason);
     return work;
 }
 
-/// Every listed member is another cluster's, so a consumer would wait for its events in vain.
+/// Only another cluster has replied, round after round, so a consumer would wait in vain.
 void QueryClient::fail_event_queries(const std::string& reason) {
     const QueryId last = last_id_;
     for (auto next = queries_.begin(); next != queries_.end() && next->first <= last;) {

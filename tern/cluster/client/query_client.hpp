@@ -79,7 +79,7 @@ class QueryClient {
     std::int64_t connect_ns_ = INT64_MIN;
     std::size_t failures_ = 0;          // since the last reply
     std::size_t timeouts_ = 0;          // failures in which an open connection timed out
-    std::size_t foreign_failures_ = 0;  // in a row, at listed members of another cluster
+    std::size_t foreign_failures_ = 0;  // failures that met another cluster
     std::optional<ReaderConnection::End> refusal_;
     std::string obstacle_ = "no member has replied";
 };
