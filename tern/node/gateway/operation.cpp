@@ -60,7 +60,10 @@ std::string unquoted(const std::string& text) {
     std::string contents;
     for (std::size_t i = 1; i < text.size(); ++i) {
         if (text[i] == '"') return i + 1 == text.size() ? contents : text;
-        if (text[i] == '\\' && text[++i] != '"' && text[i] != '\\') break;
+        if (text[i] == '\\') {
+            ++i;
+            if (text[i] != '"' && text[i] != '\\') break;
+        }
         contents += text[i];
     }
     return text;
