@@ -620,6 +620,7 @@ class Catalogue {
             rows_.push_back(row);
             rows_.back().metric.help = help_of(row.metric.name, row.metric.help);
         }
+        std::ranges::stable_sort(rows_, {}, &CounterMetric::type_id);
     }
 
     [[nodiscard]] std::span<const CounterMetric> of_type(std::int32_t type_id) const {
