@@ -33,7 +33,7 @@ def restart(member):
 def await_health(member):
     command = [TERN, "health", member.data]
     member.await_output(": ready")
-    wait_for("its health", lambda: subprocess.run(command, capture_output=True).returncode == 0)
+    wait_for("its health", lambda: subprocess.call(command, stdout=subprocess.DEVNULL) == 0)
 
 
 def fail_once_and_pay(endpoints):
@@ -66,7 +66,7 @@ def test_a_rolling_restart_changes_no_failed_or_refused_call(build):
 def test_a_replay_and_a_single_member_refuse_a_build_that_changes_an_outcome(build):
     def replay(*flags):
         command = [*program(build), "--replay", member.data, *flags]
-        return subprocess.run(command, capture_output=True, text=True)
+        return subprocess.run(command, check=False, capture_output=True, text=True)
 
     with running_cluster(program(build)) as cluster:
         [member] = cluster.members
