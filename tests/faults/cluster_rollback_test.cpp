@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstdlib>
+#include <functional>
 #include <string_view>
 
 #include "tern/base/duration.hpp"
@@ -134,6 +135,54 @@ TEST_F(ClusterRollback, DISABLED_ExactlyOnceCallsAreUsedOnlyBetweenUpgradeAndRol
     roll(Build::current, {old_format, {"tern.cluster.builtin.exactly.once", "true"}});
     roll(Build::current, {old_format});
     roll(Build::earlier, {});
+}
+
+/// Every command adds 1, so the replies count up exactly if each call is applied once.
+TEST_F(ClusterRollback, DISABLED_CallsAndKeysSurviveAnUpgradeUnderLoad) {
+    rig_.set("tern.cluster.builtin.exactly.once", "true");
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::earlier);
+    rig_.await_all_in_office();
+    constexpr std::int64_t kOne = 1;
+    const auto one = std::as_bytes(std::span(&kOne, 1));
+    cluster::ClusterClientContext context;
+    context.ingress_endpoints = rig_.user().ingress_endpoints();
+    const auto call_with_key = [&] {
+        return node::exactly_once_client(context)->call(as_text(one), {.key = "first"});
+    };
+    const auto first_reply = call_with_key();
+
+    std::int64_t total = 1;
+    const auto on_result = [&](const cluster::CallResult& result) {
+        if (result.status != cluster::CallStatus::ok) throw Error(std::string(result.error));
+        if (load<std::int64_t>(result.reply.data()) != ++total)
+            throw Error(fmt::format("the reply to call {} is not {}", result.id, total));
+    };
+    const auto client = node::exactly_once_client(
+        context, {.on_result = on_result, .timeout_ns = 2 * kPatienceNs, .max_calls = 256});
+    const auto call_until = [&](const std::function<bool()>& is_done) {
+        const auto least = total + kReplies;
+        rig_.await("the replies", [&] {
+            client->poll();
+            while (client->call_async(one)) {
+            }  // These are in flight during the next step.
+            return total >= least && is_done();
+        });
+    };
+    const auto has_format_2 = [&] {
+        return (rig_.output(0) + rig_.output(1) + rig_.output(2)).contains("log format 2");
+    };
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+        call_until([] { return true; });
+        EXPECT_FALSE(has_format_2()) << "member " << id << " cannot read it yet";
+        rig_.terminate(id);
+        call_until([] { return true; });
+        start(id, Build::current);
+        call_until([&] { return rig_.is_in_office(id); });
+        rig_.expect_same_snapshots();
+    }
+    call_until(has_format_2);
+    EXPECT_EQ(call_with_key(), first_reply);
+    rig_.expect_same_snapshots();
 }
 
 }  // namespace
