@@ -114,6 +114,10 @@ TEST(OutcomeDigests, HaveTheValuesThatTheProtocolDefines) {
     ledger.add_timer(7, std::nullopt);
     ledger.add_failure(192);
     EXPECT_EQ(ledger.windows().open, (OutcomeDigest{0x15E43D74013DE9B7U, 0x0FCA0063977FE206U}));
+    std::string digits;
+    for (int i = 0; i < 107; ++i) digits += std::to_string(i % 10);
+    ledger.add_detail(OutcomeLedger::Detail::offer, as_bytes(digits));
+    EXPECT_EQ(ledger.windows().open.details, 0x32D128337AFC1E29U);
 }
 
 }  // namespace

@@ -16,7 +16,17 @@ std::int64_t OutcomeLedger::unconfirmed() const noexcept {
 
 void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
     if (!is_on()) return;
+    constexpr std::size_t kLeastBytesForLanes = 64;
     std::uint64_t hash = mix(windows_.open.details, bytes.size() << 8 | std::to_underlying(kind));
+    if (bytes.size() >= kLeastBytesForLanes) {  // The CPU works on independent lanes in parallel.
+        std::array<std::uint64_t, 4> lanes{};
+        for (; bytes.size() >= sizeof lanes; bytes = bytes.subspan(sizeof lanes)) {
+#pragma GCC unroll 4
+            for (std::size_t i = 0; i < lanes.size(); ++i)
+                lanes[i] = mix(lanes[i], load<std::uint64_t>(bytes.data() + (i * sizeof hash)));
+        }
+        for (const std::uint64_t lane : lanes) hash = mix(hash, lane);
+    }
     for (; bytes.size() >= sizeof hash; bytes = bytes.subspan(sizeof hash))
         hash = mix(hash, load<std::uint64_t>(bytes.data()));
     std::uint64_t rest = 0;
