@@ -20,6 +20,10 @@ TEST(Queries, AreLinearizableOnEveryMember) {
 
 TEST(Queries, ASeedInWhichDamageMadeALogEndInsideAFrame) { kQueriesRuns.expect_good(510'000'214); }
 
+TEST(Events, ASeedInWhichShortTimeoutsKeptADeadConnection) {
+    TestRuns{"events", 60 * kNanosPerSecond}.expect_good(730'014);
+}
+
 TEST(Events, ReachAConsumerAndTheRelayOnce) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kEventsRuns.expect_good(seed);
 }

@@ -35,7 +35,10 @@ std::optional<QueryId> QueryClient::add(const ServiceQuery& query) {
 
 int QueryClient::poll(std::int64_t now_ns) {
     if (was_idle_ && now_ns - progress_ns_ > kReaderTimeoutNs / 2) connection_.reset();
-    if (std::exchange(was_idle_, queries_.empty()) && !queries_.empty()) progress_ns_ = now_ns;
+    // After a timeout the wait continues, or short timeouts would keep a dead connection for ever.
+    if (std::exchange(was_idle_, queries_.empty()) && !queries_.empty() &&
+        expired_ns_ <= progress_ns_)
+        progress_ns_ = now_ns;
     if (!connection_ && !queries_.empty() && now_ns >= connect_ns_) {
         member_ %= endpoints_.size();
         use(connect(member_), now_ns);
@@ -205,6 +208,7 @@ void QueryClient::expire(std::int64_t now_ns) {
         const std::int64_t age_ns = now_ns - query.begin_ns.value_or(now_ns);
         if (age_ns < options_.timeout_ns) break;
         if (query.waits_for_events && age_ns - kEventWaitNs < options_.timeout_ns) continue;
+        expired_ns_ = now_ns;
         finish({.id = id,
                 .status = QueryStatus::unavailable,
                 .error = fmt::format("the query timed out after {}: {}",
