@@ -14,6 +14,7 @@ void add_bench_command(Command& tern) {
     Command command = tern.add_command("bench", "Benchmark Tern against Aeron (run ./dev bench)");
     command.require_command();
     bench::add_archive_bench(command);
+    bench::add_calls_bench(command);
     bench::add_checksums_bench(command);
     bench::add_cluster_bench(command);
     bench::add_exactly_once_bench(command);

@@ -31,6 +31,19 @@ class ClusterBenchmarks : public ::testing::Test {
     ScratchDirectory scratch_{platform::posix::make_platform()};
 };
 
+TEST_F(ClusterBenchmarks, CallsComparesASettingOrAProgramWithTheBaseline) {
+    const auto result = run({"bench", "calls", "--rounds", "2", "--pairs", "1", "--seconds", "0.05",
+                             "-Dtern.cluster.confirm.replies=true"});
+    const auto& cpu = result.at("32 B, CPU time of a call, us");
+    EXPECT_EQ(cpu.at("baseline").size(), 2U);
+    EXPECT_EQ(cpu.at("this").size(), 2U);
+    EXPECT_LE(cpu.at("ratio_low").get<double>(), cpu.at("ratio").get<double>());
+    const auto missing = expect_exit(*start_tern({"bench", "calls", "--dir", scratch_.path(),
+                                                  "--baseline", scratch_.path() + "/no-such-tern"}),
+                                     1);
+    EXPECT_TRUE(missing.contains("no-such-tern")) << missing;
+}
+
 TEST_F(ClusterBenchmarks, ChecksumsReportsARatioWithItsIntervalForEachMessageLength) {
     const auto result = run({"bench", "checksums", "--only", "synced", "--rounds", "2", "--pairs",
                              "2", "--seconds", "0.05", "--warm-up", "100"});

@@ -10,6 +10,7 @@ namespace tern::tools::bench {
 
 void add_archive_bench(Command& bench);
 void add_bench_agent(Command& bench);
+void add_calls_bench(Command& bench);
 void add_checksums_bench(Command& bench);
 void add_cluster_bench(Command& bench);
 void add_exactly_once_bench(Command& bench);

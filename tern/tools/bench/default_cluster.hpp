@@ -19,9 +19,10 @@ class DefaultCluster {
   public:
     using Crowd = std::list<cluster::AsyncClusterClient>;
 
-    /// `program` has the arguments of this binary that run a member. Each setting is NAME=VALUE.
+    /// `program` has the arguments of `binary` that run a member. Each setting is NAME=VALUE.
     DefaultCluster(const std::vector<std::string>& program, const std::string& directory,
-                   const std::vector<std::string>& settings = {}, RemoteHosts hosts = {}) {
+                   const std::vector<std::string>& settings = {}, RemoteHosts hosts = {},
+                   const std::string& binary = "/proc/self/exe") {
         for (std::size_t id = 0; id < 3; ++id) {
             if (id > 0) context_.ingress_endpoints += ',';
             context_.ingress_endpoints +=
@@ -31,7 +32,7 @@ class DefaultCluster {
         for (const std::string id : {"0", "1", "2"}) {
             ScratchProcess& member = *members_.emplace_back(
                 make_member_process("member " + id, hosts, members_.size(), platform_));
-            std::vector<std::string> command{"/proc/self/exe"};
+            std::vector<std::string> command{binary};
             command.insert(command.end(), program.begin(), program.end());
             command.insert(command.end(),
                            {"--data", member.make_data_directory(directory), "--members",
