@@ -10,6 +10,7 @@
 #include "sim/actors/hooked_service.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
 #include "tern/cluster/whole_file.hpp"
@@ -539,6 +540,24 @@ TEST(AnotherClustersArchive, IsRefusedAndLeftAsItIs) {
         EXPECT_TRUE(has_segments(*trio.first, 0));
         trio.wipe(*trio.first);
         trio.end();
+    });
+}
+
+TEST(ANewMember, StoresWhichLogIsItsOwnWithItsFirstCommits) {
+    expect_to_work([](sim::Run& run) {
+        MembersStage stage(in_fair_weather(run), {.clients = 0, .sync_level = 1});
+        run.await("all members", kStoryPatienceNs, [&] {
+            stage.start_all();
+            return stage.are_all_active();
+        });
+        stage.pass(200 * kNanosPerMilli);
+        for (auto& member : stage.members()) {
+            member.node->kill();
+            auto& reader = member.host->start("reader");
+            const cluster::MemberStateFile file(reader.platform().storage,
+                                                member.node->layout().cluster_directory());
+            EXPECT_NE(file.committed().start_time, 0) << member.id;
+        }
     });
 }
 

@@ -333,7 +333,8 @@ int ConsensusModule::Impl::follow() {
 int ConsensusModule::Impl::slow_tick() {
     const auto now = core_.now();
     report_each_second();
-    if (core_.history.is_mark_due()) save_committed_position();
+    if (core_.history.is_mark_due() || core_.standing.lacks_log_start_time())
+        save_committed_position();
     integrity_.slow_tick();
     outcomes_.tick();
     readers_.slow_tick();

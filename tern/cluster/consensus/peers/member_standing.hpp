@@ -101,6 +101,11 @@ class MemberStanding {
     void on_log_opened(rules::Position position);
     /// `start_time_ms` is that of the log's recording, if it is known and final.
     void on_committed(rules::Position position, std::optional<std::int64_t> start_time_ms);
+    /// Whether check_is_own() could not recognise the log yet.
+    [[nodiscard]] bool lacks_log_start_time() const {
+        return file_ && (committed_recording_id() != replica_.log_recording_id() ||
+                         file_->committed().start_time == 0);
+    }
     /// Throws a fatal Error if this is not the log that was committed under its recording id, or
     /// MissingRecording if damage can explain the difference.
     void check_is_own(const archive::RecordingDescriptor& log) const;
