@@ -18,12 +18,16 @@ namespace {
 
 using cluster::OutcomeCondition;
 
+constexpr std::int64_t kInterestDelayMs = 5'000;
+
 /// What a member runs. A test may change it at any time, but the limits count only from a start.
 struct AccountBuild {
     cluster::ExactlyOnceLimits limits{};
     std::int64_t refused_amount = 0;  ///< The service throws for it.
     std::int64_t rate = 1;
     bool shows_role = false;
+    bool has_interest = false;  ///< Each payment starts a timer, which emits the rate.
+    std::function<void()> on_payment{};
     std::int64_t balance = 0;  ///< of the running service
 };
 
@@ -33,11 +37,18 @@ class AccountService final : public cluster::StateMachine {
         build_.balance = 0;
         enable_exactly_once(build.limits);
         enable_queries();
+        if (build.has_interest) enable_events({.drops_when_full = true});
+    }
+    void on_timer_event(std::int64_t /*id*/, std::int64_t /*timestamp*/) override {
+        emit(std::to_string(build_.rate));
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         const std::int64_t amount = std::stoll(std::string(as_text(message)));
+        if (build_.on_payment) build_.on_payment();
         if (amount == build_.refused_amount) throw Error("the payment has failed");
         build_.balance += amount * build_.rate;
+        if (build_.has_interest)
+            cluster().schedule_timer(amount, cluster().time() + kInterestDelayMs);
         answer(sender, std::to_string(build_.balance) +
                            std::string(build_.shows_role ? to_string(cluster().role()) : ""));
     }
@@ -110,6 +121,12 @@ class Bank : private AccountBuilds, public MembersStage {
     void restart(Member& member) {
         member.node->kill();
         await("the member to be back", [&] { return are_all_active(); });
+    }
+    void confirm_replies() {
+        for (auto& member : members()) {
+            member.node->set("tern.cluster.confirm.replies", "true");
+            restart(member);
+        }
     }
     void await_balance(std::int64_t balance) {
         await(fmt::format("every member to be sound with a balance of {}", balance), [&] {
@@ -307,6 +324,63 @@ TEST(OtherReplies, OfTheLeaderAreFoundWithinTwoWindowsAndRepaired) {
         bank.pay("1");
         bank.await(
             "the verdict", [&] { return bank.is(odd, OutcomeCondition::diverged); }, kTwoWindowsNs);
+        bank.await_balance(1);
+    });
+}
+
+TEST(OtherEvents, OfATimerAreFoundWithoutAnyFurtherCall) {
+    expect_to_depend_on(Fault::other_outcomes_ignored, [](sim::Run& run) {
+        Bank bank(run, {.has_interest = true});
+        bank.expect(bank.pay("1"), "1");
+        bank.pass(kTwoWindowsNs);
+        auto& odd = bank.await_leader();
+        bank.build_of(odd).rate = 9;
+        bank.await(
+            "the verdict", [&] { return bank.is(odd, OutcomeCondition::diverged); },
+            kInterestDelayMs * kNanosPerMilli);
+    });
+}
+
+TEST(ConfirmedReplies, AreNeverThoseOfALeaderThatComputesSomethingElse) {
+    expect_to_depend_on(Fault::failure_reported_alone, [](sim::Run& run) {
+        Bank bank(run);
+        bank.confirm_replies();
+        bank.expect(bank.pay("1"), "1");
+        bank.build_of(bank.await_leader()).rate = 9;
+        bank.expect(bank.pay("1"), "2");
+        bank.await_balance(2);
+    });
+}
+
+TEST(ConfirmedReplies, KeepAFollowerThatComputesSomethingElseFromAnsweringQueries) {
+    expect_to_depend_on(Fault::other_outcomes_ignored, [](sim::Run& run) {
+        Bank bank(run);
+        bank.confirm_replies();
+        auto& odd = bank.after(bank.await_leader());
+        bank.build_of(odd).rate = 9;
+        bank.expect(bank.pay("1"), "1");
+        bank.expect(bank.query(odd), "1");
+    });
+}
+
+TEST(ConfirmedReplies, StayTrueIfBothFollowersThrowAndTheLeaderCrashes) {
+    expect_to_depend_on(Fault::failure_reported_alone, [](sim::Run& run) {
+        Bank bank(run, {.refused_amount = 13});
+        bank.confirm_replies();
+        bank.expect(bank.pay("1"), "1");
+        auto& leader = bank.await_leader();
+        bank.build_of(leader).refused_amount = 0;
+        // Its reply can still reach the caller, but its verdict reaches nobody.
+        bank.build_of(leader).on_payment = [&] {
+            for (auto* other = &bank.after(leader); other != &leader; other = &bank.after(*other)) {
+                run.world().network().block(leader.host->index(), other->host->index());
+                run.world().network().block(other->host->index(), leader.host->index());
+            }
+        };
+        bank.expect(bank.pay("13"), "failed");
+        bank.build_of(leader).on_payment = {};
+        leader.node->kill();
+        run.world().network().heal();
         bank.await_balance(1);
     });
 }

@@ -11,7 +11,15 @@ namespace tern::cluster {
 std::int64_t OutcomeLedger::unconfirmed() const noexcept {
     if (has_diverged()) return INT64_MAX;
     if (planted(Fault::failure_reported_alone)) return 0;
-    return std::max(windows_.pending_failure, windows_.open_failure);
+    if (!confirms_replies_) return std::max(windows_.pending_failure, windows_.open_failure);
+    if (windows_.open == OutcomeDigest{}) return windows_.pending_end;
+    return std::max(windows_.decided_end, windows_.pending_end) + 1;  // inside the open window
+}
+
+OpenOutcomes OutcomeLedger::open_outcomes() const noexcept {
+    if (windows_.open == OutcomeDigest{}) return OpenOutcomes::none;
+    return confirms_replies_ || windows_.open_failure != 0 ? OpenOutcomes::urgent
+                                                           : OpenOutcomes::some;
 }
 
 void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
@@ -63,7 +71,7 @@ bool OutcomeLedger::decide(std::int64_t window_end, OutcomeDigest logged,
     if (agreement != Agreement::none && logged.decisions != windows_.pending.decisions)
         note(findings_.decisions);
     if (agreement == Agreement::all && logged.details != windows_.pending.details)
-        note(findings_.details);
+        note(confirms_replies_ ? findings_.decisions : findings_.details);
     if (agreement != Agreement::all) findings_.disputed_end = window_end;
     windows_ = {.decided_end = window_end,
                 .open_failure = windows_.open_failure,

@@ -21,6 +21,13 @@ struct OutcomeDigest {
 /// The parts of an OutcomeDigest on which the members have agreed. The values are logged.
 enum class Agreement : std::uint8_t { none, decisions, all };
 
+/// What the open window holds. The values are sent.
+enum class OpenOutcomes : std::uint8_t {
+    none,
+    some,
+    urgent,  ///< Responses wait for its verdict.
+};
+
 /// The windows for which this service has computed other outcomes than the log records.
 struct OutcomeDifference {
     std::int64_t begin = 0;  ///< The first such window has the positions after this one,
@@ -55,9 +62,10 @@ class OutcomeLedger {
     [[nodiscard]] const Windows& windows() const noexcept { return windows_; }
     [[nodiscard]] const Findings& findings() const noexcept { return findings_; }
     [[nodiscard]] bool is_on() const noexcept { return windows_.decided_end != 0; }
+    [[nodiscard]] OpenOutcomes open_outcomes() const noexcept;
     [[nodiscard]] bool has_diverged() const noexcept { return findings_.decisions.end != 0; }
     /// A response that is computed now must wait until confirmed() has reached this position. It is
-    /// 0 unless a callback has thrown an exception that no quorum has confirmed yet.
+    /// 0 unless an exception has no verdict yet, or any outcome after confirm_replies().
     [[nodiscard]] std::int64_t unconfirmed() const noexcept;
     [[nodiscard]] std::int64_t confirmed() const noexcept {
         return has_diverged() ? findings_.decisions.begin : windows_.decided_end;
@@ -65,6 +73,8 @@ class OutcomeLedger {
 
     /// The operator accepts any difference in the windows that end by this position.
     void accept_until(std::int64_t position) noexcept { accepted_until_ = position; }
+    /// From now on, every response waits for a verdict, and other details count as other decisions.
+    void confirm_replies() noexcept { confirms_replies_ = true; }
     void restore(const Windows& windows) noexcept { windows_ = windows; }
 
     // These do nothing before log format 2.
@@ -92,6 +102,7 @@ class OutcomeLedger {
     Windows windows_;
     Findings findings_;
     std::int64_t accepted_until_ = 0;
+    bool confirms_replies_ = false;
 };
 
 }  // namespace tern::cluster

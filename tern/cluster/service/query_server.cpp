@@ -127,7 +127,7 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     const ConstBytes response =
         encode_into(response_, ReadResponse::of(reader.correlation_id, result));
     if (unconfirmed == 0) return send(reader, response) ? nullptr : &reader.delayed;
-    // Postponing the query instead could starve it, because further exceptions may follow.
+    // Postponing the query instead could starve it, because further such outcomes may follow.
     reader.answered.push_back({std::string(as_text(response)), unconfirmed});
     reader.waiting_bytes += sizeof(Answered) + response.size();
     waiting_bytes_ += sizeof(Answered) + response.size();

@@ -1,6 +1,6 @@
 #pragma once
-// The responses for which clients had no room, and those that follow an exception which no quorum
-// has confirmed yet. They wait here, so that a slow client delays nobody
+// The responses for which clients had no room, and those whose outcomes no quorum has
+// confirmed yet. They wait here, so that a slow client delays nobody
 // else. Only the leader has any, so nothing here may be visible to the service (CST-16).
 //
 // Thread safety: none; the container's thread.

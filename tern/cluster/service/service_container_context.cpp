@@ -55,6 +55,8 @@ ServiceContainerContext ServiceContainerContext::from_properties(const Propertie
     duration("tern.cluster.service.slow.session.limit", context.slow_session_limit_ns);
     context.accepted_outcomes_position =
         properties.get_int("tern.cluster.accept.outcomes.until", 0, 0, INT64_MAX);
+    context.confirms_replies =
+        properties.get_bool("tern.cluster.confirm.replies", context.confirms_replies);
     text("aeron.cluster.idle.strategy", context.idle_strategy);
     context.threads = platform::ThreadSettings::from_properties(properties);
     context.cpu_affinity =

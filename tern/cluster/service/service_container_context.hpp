@@ -83,6 +83,8 @@ struct ServiceContainerContext {
     std::shared_ptr<memory::WrittenPublications> written_publications{};
     /// The service goes on although its outcomes up to this log position differ from the log's.
     std::int64_t accepted_outcomes_position = 0;
+    /// Every response waits until a quorum has computed the same outcomes.
+    bool confirms_replies = false;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive.
     [[nodiscard]] static ServiceContainerContext from_properties(const Properties& properties);

@@ -8,6 +8,7 @@ void ServiceContainer::Impl::declare_outcomes() {
     if (interfaces_.tables == nullptr) return;
     outcomes_ = &interfaces_.tables->outcomes();
     outcomes_->accept_until(context_.accepted_outcomes_position);
+    if (context_.confirms_replies) outcomes_->confirm_replies();
     backlog_.confirm(outcomes_->confirmed());
     reported_ = interfaces_.tables->progress(service_version_);
     const std::string limits = interfaces_.tables->program_limits().encode();

@@ -34,7 +34,6 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
     const auto kind = static_cast<OutcomeEntry::Kind>(entry.kind);
     PackedReader reader(entry.data, "a log entry about limits or outcomes");
     reader.require(kind == limits || outcomes_.is_on(), "no limits precede it");
-    const EventTable* const table = events(service_version);
     switch (kind) {
         case limits:
             take_limits(reader, service_id, service_version);
@@ -55,8 +54,6 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
             return add_elapsed(entry.value);
         case window_end:
             reader.require(outcomes_.windows().pending_end == 0, "another window is pending");
-            // The cursor's checksum covers every event so far.
-            if (table != nullptr) outcomes_.add_status(table->newest().checksum);
             return outcomes_.end_window(position);
         case verdict:
             reader.require(entry.detail <= std::to_underlying(Agreement::all),
@@ -120,7 +117,7 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
             .open_failure = windows.open_failure,
             .pending = windows.pending,
             .findings = outcomes_.findings(),
-            .has_open_outcomes = static_cast<std::int32_t>(windows.open != OutcomeDigest{}),
+            .open_outcomes = std::to_underlying(outcomes_.open_outcomes()),
             .is_used = static_cast<std::int32_t>(
                 has_callers() || (table != nullptr && table->newest().sequence > 0))};
 }

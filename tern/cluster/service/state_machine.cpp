@@ -42,8 +42,10 @@ void StateMachine::emit(ConstBytes event) {
     if (!calls_ || is_saving_)
         throw Error("emit() is allowed only in the callbacks of log entries");
     cluster_->check_may_send();
-    if (auto* const table = calls_->events())
-        table->append(event, cluster_->log_position(), calls_->now_ns());
+    auto* const table = calls_->events();
+    if (table == nullptr) return;
+    table->append(event, cluster_->log_position(), calls_->now_ns());
+    calls_->tables().outcomes().add_status(table->newest().checksum);
 }
 
 bool StateMachine::events_full() const { return calls_ && calls_->are_events_full(); }

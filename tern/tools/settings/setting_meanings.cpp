@@ -733,6 +733,8 @@ constexpr SettingMeaning kService[] = {
     {"tern.cluster.accept.outcomes.until",
      "Lets the service go on although its outcomes up to this log position differ from those that "
      "callers were given."},
+    {"tern.cluster.confirm.replies",
+     "If true, the service holds each response until a quorum has computed the same outcomes."},
     {"tern.cluster.builtin.exactly.once",
      "If true, a built-in service accepts new exactly-once clients. Set it only when every member "
      "runs Tern 0.3 or later."},

@@ -85,7 +85,7 @@ bool Fitness::has_certificate_expired() {
            counters.value(*expiry_counter_id_) < replica_.platform.clock.epoch_ms() / 1'000;
 }
 
-/// Of two voters, both are reported, because neither can tell which clock is right.
+/// In a cluster of two voters, both are reported, because neither can tell which clock is right.
 bool Fitness::has_wrong_clock() const {
     const auto& peers = standing_.peers();
     const auto others = peers.count([](const PeerStatus& peer) { return peer.has_other_time; });

@@ -136,23 +136,22 @@ std::int64_t OutcomeLog::pending_end() const {
 
 bool OutcomeLog::is_settled() const {
     return !is_logged() || (replica_.reports.is_logged() && pending_end() == 0 &&
-                            replica_.reports.vote().has_open_outcomes == 0 &&
+                            replica_.reports.vote().open_outcomes == 0 &&
                             replica_.log_publisher.position() == term_.settled_position);
 }
 
 bool OutcomeLog::end_window(bool is_stopping) {
-    bool has_outcomes = false;
-    bool has_failure = false;
+    auto open = OpenOutcomes::none;
     for (const auto& [id, vote] : term_.votes) {
         if (vote.fields.decided_end != replica_.reports.vote().decided_end ||
             vote.fields.has_diverged != 0)
             continue;
-        has_outcomes = has_outcomes || vote.fields.has_open_outcomes != 0;
-        has_failure = has_failure || vote.fields.open_failure != kNoFailure;
+        open = std::max(open, static_cast<OpenOutcomes>(vote.fields.open_outcomes));
     }
     const std::int64_t now_ns = replica_.now_ns();
-    if (has_outcomes && !term_.open_since_ns) term_.open_since_ns = now_ns;
-    const bool is_due = has_failure || now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
+    if (open != OpenOutcomes::none && !term_.open_since_ns) term_.open_since_ns = now_ns;
+    const bool is_due = open == OpenOutcomes::urgent ||
+                        now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
                         (is_stopping && !is_settled());
     const auto position = is_due ? append(OutcomeEntry::Kind::window_end) : std::nullopt;
     if (!position) return false;

@@ -17,7 +17,7 @@ namespace tern::cluster {
 
 class OutcomeLog {
   public:
-    /// A window ends this long after its first outcome, or at once after an exception.
+    /// A window ends this long after its first outcome, or at once if responses wait for it.
     static constexpr std::int64_t kWindowNs = kNanosPerSecond;
 
     OutcomeLog(ReplicaState& replica, const MemberStanding& standing)
@@ -59,12 +59,12 @@ class OutcomeLog {
         std::int64_t elapsed_at_ns = 0;  // the time up to which the log has the elapsed time
         std::int64_t next_elapsed_ns = INT64_MIN;
         std::int64_t window_end = 0;        // the latest that this term has appended
-        std::int64_t judged_end = 0;        // of the window of its latest verdict
+        std::int64_t judged_end = 0;        // the end of the window that it judged last
         std::int64_t settled_position = 0;  // nothing before it needs another window
         std::optional<std::int64_t> open_since_ns{};
         std::optional<std::int64_t> split_since_ns{};  // since when the votes have differed
         std::map<std::int32_t, Vote> votes{};          // the latest of each member
-        std::int64_t request_id = -1;                  // of the latest change of a limit
+        std::int64_t request_id = -1;                  // the latest request to change a limit
         std::int64_t request_position = 0;
         RetryDelay snapshot_delay{kNanosPerSecond, 600 * kNanosPerSecond};
         std::int64_t next_snapshot_ns = INT64_MIN;

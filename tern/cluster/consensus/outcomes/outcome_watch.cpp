@@ -61,7 +61,7 @@ bool OutcomeWatch::is_fresh(const Peer& peer) const {
            replica_.now_ns() - peer.status->asked_ns < replica_.ctx.leader_heartbeat_timeout_ns;
 }
 
-/// Of several members that differ, the one with the lowest id goes first.
+/// If several members differ, the one with the lowest id goes first.
 bool OutcomeWatch::can_step_aside() const {
     std::size_t serving = 0;
     bool has_source = false;
@@ -144,7 +144,7 @@ int OutcomeWatch::send_vote() {
         vote.wanted_snapshot =
             std::max(standing_.repair_position(), replica_.latest_snapshot_position());
     }
-    const bool is_needed = vote.pending_end != 0 || vote.has_open_outcomes != 0 ||
+    const bool is_needed = vote.pending_end != 0 || vote.open_outcomes != 0 ||
                            standing_.repair_position() > 0 ||
                            !replica_.reports.has_program_limits();
     encode_into(vote_, vote);
