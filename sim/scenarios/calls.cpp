@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "sim/checkers/exactly_once.hpp"
+#include "sim/checkers/call_outcomes.hpp"
 #include "sim/harness/nemesis.hpp"
 #include "sim/scenarios/member_troubles.hpp"
 #include "tern/cluster/client/exactly_once_client.hpp"
@@ -26,78 +26,51 @@ constexpr std::uint32_t kTightLimitsPpm = 300'000;
 constexpr std::uint32_t kOtherLimitsPpm = 400'000;
 constexpr std::uint32_t kCallerPausePpm = 3'000;
 constexpr std::uint32_t kBugPpm = 30'000;
+constexpr std::uint32_t kBugInDeploymentPpm = 1'500;
 constexpr int kCallers = 2;
 
-/// What the callers and the services have seen, checked against each other: each outcome that a
-/// caller was told must be that of every member and of every replay. A service reports nothing
-/// while it is astray, and none may stay so.
-class CallHistory {
-  public:
-    CallHistory(Run& run, bool may_give_up) : run_(run), may_give_up_(may_give_up) {}
+/// What the callers and the services have seen.
+struct CallHistory {
+    using State = CallOutcomeChecker::State;
 
-    [[nodiscard]] std::int64_t next_client() { return ++clients_; }
-    void sent(CommandId id) { checker_.sent(id); }
-    /// The first program has a bug that makes this command fail.
-    void sent_with_bug(CommandId id) {
-        with_bug_.insert(id);
-        ++unfinished_with_bug_;
-    }
-    [[nodiscard]] bool meets_bug(CommandId id) const { return with_bug_.contains(id); }
-    [[nodiscard]] bool awaits_failures() const noexcept { return unfinished_with_bug_ > 0; }
-    void restored(std::int32_t member, std::int64_t position) {
-        checker_.restored(member, position);
-    }
-    void applied(std::int32_t member, std::int64_t position, CommandId id,
-                 const std::string& reply) {
-        report(checker_.applied(member, position, id));
-        if (replies_.try_emplace(id, reply).first->second != reply)
-            fail(id, "has different replies on two members");
-        if (not_applied_.contains(id)) fail(id, "was applied after its caller was told otherwise");
-        end_position_ = std::max(end_position_, position);
+    void report(const CallOutcomeChecker::Finding& finding) const {
+        if (finding) run.violation(*finding);
     }
     void finished(CommandId id, const cluster::CallResult& result) {
-        if (meets_bug(id)) {
-            if (result.status == CallStatus::ok) fail(id, "has succeeded despite the bug");
-            // After an unknown outcome, a delayed copy can still reach the log.
-            if (result.status != CallStatus::outcome_unknown) --unfinished_with_bug_;
-            return;
+        // After an unknown outcome, a delayed copy can still reach the log.
+        if (with_bug.contains(id) && result.status != CallStatus::outcome_unknown)
+            --unfinished_with_bug;
+        const bool is_expected = result.status == CallStatus::failed
+                                     ? with_bug.contains(id)
+                                     : result.status == CallStatus::ok || may_give_up;
+        if (!is_expected) {
+            run.violation(fmt::format("command {} of client {} failed: {}", id.number, id.client,
+                                      result.error));
         }
-        if (result.status == CallStatus::failed ||
-            (result.status != CallStatus::ok && !may_give_up_))
-            fail(id, fmt::format("failed: {}", result.error));
-        if (result.status == CallStatus::outcome_unknown) return;
-        if (result.status == CallStatus::not_applied) {
-            not_applied_.insert(id);
-            if (replies_.contains(id)) fail(id, "was applied, but its caller was told otherwise");
-            return;
+        if (result.status == CallStatus::ok) {
+            report(checker.told_applied(id, std::stoull(std::string(as_text(result.reply)))));
+        } else if (result.status == CallStatus::failed) {
+            checker.told_failed(id);
+        } else if (result.status == CallStatus::not_applied) {
+            checker.told_not_applied(id);
+        } else if (result.status != CallStatus::outcome_unknown && !with_bug.contains(id)) {
+            report(checker.told_applied(id, std::nullopt));
         }
-        report(checker_.acknowledged(id));
-        if (result.status == CallStatus::ok && as_text(result.reply) != replies_[id])
-            fail(id, "got a wrong reply");
-    }
-    [[nodiscard]] std::int64_t end_position() const noexcept { return end_position_; }
-    void finish(std::int32_t member) { report(checker_.finish(member)); }
-
-  private:
-    void report(const std::optional<std::string>& finding) {
-        if (finding) run_.violation(*finding);
-    }
-    void fail(CommandId id, std::string_view what) {
-        run_.violation(fmt::format("command {} of client {} {}", id.number, id.client, what));
     }
 
-    Run& run_;
-    bool may_give_up_;
-    ExactlyOnceChecker checker_;
-    std::map<CommandId, std::string> replies_;
-    std::set<CommandId> not_applied_;
-    std::set<CommandId> with_bug_;
-    std::int64_t unfinished_with_bug_ = 0;
-    std::int64_t clients_ = 0;
-    std::int64_t end_position_ = 0;
+    Run& run;
+    bool may_give_up;
+    CallOutcomeChecker checker{MemberTroubles::confirms_replies(run)};
+    std::map<std::int32_t, State> states{};  ///< of the members' running services
+    std::int64_t end_position = 0;
+    std::int64_t clients = 0;
+    bool are_programs_mixed = false;
+    std::uint32_t bug_ppm = kBugPpm;
+    std::set<CommandId> with_bug{};  ///< The first program has a bug that makes these fail.
+    std::int64_t unfinished_with_bug = 0;
 };
 
-/// Gives each command the next ticket number.
+/// Its state identifies all commands so far and their outcomes, and it replies with that state.
 class TicketService final : public cluster::StateMachine {
   public:
     TicketService(std::int32_t member, const virtual_world::Process& process, CallHistory& history,
@@ -112,39 +85,42 @@ class TicketService final : public cluster::StateMachine {
     }
     void on_start(cluster::Cluster& cluster, client::Image* snapshot) override {
         StateMachine::on_start(cluster, snapshot);
-        if (!process_.is_alive()) return;
-        history_.restored(member_, cluster.log_position());
-        troubles_.set_astray(member_, is_astray_);
+        if (process_.is_alive()) publish_state();
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
+        using enum CallOutcomeChecker::Ending;
         if (message.size() != sizeof(CommandId)) throw Error("a command has the wrong length");
+        if (!process_.is_alive()) return;
         const auto id = tern::load<CommandId>(message.data());
-        if (history_.meets_bug(id) && !is_corrected_) throw Error("the program has a bug");
-        const bool is_struck = process_.is_alive() && troubles_.strikes(member_);
-        is_astray_ = is_astray_ || is_struck || history_.meets_bug(id);
-        if (process_.is_alive()) troubles_.set_astray(member_, is_astray_);
-        if (is_struck) throw Error("the service's database is full");
-        const std::string reply = std::to_string(++tickets_);
-        if (process_.is_alive() && !is_astray_)
-            history_.applied(member_, cluster().log_position(), id, reply);
-        answer(sender, reply);
+        auto ending = history_.with_bug.contains(id) && !is_corrected_ ? program_failed : applied;
+        // While the programs differ, the bug is already a fault of one or two members.
+        if (ending == applied && !history_.are_programs_mixed && troubles_.strikes(member_))
+            ending = machine_failed;
+        const std::int64_t position = cluster().log_position();
+        history_.report(history_.checker.advance(state_, member_, position, id, ending));
+        history_.end_position = std::max(history_.end_position, position);
+        publish_state();
+        if (ending == program_failed) throw Error("the program has a bug");
+        if (ending == machine_failed) throw Error("the service's database is full");
+        answer(sender, std::to_string(state_));
     }
     void save(cluster::SnapshotWriter& snapshot) override {
-        snapshot.write(fmt::format("{}{}", tickets_, is_astray_ ? " astray" : ""));
+        snapshot.write(std::to_string(state_));
     }
-    void load(ConstBytes record) override {
-        tickets_ = std::stoll(std::string(as_text(record)));
-        is_astray_ = as_text(record).ends_with("astray");
-    }
+    void load(ConstBytes record) override { state_ = std::stoull(std::string(as_text(record))); }
 
   private:
+    void publish_state() {
+        history_.states[member_] = state_;
+        troubles_.set_failures(member_, history_.checker.last_failure(state_));
+    }
+
     std::int32_t member_;
     const virtual_world::Process& process_;
     CallHistory& history_;
     MemberTroubles& troubles_;
     bool is_corrected_;
-    bool is_astray_ = false;
-    std::int64_t tickets_ = 0;
+    CallHistory::State state_ = 0;
 };
 
 /// Its first number is the same in every process, as if they were clones of one image.
@@ -183,7 +159,7 @@ class CallerActor final : public Actor {
         context.await_idle = [this] { idle(0); };
         context.error_handler = [this](const std::exception& error) { tell(error.what()); };
         const auto aeron = client::Aeron::connect(std::move(context), platform);
-        CommandId id{history_.next_client(), 0};
+        CommandId id{++history_.clients, 0};
         options_.on_result = [this, client = id.client](const cluster::CallResult& result) {
             if (result.status == CallStatus::ok) {
                 ++replies_;
@@ -204,10 +180,12 @@ class CallerActor final : public Actor {
             if (!should_end() && the_run().now_ns() >= next_ns &&
                 caller.pending() < options_.max_calls) {
                 ++id.number;
-                history_.sent(id);
+                history_.checker.sent(id);
                 auto& prng = the_run().prng();
-                if (the_run().now_ns() < the_run().duration_ns() / 3 && prng.chance(kBugPpm))
-                    history_.sent_with_bug(id);
+                if (prng.chance(history_.bug_ppm)) {
+                    history_.with_bug.insert(id);
+                    ++history_.unfinished_with_bug;
+                }
                 static_cast<void>(caller.call_async(std::as_bytes(std::span(&id, 1))));
                 const std::int64_t longest_ns =
                     prng.chance(kCallerPausePpm) ? 4 * kNanosPerSecond : 20 * kNanosPerMilli;
@@ -310,6 +288,7 @@ void CallsScenario::play() {
         }
         stage_.pass(kCallsStepNs);
     }
+    history_.bug_ppm = 0;
     nemesis_.stop();
     world_.network().options().link = {};
     finish();
@@ -339,14 +318,18 @@ void CallsScenario::disturb() {
     world_.network().heal();
 }
 
-/// A rolling restart, which goes on to the next member when all are healthy.
+/// A rolling restart, which goes on to the next member when all are healthy. Meanwhile the bug can
+/// leave one member as the only one with the right state, so no disk may be at risk then.
 void CallsScenario::deploy_correction() {
-    if (corrected_members_ == std::ssize(stage_.members()) || history_.awaits_failures() ||
-        !troubles_.are_all_sound() || !have_all_applied(history_.end_position()))
+    history_.bug_ppm = troubles_.has_accidents() ? 0 : kBugInDeploymentPpm;
+    if (corrected_members_ == std::ssize(stage_.members()) ||
+        (troubles_.has_accidents() && history_.unfinished_with_bug > 0) ||
+        !troubles_.are_all_sound() || !have_all_applied(history_.end_position))
         return;
     auto& member = stage_.members()[static_cast<std::size_t>(corrected_members_++)];
     run_.tell(fmt::format("member {} gets the corrected program", member.id));
     member.node->kill();
+    history_.are_programs_mixed = corrected_members_ < std::ssize(stage_.members());
 }
 
 bool CallsScenario::have_all_applied(std::int64_t position) {
@@ -370,17 +353,21 @@ void CallsScenario::finish() {
         stage_.start_all();
         if (std::ranges::any_of(callers_, [](const auto& caller) { return caller->is_running(); }))
             return false;
-        return have_all_applied(history_.end_position());
+        return have_all_applied(history_.end_position);
     });
     // Every member replays once more.
     for (auto& member : stage_.members()) {
         member.node->kill();
         run_.await("a member to replay its log", kCallsSettleNs, [&] {
             stage_.start_all();
-            return troubles_.are_all_sound() && have_all_applied(history_.end_position());
+            return troubles_.are_all_sound() && have_all_applied(history_.end_position);
         });
     }
-    for (const auto& member : stage_.members()) history_.finish(member.id);
+    for (const auto& [id, state] : history_.states) {
+        if (state != history_.states.at(0))
+            run_.violation(fmt::format("member {} ends with another state", id));
+    }
+    history_.report(history_.checker.finish(history_.states.at(0)));
 }
 
 }  // namespace

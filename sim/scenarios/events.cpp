@@ -31,7 +31,7 @@ class OrderService final : public cluster::StateMachine {
   public:
     struct Observer {
         std::function<void(const std::string& order, std::uint64_t number)> on_applied;
-        std::function<bool()> strikes;  ///< This and the next are as in MemberTroubles.
+        std::function<bool()> strikes;  ///< as in MemberTroubles
         std::function<void(bool)> set_astray;
     };
 
@@ -149,7 +149,7 @@ MembersSpec EventsScenario::make_spec() {
             },
             [=, this] { return process->is_alive() && troubles_.strikes(id); },
             [=, this](bool is_astray) {
-                if (process->is_alive()) troubles_.set_astray(id, is_astray);
+                if (process->is_alive()) troubles_.set_failures(id, is_astray ? 1 : 0);
             }};
         return std::make_shared<OrderService>(observer, run_.prng().between({1, 2}) * 16'384);
     };

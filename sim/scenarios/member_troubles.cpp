@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 namespace tern::sim {
@@ -20,6 +21,11 @@ bool MemberTroubles::may_end_members(const Run& run) {
 }
 
 MemberTroubles::MemberTroubles(Run& run, MembersStage& stage) : run_(run), stage_(stage) {
+    if (confirms_replies(run)) {
+        run.note_option("confirmed replies");
+        for (auto& member : stage.members())
+            member.node->set("tern.cluster.confirm.replies", "true");
+    }
     if (run.faults().on.has(FaultKind::bit_rot)) {
         for (auto& member : stage.members()) member.node->set("tern.cluster.scrub.interval", "3s");
         accidents_.emplace(run, stage);
@@ -51,7 +57,12 @@ void MemberTroubles::step() {
     }
 }
 
-bool MemberTroubles::are_all_sound() const { return astray_.empty() && stage_.are_all_active(); }
+bool MemberTroubles::are_all_sound() const {
+    const auto is_as_first = [&](const auto& each) {
+        return each.second == failures_.begin()->second;
+    };
+    return std::ranges::all_of(failures_, is_as_first) && stage_.are_all_active();
+}
 
 /// The faults of a majority cannot be told from what the service means to do.
 bool MemberTroubles::strikes(std::int32_t member_id) {
@@ -59,14 +70,6 @@ bool MemberTroubles::strikes(std::int32_t member_id) {
     run_.tell(
         fmt::format("the machine of member {} fails a command", std::exchange(victim_id_, -1)));
     return true;
-}
-
-void MemberTroubles::set_astray(std::int32_t member_id, bool is_astray) {
-    if (is_astray) {
-        astray_.insert(member_id);
-    } else {
-        astray_.erase(member_id);
-    }
 }
 
 void MemberTroubles::finish() {

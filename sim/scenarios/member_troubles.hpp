@@ -4,8 +4,8 @@
 // Thread safety: none.
 #pragma once
 
+#include <map>
 #include <optional>
-#include <set>
 
 #include "sim/scenarios/member_accidents.hpp"
 
@@ -18,6 +18,9 @@ class MemberTroubles {
     /// Whether the run's faults may end a member.
     [[nodiscard]] static bool may_end_members(const Run& run);
 
+    /// Whether the members run with tern.cluster.confirm.replies.
+    [[nodiscard]] static bool confirms_replies(const Run& run) { return run.seed() % 5 == 0; }
+
     MemberTroubles(Run& run, MembersStage& stage);
 
     /// Call it about every millisecond.
@@ -26,14 +29,16 @@ class MemberTroubles {
     void finish();
     /// With accidents, no other member may lose its disk.
     [[nodiscard]] bool has_accidents() const noexcept { return accidents_.has_value(); }
-    /// Whether every member is in office, and has the state that callers were told about.
+    /// Whether every member is in office, and the same commands have failed on all of them.
     [[nodiscard]] bool are_all_sound() const;
 
     /// A service asks this before each command. If it returns true, the service must throw.
     [[nodiscard]] bool strikes(std::int32_t member_id);
-    /// A service reports this at its start, and when it departs from what callers were told. It
-    /// keeps the flag in its snapshots.
-    void set_astray(std::int32_t member_id, bool is_astray);
+    /// A service reports this at its start and after each exception, and keeps it in its snapshots.
+    /// `failures` identifies the commands that have failed in its state.
+    void set_failures(std::int32_t member_id, std::size_t failures) {
+        failures_[member_id] = failures;
+    }
 
   private:
     void set_clock(MembersStage::Member& member);
@@ -41,7 +46,7 @@ class MemberTroubles {
     Run& run_;
     MembersStage& stage_;
     std::optional<MemberAccidents> accidents_;
-    std::set<std::int32_t> astray_;
+    std::map<std::int32_t, std::size_t> failures_;
     std::int32_t victim_id_ = -1;
     std::int64_t next_ns_ = 0;
 };
