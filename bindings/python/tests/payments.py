@@ -1,4 +1,7 @@
-"""A service whose first argument names a JSON file with its limit, and whether its bug is fixed."""
+"""A service whose first argument names a JSON file with its limit, and whether its bug is fixed.
+
+It charges a fee while a file with the suffix .fee exists beside that one.
+"""
 
 import json
 import pathlib
@@ -6,7 +9,8 @@ import sys
 
 import tern_cluster as tern
 
-BUILD = json.loads(pathlib.Path(sys.argv.pop(1)).read_text())
+BUILD_PATH = pathlib.Path(sys.argv.pop(1))
+BUILD = json.loads(BUILD_PATH.read_text())
 
 
 class Payments(tern.StateMachine):
@@ -17,6 +21,7 @@ class Payments(tern.StateMachine):
 
     def on_message(self, sender, amount):
         self.paid += int(float(amount) if BUILD.get("is_corrected") else amount)
+        self.paid += BUILD_PATH.with_suffix(".fee").exists()
         self.answer(sender, str(self.paid))
 
     def on_query(self, caller, request):

@@ -98,6 +98,19 @@ def test_a_replay_and_a_single_member_refuse_a_build_that_changes_an_outcome(bui
             assert client.call("1.00") == b"101"
 
 
+def test_confirmed_replies_are_never_those_of_a_leader_that_computes_something_else(tmp_path):
+    builds = [tmp_path / f"{member_id}.json" for member_id in range(3)]
+    for build in builds:
+        build.write_text("{}")
+    programs = [[*program(build), "-Dtern.cluster.confirm.replies=true"] for build in builds]
+    with running_cluster(*programs) as cluster, tern.Client(cluster.endpoints) as client:
+        assert client.call("100") == b"100"
+        leader = cluster.leader()
+        builds[leader.id].with_suffix(".fee").touch()
+        assert client.call("20") == b"120"
+        leader.await_output("outcomes differ")
+
+
 def test_an_operator_raises_a_limit_on_a_running_cluster(build):
     build.write_text('{"max_key_bytes": 1}')
     with running_cluster(program(build)) as cluster, tern.Client(cluster.endpoints) as client:
