@@ -14,6 +14,13 @@ TEST(Calls, AreAppliedOnceThroughFailoversSnapshotsAndRestarts) {
     for (std::uint64_t seed = 1; seed <= 6; ++seed) kCallsRuns.expect_good(seed);
 }
 
+constexpr TestRuns kLongCallsRuns{"calls", 60 * kNanosPerSecond};
+
+/// Both followers threw before a snapshot, and outvoted the leader's, whose outcome then stood.
+TEST(CallsRegressions, AnExceptionWithoutAVerdictOutvotesNoSnapshot) {
+    kLongCallsRuns.expect_good(830'019);
+}
+
 #ifdef TERN_PLANTED_FAULTS
 class PlantedInCalls : public ::testing::TestWithParam<Fault> {};
 

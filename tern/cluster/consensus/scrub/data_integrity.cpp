@@ -146,14 +146,16 @@ bool DataIntegrity::can_take_over(const Peer& peer) const {
            !planted(Fault::impaired_leader_stays);
 }
 
+/// Two members with the same other outcomes must not outvote the one that has the recorded ones. An
+/// exception may turn out to be such an outcome, until it has a verdict.
 SnapshotDigest DataIntegrity::own_digest() {
-    // Two members with the same other outcomes must not outvote the one that has the recorded ones.
     if (core_.standing.repair_position() > 0) return {};
     const auto digest = scrubber_.digest();
     const bool is_installed =
         digest.position > 0 && digest.position == core_.standing.state().installed_position;
     if (!is_installed && !core_.may_be_copy(digest.position)) own_digest_ = digest;
-    return own_digest_;
+    return own_digest_.position < core_.reports.vote().first_failure() ? own_digest_
+                                                                       : SnapshotDigest{};
 }
 
 void DataIntegrity::judge(bool is_outvoted) {
