@@ -385,6 +385,21 @@ TEST(ConfirmedReplies, StayTrueIfBothFollowersThrowAndTheLeaderCrashes) {
     });
 }
 
+TEST(ConfirmedReplies, ThatWaitForStalledFollowersAreReported) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run);
+        bank.confirm_replies();
+        bank.expect(bank.pay("1"), "1");
+        auto& leader = bank.await_leader();
+        bank.build_of(leader).on_payment = [&] {
+            bank.after(leader).node->stall_container(5 * kNanosPerSecond);
+            bank.after(bank.after(leader)).node->stall_container(5 * kNanosPerSecond);
+        };
+        bank.expect(bank.pay("1"), "2");
+        await_error(run, leader, "holds its responses");
+    });
+}
+
 TEST(OtherReplies, ThatNoRepairCuresOnlyRaiseTheAlarm) {
     expect_to_work([](sim::Run& run) {
         Bank bank(run, {.shows_role = true});

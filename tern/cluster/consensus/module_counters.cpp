@@ -80,7 +80,7 @@ std::string_view describe_outcomes(OutcomeCondition condition) {
             return "the members' outcomes differ, and no repair can help. Check that all run the "
                    "same build of a deterministic service";
         case OutcomeCondition::unconfirmed:
-            return "the service has thrown an exception that no quorum has confirmed, so this "
+            return "no quorum has confirmed the service's latest exception or reply, so this "
                    "member holds its responses. Start or remove the members that are down, and "
                    "look for one whose service is behind";
         case OutcomeCondition::diverged:

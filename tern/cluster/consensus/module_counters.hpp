@@ -39,7 +39,7 @@ enum class OutcomeCondition : std::uint8_t {
     not_logged,
     agreed,
     differing,    ///< The members differ, but this one goes on serving.
-    unconfirmed,  ///< Its responses have long been waiting for a verdict on an exception.
+    unconfirmed,  ///< Its responses have long been waiting for a verdict.
     diverged,     ///< It answers nobody until it has repaired itself.
 };
 inline constexpr std::int32_t kOutcomesTypeId = 283;

@@ -16,12 +16,6 @@ std::int64_t OutcomeLedger::unconfirmed() const noexcept {
     return std::max(windows_.decided_end, windows_.pending_end) + 1;  // inside the open window
 }
 
-OpenOutcomes OutcomeLedger::open_outcomes() const noexcept {
-    if (windows_.open == OutcomeDigest{}) return OpenOutcomes::none;
-    return confirms_replies_ || windows_.open_failure != 0 ? OpenOutcomes::urgent
-                                                           : OpenOutcomes::some;
-}
-
 void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
     if (!is_on()) return;
     constexpr std::size_t kLeastBytesForLanes = 64;

@@ -21,13 +21,6 @@ struct OutcomeDigest {
 /// The parts of an OutcomeDigest on which the members have agreed. The values are logged.
 enum class Agreement : std::uint8_t { none, decisions, all };
 
-/// What the open window holds. The values are sent.
-enum class OpenOutcomes : std::uint8_t {
-    none,
-    some,
-    urgent,  ///< Responses wait for its verdict.
-};
-
 /// The windows for which this service has computed other outcomes than the log records.
 struct OutcomeDifference {
     std::int64_t begin = 0;  ///< The first such window has the positions after this one,
@@ -62,7 +55,6 @@ class OutcomeLedger {
     [[nodiscard]] const Windows& windows() const noexcept { return windows_; }
     [[nodiscard]] const Findings& findings() const noexcept { return findings_; }
     [[nodiscard]] bool is_on() const noexcept { return windows_.decided_end != 0; }
-    [[nodiscard]] OpenOutcomes open_outcomes() const noexcept;
     [[nodiscard]] bool has_diverged() const noexcept { return findings_.decisions.end != 0; }
     /// A response that is computed now must wait until confirmed() has reached this position. It is
     /// 0 unless an exception has no verdict yet, or any outcome after confirm_replies().

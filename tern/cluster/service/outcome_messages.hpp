@@ -55,8 +55,9 @@ struct OutcomeProgress {
     std::int64_t open_failure = 0;
     OutcomeDigest pending;
     OutcomeLedger::Findings findings;
-    std::int32_t open_outcomes = 0;  ///< an OpenOutcomes
-    std::int32_t is_used = 0;        ///< Its tables hold clients, keys or events.
+    std::int16_t has_open_outcomes = 0;
+    std::int16_t is_holding = 0;  ///< Its responses wait for a verdict.
+    std::int32_t is_used = 0;     ///< Its tables hold clients, keys or events.
 
     bool operator==(const OutcomeProgress&) const = default;
 };

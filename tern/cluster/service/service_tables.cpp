@@ -117,7 +117,8 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
             .open_failure = windows.open_failure,
             .pending = windows.pending,
             .findings = outcomes_.findings(),
-            .open_outcomes = std::to_underlying(outcomes_.open_outcomes()),
+            .has_open_outcomes = static_cast<std::int16_t>(windows.open != OutcomeDigest{}),
+            .is_holding = static_cast<std::int16_t>(outcomes_.unconfirmed() != 0),
             .is_used = static_cast<std::int32_t>(
                 has_callers() || (table != nullptr && table->newest().sequence > 0))};
 }

@@ -534,8 +534,8 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      LabelSource::cluster},
     {cluster::kOutcomesTypeId,
      {"aeron_cluster_outcomes", MetricType::gauge,
-      "0 if the log records no outcomes, 1 if the members agree on them, 2 if they differ, 3 if an "
-      "exception is unconfirmed, 4 if this member has diverged"},
+      "0 if the log records no outcomes, 1 if the members agree on them, 2 if they differ, 3 if "
+      "responses wait too long for a verdict, 4 if this member has diverged"},
      LabelSource::cluster},
     {cluster::kServiceVersionTypeId,
      {"aeron_cluster_service_version", MetricType::gauge,

@@ -136,22 +136,23 @@ std::int64_t OutcomeLog::pending_end() const {
 
 bool OutcomeLog::is_settled() const {
     return !is_logged() || (replica_.reports.is_logged() && pending_end() == 0 &&
-                            replica_.reports.vote().open_outcomes == 0 &&
+                            replica_.reports.vote().has_open_outcomes == 0 &&
                             replica_.log_publisher.position() == term_.settled_position);
 }
 
 bool OutcomeLog::end_window(bool is_stopping) {
-    auto open = OpenOutcomes::none;
+    bool has_outcomes = false;
+    bool is_awaited = false;
     for (const auto& [id, vote] : term_.votes) {
         if (vote.fields.decided_end != replica_.reports.vote().decided_end ||
             vote.fields.has_diverged != 0)
             continue;
-        open = std::max(open, static_cast<OpenOutcomes>(vote.fields.open_outcomes));
+        has_outcomes = has_outcomes || vote.fields.has_open_outcomes != 0;
+        is_awaited = is_awaited || vote.fields.is_holding != 0;
     }
     const std::int64_t now_ns = replica_.now_ns();
-    if (open != OpenOutcomes::none && !term_.open_since_ns) term_.open_since_ns = now_ns;
-    const bool is_due = open == OpenOutcomes::urgent ||
-                        now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
+    if (has_outcomes && !term_.open_since_ns) term_.open_since_ns = now_ns;
+    const bool is_due = is_awaited || now_ns - term_.open_since_ns.value_or(now_ns) >= kWindowNs ||
                         (is_stopping && !is_settled());
     const auto position = is_due ? append(OutcomeEntry::Kind::window_end) : std::nullopt;
     if (!position) return false;

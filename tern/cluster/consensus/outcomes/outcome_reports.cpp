@@ -55,8 +55,8 @@ void OutcomeReports::combine() {
         if (progress.pending_end != vote_.pending_end) vote_.pending_end = 0;
         if (progress.pending_failure != 0)
             vote_.pending_failure = std::min(vote_.pending_failure, progress.pending_failure);
-        vote_.open_outcomes =
-            std::max(vote_.open_outcomes, static_cast<std::uint8_t>(progress.open_outcomes));
+        if (progress.has_open_outcomes != 0) vote_.has_open_outcomes = 1;
+        if (progress.is_holding != 0) vote_.is_holding = 1;
         if (progress.open_failure != 0)
             vote_.open_failure = std::min(vote_.open_failure, progress.open_failure);
         if (progress.findings.decisions) vote_.has_diverged = 1;

@@ -27,8 +27,9 @@ struct OutcomeVote {
     std::int64_t open_failure = kNoFailure;
     std::int32_t member_id = -1;
     std::uint8_t has_diverged = 0;
-    std::uint8_t open_outcomes = 0;  ///< the highest OpenOutcomes of its services
-    ConstBytes digests{};            ///< each service's OutcomeDigest of the pending window
+    std::uint8_t has_open_outcomes = 0;
+    std::uint8_t is_holding = 0;  ///< Its responses wait for a verdict.
+    ConstBytes digests{};         ///< each service's OutcomeDigest of the pending window
 
     /// The position of the first exception that has no verdict yet.
     [[nodiscard]] std::int64_t first_failure() const {
@@ -44,7 +45,8 @@ struct OutcomeVote {
         visit("openFailure", m.open_failure);
         visit("memberId", m.member_id);
         visit("hasDiverged", m.has_diverged);
-        visit("openOutcomes", m.open_outcomes);
+        visit("hasOpenOutcomes", m.has_open_outcomes);
+        visit("isHolding", m.is_holding);
         visit.data("digests", m.digests);
     }
 };

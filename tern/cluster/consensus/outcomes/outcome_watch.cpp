@@ -48,7 +48,7 @@ void OutcomeWatch::review() {
                            : details ? OtherOutcomes::details
                                      : OtherOutcomes::none,
                            is_diverged ? position : 0);
-    const bool is_overdue = is_failure_overdue();
+    const bool is_overdue = is_verdict_overdue();
     const bool do_members_differ = details || disputed_end == decided_end_;
     announce(is_diverged         ? OutcomeCondition::diverged
              : is_overdue        ? OutcomeCondition::unconfirmed
@@ -94,11 +94,10 @@ void OutcomeWatch::stop_if_alone(const OutcomeDifference& difference) const {
         std::max(log_end_at_start_, replica_.commit_position().value())));
 }
 
-bool OutcomeWatch::is_failure_overdue() {
+bool OutcomeWatch::is_verdict_overdue() {
     const OutcomeVote& vote = replica_.reports.vote();
     const bool has_advanced = std::exchange(decided_end_, vote.decided_end) != vote.decided_end;
-    if (has_advanced || !replica_.may_apply() || replica_.is_electing() ||
-        vote.first_failure() == kNoFailure)
+    if (has_advanced || !replica_.may_apply() || replica_.is_electing() || vote.is_holding == 0)
         confirmed_ns_ = replica_.now_ns();
     return replica_.now_ns() - confirmed_ns_ >
            kTimeoutsToConfirm * replica_.ctx.leader_heartbeat_timeout_ns;
@@ -144,7 +143,7 @@ int OutcomeWatch::send_vote() {
         vote.wanted_snapshot =
             std::max(standing_.repair_position(), replica_.latest_snapshot_position());
     }
-    const bool is_needed = vote.pending_end != 0 || vote.open_outcomes != 0 ||
+    const bool is_needed = vote.pending_end != 0 || vote.has_open_outcomes != 0 ||
                            standing_.repair_position() > 0 ||
                            !replica_.reports.has_program_limits();
     encode_into(vote_, vote);

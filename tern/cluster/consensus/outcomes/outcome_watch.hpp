@@ -32,7 +32,7 @@ class OutcomeWatch {
     [[nodiscard]] bool is_fresh(const Peer& peer) const;
     [[nodiscard]] bool can_step_aside() const;
     void stop_if_alone(const OutcomeDifference& difference) const;
-    [[nodiscard]] bool is_failure_overdue();
+    [[nodiscard]] bool is_verdict_overdue();
     void announce(OutcomeCondition condition);
     int send_vote();
 
@@ -43,7 +43,7 @@ class OutcomeWatch {
     bool was_repaired_ = false;  // This process has started from the snapshot of a repair.
     std::int64_t seen_revision_ = -1;
     std::int64_t decided_end_ = 0;
-    std::int64_t confirmed_ns_ = 0;  // when it last had no exception that waited for a verdict
+    std::int64_t confirmed_ns_ = 0;  // when it last held no responses, or read a verdict
     unsigned announced_ = 0;         // a bit for each OutcomeCondition
     bool has_announced_limits_ = false;
     std::vector<std::byte> sent_;
