@@ -103,18 +103,6 @@ std::int64_t checked_entry_position(const cluster::StoredLog& log, std::int64_t 
                             position, log.start(), log.end()));
 }
 
-/// After a crash, a hole in the log looks like its end, and the replay would check too little.
-void refuse_hole(const cluster::StoredLog& log) {
-    cluster::StoredRecording written = log.recording().value();
-    cluster::extend_to_last_frame(log.storage(), written);
-    // The log of a running member may just have grown.
-    if (written.end == log.end() || log.reopened().end() != log.end()) return;
-    throw Error(fmt::format(
-        "the log is damaged at position {}, although it goes on to {}. Replay another copy, or "
-        "name an earlier entry with --until",
-        log.end(), written.end));
-}
-
 class ServiceReplay {
   public:
     ServiceReplay(std::shared_ptr<cluster::ClusteredService> service, const cluster::StoredLog& log,
@@ -360,7 +348,8 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
     const std::int64_t until =
         options.until ? checked_entry_position(log, *options.until)
                       : last_entry_position(log, recording->summary.term_buffer_length, end);
-    if (!options.until) refuse_hole(log);
+    if (const auto hole = options.until ? std::nullopt : cluster::find_hole(log))
+        throw Error(*hole + ". Replay another copy, or name an earlier entry with --until");
     if (!options.until && recording->has_partial_frame) {
         print_replay_warning(recording->describe_partial_frame());
     }

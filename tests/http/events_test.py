@@ -194,6 +194,8 @@ class EventsTest(unittest.TestCase):
         )
         run("tern cluster-tool d recover --accept-loss", 255)
         self.assertIn(f"damaged at position {position}", run("http_member --replay d", 1))
+        listing = subprocess.run([BIN / "tern", "log", "d"], capture_output=True, check=True)
+        self.assertIn(f"damaged at position {position}".encode(), listing.stderr)
         self.assertIn(f"position {position} is missing", run("tern restore d new", 1))
         [report] = objects("tern restore d new --accept-loss --json")
         self.assertEqual((report["position"], len(report["losses"])), (position, 1))

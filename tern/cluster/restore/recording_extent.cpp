@@ -1,5 +1,7 @@
 #include "tern/cluster/restore/recording_extent.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 
 #include "tern/archive/checksummed_tail.hpp"
@@ -48,6 +50,16 @@ void extend_to_last_frame(platform::Storage& storage, StoredRecording& recording
         if (end > recording.end) recording.has_partial_frame = false;
         recording.end = end;
     }
+}
+
+std::optional<std::string> find_hole(const StoredLog& log) {
+    auto written = log.recording();
+    if (!written) return std::nullopt;
+    extend_to_last_frame(log.storage(), *written);
+    // The log of a running member may just have grown.
+    if (written->end == log.end() || log.reopened().end() != log.end()) return std::nullopt;
+    return fmt::format("the log is damaged at position {}, although it goes on to {}", log.end(),
+                       written->end);
 }
 
 }  // namespace tern::cluster

@@ -10,6 +10,7 @@
 
 #include "tern/cluster/log/stored_log.hpp"
 #include "tern/cluster/log/typed_number.hpp"
+#include "tern/cluster/restore/recording_extent.hpp"
 #include "tern/node/stored_member.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -152,8 +153,11 @@ class LogPrinter {
                          ? "the member had not stored a commit position that covers them"
                          : "this directory stores no commit position");
         }
-        const auto& recording = log.recording();
-        if (recording && recording->has_partial_frame && selection_.to > log.end()) {
+        if (selection_.to <= log.end()) return;
+        if (const auto hole = cluster::find_hole(log)) {
+            warn("{}. Read another member's log for the rest", *hole);
+        } else if (const auto& recording = log.recording();
+                   recording && recording->has_partial_frame) {
             warn("{}", recording->describe_partial_frame());
         }
     }
