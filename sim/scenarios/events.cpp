@@ -285,6 +285,7 @@ void EventsScenario::await(std::string_view what, const std::function<bool()>& c
 
 void EventsScenario::play() {
     await("the first order", [&] { return !orders_.empty(); });
+    stage_.watch_terms();
     for (std::int64_t next_ns = 0; run_.now_ns() < run_.duration_ns();
          stage_.pass(kNanosPerMilli)) {
         nemesis_.step();

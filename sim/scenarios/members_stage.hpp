@@ -103,6 +103,8 @@ class MembersStage {
     void finish();
     /// Snapshots that finish() had others to compare with.
     [[nodiscard]] std::size_t compared_snapshots() const noexcept { return snapshots_.compared(); }
+    /// pass() does this at every step. After Run::await(), call it before a member loses its data.
+    void watch_terms();
 
   private:
     void add_members(const MembersSpec& spec);
@@ -110,7 +112,6 @@ class MembersStage {
     void add_clients(const MembersSpec& spec);
     void start(Member& member);
     [[nodiscard]] static bool attach_operator(Member& member);
-    void watch_terms();
     void watch_followers(const cluster::ConsensusModuleStatus& leader);
     void end_clients();
     void agree();

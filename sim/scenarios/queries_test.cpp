@@ -24,6 +24,10 @@ TEST(Events, ASeedInWhichShortTimeoutsKeptADeadConnection) {
     TestRuns{"events", 60 * kNanosPerSecond}.expect_good(730'014);
 }
 
+TEST(Events, ASeedInWhichAFounderLostItsDiskBeforeTheCheckerHadSeenIt) {
+    kEventsRuns.expect_good(860'127);
+}
+
 TEST(Events, ReachAConsumerAndTheRelayOnce) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kEventsRuns.expect_good(seed);
 }
