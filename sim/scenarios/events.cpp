@@ -284,7 +284,9 @@ void EventsScenario::await(std::string_view what, const std::function<bool()>& c
 }
 
 void EventsScenario::play() {
-    await("the first order", [&] { return !orders_.empty(); });
+    // The links can lose so much that no ballot ends in time. Progress is due only once they heal.
+    await("the first order",
+          [&] { return !orders_.empty() || run_.now_ns() > kEventsSettleNs / 2; });
     stage_.watch_terms();
     for (std::int64_t next_ns = 0; run_.now_ns() < run_.duration_ns();
          stage_.pass(kNanosPerMilli)) {

@@ -28,6 +28,10 @@ TEST(Events, ASeedInWhichAFounderLostItsDiskBeforeTheCheckerHadSeenIt) {
     kEventsRuns.expect_good(860'127);
 }
 
+TEST(Events, ASeedInWhichLossPreventedEveryElectionUntilTheLinksHealed) {
+    kEventsRuns.expect_good(860'466);
+}
+
 TEST(Events, ReachAConsumerAndTheRelayOnce) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kEventsRuns.expect_good(seed);
 }
