@@ -24,12 +24,13 @@ TEST(Events, ASeedInWhichShortTimeoutsKeptADeadConnection) {
     TestRuns{"events", 60 * kNanosPerSecond}.expect_good(730'014);
 }
 
-TEST(Events, ASeedInWhichAFounderLostItsDiskBeforeTheCheckerHadSeenIt) {
-    kEventsRuns.expect_good(860'127);
+TEST(EventsRegressions, AFounderLosesItsDiskBeforeTheFirstCheck) {
+    for (const std::uint64_t seed : {860'127U, 860'393U, 860'607U, 860'839U})
+        kEventsRuns.expect_good(seed);
 }
 
-TEST(Events, ASeedInWhichLossPreventedEveryElectionUntilTheLinksHealed) {
-    kEventsRuns.expect_good(860'466);
+TEST(EventsRegressions, LossPreventsEveryElectionUntilTheLinksHeal) {
+    for (const std::uint64_t seed : {860'466U, 861'006U}) kEventsRuns.expect_good(seed);
 }
 
 TEST(Events, ReachAConsumerAndTheRelayOnce) {
