@@ -51,10 +51,10 @@ void DataIntegrity::check_log_end(std::int64_t end) {
     if (damage_ || archive.empty() || core_.log_recording_id() == -1 || end == checked_end_) return;
     auto& storage = core_.platform.storage;
     try {
-        StoredMessageReader reader(storage,
-                                   find_recording(storage, archive, core_.log_recording_id()), end);
-        static_cast<void>(reader.next(end));
-        checked_end_ = end;
+        const auto recording = find_recording(storage, archive, core_.log_recording_id());
+        static_cast<void>(StoredMessageReader(storage, recording, end).next(end));
+        // While the failed copy still extends the recording, a damaged last frame is out of sight.
+        if (recording.end >= end) checked_end_ = end;
     } catch (const DamagedRecording& damage) {
         on_damage(damage.what());
     } catch (const Error& failure) {
