@@ -135,10 +135,16 @@ tern_service(tern-service@
     DESCRIPTION "Tern clustered service %i"
     COMMAND service %i /etc/tern/node.properties
     AFTER tern-node.service)
+tern_service(tern-backup
+    DESCRIPTION "Tern cluster backup"
+    COMMAND backup --data /var/lib/tern/backup /etc/tern/backup.properties)
+tern_service(tern-relay
+    DESCRIPTION "Tern event relay"
+    COMMAND relay --data /var/lib/tern/relay /etc/tern/relay.properties)
 install(FILES packaging/xdp.conf packaging/node.properties DESTINATION /usr/share/tern
     COMPONENT services EXCLUDE_FROM_ALL)
-install(FILES packaging/archive.properties packaging/driver.properties DESTINATION /etc/tern
-    COMPONENT services EXCLUDE_FROM_ALL)
+install(FILES packaging/archive.properties packaging/backup.properties packaging/driver.properties
+    packaging/relay.properties DESTINATION /etc/tern COMPONENT services EXCLUDE_FROM_ALL)
 
 # ./dev package: Debian packages of the binary with its services, and of what others link with.
 set(notices ${PROJECT_BINARY_DIR}/THIRD-PARTY-LICENSES.txt)  # ./dev release writes it

@@ -1,7 +1,7 @@
 # The member runtime and its extensions. They go into libtern_node.a, so that a member program links
 # nothing more, but compile separately, because only kernel bypass is on the data path.
 
-# The files of tern/tools that the runtime uses: the log format and the metrics server.
+# The files of tern/tools that the runtime uses: the log format, and the readers of counters.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/runtime_tools.txt)
 file(STRINGS cmake/runtime_tools.txt runtime_tools)
 list(TRANSFORM runtime_tools APPEND .cpp)
@@ -31,7 +31,7 @@ tern_node_objects(tern_gateway tern/node/gateway/*.cpp)
 tern_without_lto(tern_gateway)
 tern_texts(tern_gateway tern/node/gateway/openapi.hpp ${TERN_ROOT}/tern/node/gateway/openapi.json)
 
-tern_node_objects(tern_runtime tern/node/runtime/*.cpp ${runtime_tool_paths})
+tern_node_objects(tern_runtime tern/node/runtime/*.cpp tern/observe/*.cpp ${runtime_tool_paths})
 tern_quick_to_build(tern_runtime)
 if(XDP_FOUND)
     tern_node_objects(tern_platform_xdp tern/platform/xdp/*.cpp)

@@ -27,7 +27,8 @@ LEFT_OF["driver"] = set(_line)
 LEFT_OF["client"] = set(_line)
 LEFT_OF["archive"] = set(_line) | {"client"}
 LEFT_OF["cluster"] = LEFT_OF["archive"] | {"archive"}
-LEFT_OF["node"] = LEFT_OF["cluster"] | {"cluster", "driver"}
+LEFT_OF["observe"] = LEFT_OF["cluster"] | {"cluster"}
+LEFT_OF["node"] = LEFT_OF["observe"] | {"observe", "driver"}
 LEFT_OF["testing"] = LEFT_OF["node"] | {"node"}
 LEFT_OF["capi"] = LEFT_OF["testing"] | {"testing"}
 LEFT_OF["tools"] = LEFT_OF["node"] | {"node"}
@@ -116,7 +117,7 @@ def findings(path: pathlib.Path):
             target = include.group(1).split("/")
             if room == "testing" and target[0] == "sim":
                 pass  # the test kit is built on the simulator
-            elif room == "node" and include.group(1).removesuffix(".hpp") in RUNTIME_TOOLS:
+            elif room in ("observe", "node") and include.group(1).removesuffix(".hpp") in RUNTIME_TOOLS:
                 pass
             elif target[0] != "tern":
                 yield f'{where}: arrow: include as "tern/<room>/<file>.hpp", not {include.group(1)}'

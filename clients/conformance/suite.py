@@ -407,6 +407,19 @@ class Conformance(Fixture):
         foreign = client.read_events(cursor=f"{oldest[0][1]}-{0:016}")
         self.assertEqual(foreign.error(), ("other_history", "not_applied"))
 
+    def test_a_result_and_its_acknowledgement_are_applied_once(self):
+        client = self.client()
+        client.add_consumer(name="worker").value()
+        self.addCleanup(lambda: client.remove_consumer(name="worker").value())
+        client.call(b"emit job").value()
+        cursor = client.event_status().value()["newest"]
+        through = self.proxy(proxy.lose_response)
+        report = self.client(through).call_and_acknowledge(f"add job{cursor}", name="worker", cursor=cursor)
+        self.assert_applied_once([report])
+        self.assertEqual(client.event_status().value()["consumers"][0]["cursor"], cursor)
+        again = client.call_and_acknowledge(report.data, name="worker", cursor=cursor)
+        self.assertEqual(again.error(), ("already_acknowledged", "not_applied"))
+
     def test_authenticates_with_a_certificate_or_a_secret(self):
         connect = functools.partial(self.client, secured_member(), ca="certs/ca.pem")
         web = connect(cert="certs/web/cert.pem", key="certs/web/key.pem")

@@ -48,6 +48,7 @@ type Client struct {
 
 	mutex                   sync.Mutex
 	calls, queries, singles queue
+	singleCalls             queue
 	preferred               int
 	lastFailure             string
 }
@@ -72,13 +73,15 @@ func New(config Config) (*Client, error) {
 			DialContext:         (&net.Dialer{Timeout: config.AttemptTimeout}).DialContext,
 			TLSClientConfig:     config.TLS.Clone(),
 			TLSHandshakeTimeout: config.AttemptTimeout,
-			MaxIdleConnsPerHost: 2*batchLanes + singleLanes,
+			MaxIdleConnsPerHost: 2 * (batchLanes + singleLanes),
 			IdleConnTimeout:     time.Minute,
 			DisableCompression:  true,
 		},
 		calls:   queue{maxLanes: batchLanes, maxItems: maxBatchItems, isKeyed: true},
 		queries: queue{maxLanes: batchLanes, maxItems: maxBatchItems},
 		singles: queue{maxLanes: singleLanes, maxItems: 1},
+
+		singleCalls: queue{maxLanes: singleLanes, maxItems: 1, isKeyed: true},
 	}
 	for _, address := range config.Members {
 		member, err := memberURL(strings.TrimSpace(address), config.TLS != nil)

@@ -126,14 +126,37 @@ func (c *Client) Acknowledge(ctx context.Context, name string, cursor Cursor) er
 	return c.changeConsumer(ctx, http.MethodPut, name, []byte(cursor))
 }
 
+// CallAndAcknowledge applies a command and acknowledges the cursor, both or neither, even if the
+// events are full. A repetition fails with "already_acknowledged", so each event's result arrives
+// once.
+func (c *Client) CallAndAcknowledge(ctx context.Context, command []byte, name string, cursor Cursor) ([]byte, error) {
+	if err := checkConsumer(name); err != nil {
+		return nil, err
+	}
+	if err := cursor.check(); err != nil {
+		return nil, err
+	}
+	to := callRoute
+	to.path += "?consumer=" + name + "&cursor=" + string(cursor)
+	r, err := c.run(ctx, &c.singleCalls, &to, command)
+	return r.body, err
+}
+
 // RemoveConsumer removes a consumer if it exists.
 func (c *Client) RemoveConsumer(ctx context.Context, name string) error {
 	return c.changeConsumer(ctx, http.MethodDelete, name, nil)
 }
 
-func (c *Client) changeConsumer(ctx context.Context, method, name string, body []byte) error {
+func checkConsumer(name string) error {
 	if !consumerPattern.MatchString(name) {
 		return invalid("%q is not a name of 1 to 64 letters, digits, '_', '-' and '.' that does not begin with '.'", name)
+	}
+	return nil
+}
+
+func (c *Client) changeConsumer(ctx context.Context, method, name string, body []byte) error {
+	if err := checkConsumer(name); err != nil {
+		return err
 	}
 	to := route{method: method, path: "/v1/consumers/" + name, maxBody: maxBody, writes: true}
 	_, err := c.run(ctx, &c.singles, &to, body)

@@ -272,8 +272,7 @@ void add_sim_command(tools::Command& tern) {
     command.add_flag("--prove", options->is_proving,
                      "Inject each bug in turn, or the one given with --plant, and report how many "
                      "seeds it takes to detect it (test builds only)");
-    command.run_for_code(
-        [options] { return run(*options) ? tools::kExitSuccess : tools::kExitFailure; });
+    command.run_for_code([options] { return run(*options) ? kExitSuccess : kExitFailure; });
 }
 
 }  // namespace tern::sim

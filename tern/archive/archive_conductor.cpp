@@ -280,7 +280,7 @@ int ArchiveConductor::run() {
     int work = poll_requests(network_);
     work += poll_requests(local_);
     attempt([&] { work += aeron_->do_work(); });
-    if (aeron_->is_closed()) throw AgentTermination("unexpected Aeron close", false);
+    if (aeron_->is_closed()) throw AgentTermination::curable("unexpected Aeron close");
     attempt([&] { work += parts_->recordings.do_work(); });
     attempt([&] { work += parts_->replays.do_work(); });
     attempt([&] { work += parts_->replications.do_work(); });

@@ -60,9 +60,23 @@ class AgentTermination : public Error {
           expected_(expected) {}
     [[nodiscard]] bool expected() const noexcept { return expected_; }
 
+    /// An unexpected end that a restart cures, such as a timeout after the process was paused.
+    [[nodiscard]] static AgentTermination curable(const std::string& message) {
+        AgentTermination termination(message, false);
+        termination.is_curable_ = true;
+        return termination;
+    }
+    [[nodiscard]] bool is_curable() const noexcept { return is_curable_; }
+
   private:
     bool expected_;
+    bool is_curable_ = false;
 };
+
+[[nodiscard]] inline bool is_curable(const std::exception& error) noexcept {
+    const auto* const termination = dynamic_cast<const AgentTermination*>(&error);
+    return termination != nullptr && termination->is_curable();
+}
 
 /// Receives the errors of a running agent. Called on the agent's thread; must not throw.
 using ErrorHandler = std::function<void(const std::exception&)>;

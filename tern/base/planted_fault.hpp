@@ -325,6 +325,12 @@
     X(event_reader_unchecked, "cluster", "any client may read restricted events")                  \
     X(old_request_applied, "cluster", "a request is applied after its key was forgotten")          \
     X(other_cluster_followed, "cluster", "a client accepts the answers of another cluster")        \
+    X(outage_unreported, "cluster", "a leader that serves nobody says that it serves")             \
+    X(damaged_range_not_repaired, "cluster", "a member gives up its vote for one damaged frame")   \
+    X(gap_in_log_awaited, "cluster", "a service waits for ever for entries that it has missed")    \
+    X(catchup_chases_leader, "cluster", "a follower with a slow disk never ends its catch-up")     \
+    X(false_alarm_repeated, "cluster", "a follower keeps giving up on a busy leader")              \
+    X(slow_query_repeated, "cluster", "a client repeats a slow query on every member")             \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {

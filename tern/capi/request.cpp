@@ -6,6 +6,8 @@ namespace tern::capi {
 namespace {
 
 static_assert(static_cast<int>(cluster::CallRefusal::too_old) == TERN_REFUSAL_TOO_OLD);
+static_assert(static_cast<int>(cluster::CallRefusal::already_acknowledged) ==
+              TERN_REFUSAL_ALREADY_ACKNOWLEDGED);
 static_assert(static_cast<int>(cluster::CallOperation::acknowledge) == TERN_REQUEST_ACKNOWLEDGE);
 static_assert(static_cast<int>(cluster::QueryKind::event_status) + TERN_REQUEST_QUERY ==
               TERN_REQUEST_EVENT_STATUS);
@@ -44,7 +46,8 @@ cluster::CallRefusal refusal_of(cluster::QueryStatus status) {
 }  // namespace
 
 ClientRequest checked_request(const tern_request* given) {
-    const tern_request request = input_structure(given, "request");
+    const tern_request request =
+        input_structure(given, "request", offsetof(tern_request, consumer));
     if (request.kind < TERN_REQUEST_COMMAND || request.kind > TERN_REQUEST_EVENT_STATUS)
         refuse_argument("kind", "is not a tern_request_kind");
     const ConstBytes bytes = input_bytes(request.bytes.data, request.bytes.length, "bytes");
@@ -52,6 +55,9 @@ ClientRequest checked_request(const tern_request* given) {
     const auto key = optional_name(request.key, "key");
     if (key && key->empty()) refuse_argument("key", "is empty, so it would not make a retry safe");
     if (key && request.kind != TERN_REQUEST_COMMAND) refuse_argument("key", "is only for commands");
+    const auto consumer = optional_name(request.consumer, "consumer");
+    if (consumer && (request.kind != TERN_REQUEST_COMMAND || !cluster::is_consumer_name(*consumer)))
+        refuse_argument("consumer", "must be a consumer's name, and is only for commands");
     if (!key && request.key_sequence != 0) refuse_argument("key_sequence", "needs a key");
 
     if (request.kind < TERN_REQUEST_QUERY) {
@@ -59,8 +65,9 @@ ClientRequest checked_request(const tern_request* given) {
             .key = key.value_or(""),
             .key_sequence = request.key_sequence,
             .principal = principal,
-            .operation = static_cast<cluster::CallOperation>(request.kind)};
-        if (request.kind == TERN_REQUEST_ACKNOWLEDGE)
+            .operation = static_cast<cluster::CallOperation>(request.kind),
+            .consumer = consumer.value_or("")};
+        if (request.kind == TERN_REQUEST_ACKNOWLEDGE || consumer)
             attributes.cursor = input_cursor(required(request.cursor, "cursor"));
         return {.command = bytes, .attributes = attributes};
     }

@@ -366,6 +366,9 @@ typedef struct tern_request {
     uint64_t key_sequence;
     /// Optional, for members, operators and the harness: the caller whom the service sees.
     tern_bytes principal;
+    /// Optional, for a command: it also acknowledges `cursor` for this consumer. Both happen or
+    /// neither does, and the command is admitted although the events are full.
+    tern_bytes consumer;
 } tern_request;
 
 enum tern_refusal {
@@ -381,7 +384,8 @@ enum tern_refusal {
     TERN_REFUSAL_TOO_MANY_CONSUMERS = 9,
     TERN_REFUSAL_TRIMMED = 10,        ///< events after the cursor have been dropped
     TERN_REFUSAL_OTHER_HISTORY = 11,  ///< the cursor does not belong to this stream
-    TERN_REFUSAL_TOO_OLD = 12         ///< the call has waited until its key may have been forgotten
+    TERN_REFUSAL_TOO_OLD = 12,        ///< the call has waited until its key may have been forgotten
+    TERN_REFUSAL_ALREADY_ACKNOWLEDGED = 14  ///< the command's consumer is at or beyond its cursor
 };
 
 typedef struct tern_service_event {

@@ -61,7 +61,7 @@ void ClusterMember::reset() {
     leadership_term_id = -1;
     log_position = kNullPosition;
     progress = {};
-    published_at_last_report = 0;
+    catchup_mark = 0;
     has_terminated = false;
 }
 

@@ -46,7 +46,7 @@ struct ClusterMember {
 
     rules::Progress progress;  ///< what a leader may count on (CON-4.3, CON-6.10)
     bool is_busy = false;      ///< its last report said that it cannot take more log
-    std::int64_t published_at_last_report = 0;
+    std::int64_t catchup_mark = 0;
 
     bool has_terminated = false;
     bool abstains =

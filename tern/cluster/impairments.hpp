@@ -47,7 +47,8 @@ inline constexpr std::int64_t kMaxClockDifferenceMs = 10'000;
          "aeron.dir)",
          "its ingress port cannot be reached (check the firewall, and whether the port is in use)",
          "its certificate has expired (install a new one; no restart is needed)",
-         "its disk is almost full (add space or delete other files; no restart is needed)",
+         "its disk is almost full (add space or inodes, or delete other files; no restart is "
+         "needed)",
          "a quorum has outvoted its snapshot or its outcomes (its log says how it is repaired)",
          "its clock differs from the other members' by more than 10 s (check its time service)"});
     std::string text;

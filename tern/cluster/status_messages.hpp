@@ -5,14 +5,16 @@
 #include <string_view>
 
 #include "tern/cluster/impairments.hpp"
+#include "tern/cluster/outage.hpp"
 #include "tern/cluster/service/call_limits.hpp"
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
 namespace tern::cluster {
 
 /// Sent to a member's ingress or consensus endpoint.
 struct MemberStatusRequest {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30005};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kMemberStatusRequest};
 
     std::int64_t correlation_id = -1;
     std::int32_t response_stream_id = 0;
@@ -47,7 +49,7 @@ struct MemberFigures {
 };
 
 struct MemberStatusResponse {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30006};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kMemberStatusResponse};
 
     std::int64_t correlation_id = -1;
     MemberFigures figures{};
@@ -79,18 +81,26 @@ struct MemberStatusResponse {
 
 /// Follows a MemberStatusResponse in the same message, where older tools do not look.
 struct ConditionNotice {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30009};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kConditionNotice};
 
     Impairments impairments = 0;
     std::string_view slow_callback{};  ///< empty unless a callback has not returned
     std::uint8_t outcomes = 0;         ///< an OutcomeCondition
     LimitValues limits{};              ///< that the log has put in force for the first service
+    std::uint8_t has_verdict = 0;      ///< The next two are set.
+    Outage outage = kServing;
+    std::uint8_t can_take_over = 0;
+    std::int32_t newest_version = -1;  ///< that the member's services implement
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("impairments", m.impairments);
         constexpr std::uint16_t kSinceVersion = 1;  // Earlier releases do not send these.
         visit("outcomes", m.outcomes, kSinceVersion);
         for (auto& limit : m.limits) visit("limit", limit, kSinceVersion);
+        visit("hasVerdict", m.has_verdict, kSinceVersion);
+        visit("outage", m.outage, kSinceVersion);
+        visit("canTakeOver", m.can_take_over, kSinceVersion);
+        visit("newestVersion", m.newest_version, kSinceVersion);
         visit.data("slowCallback", m.slow_callback);
     }
 };

@@ -27,6 +27,11 @@ std::unique_ptr<BackupNode> BackupNode::launch(BackupNodeContext context,
     const ErrorHandler& on_error = context.error_handler;
     auto place = context.archive.threads.place("aeron-cl-bu", platform::kNoCpu);
     if (!context.archive.error_handler) context.archive.error_handler = on_error;
+    context.archive.error_handler =
+        [node = node.get(), next = context.archive.error_handler](const std::exception& error) {
+            if (is_curable(error)) node->is_failure_curable_ = true;
+            if (next) next(error);
+        };
     if (!context.backup.error_handler) context.backup.error_handler = on_error;
     context.archive.frame_checksums = context.archive.frame_checksums.value_or(true);
     context.backup.archive_directory = context.archive.archive_directory;
@@ -43,6 +48,7 @@ std::unique_ptr<BackupNode> BackupNode::launch(BackupNodeContext context,
     node->backup_ = std::make_unique<cluster::ClusterBackup>(std::move(context.backup), platform);
     // All else has gone through the backup's own handler; this one ends it.
     const auto on_end = [node = node.get()](const std::exception& error) {
+        if (is_curable(error)) node->is_failure_curable_ = true;
         node->fail(error.what());
     };
     if (node->is_invoked()) {

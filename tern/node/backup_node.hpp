@@ -11,6 +11,7 @@
 //
 // Thread safety: launch, invoke and close from one thread; failure() from any.
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -57,6 +58,8 @@ class BackupNode {
     void close();
     /// Empty unless a part has ended by itself.
     [[nodiscard]] std::string failure() const;
+    /// Whether launching it again would cure that failure.
+    [[nodiscard]] bool is_failure_curable() const { return is_failure_curable_; }
 
     [[nodiscard]] driver::MediaDriver& driver() noexcept { return both_->driver(); }
     [[nodiscard]] archive::Archive& archive() noexcept { return both_->archive(); }
@@ -74,6 +77,7 @@ class BackupNode {
     std::unique_ptr<platform::AgentInvoker> invoker_;
     mutable std::mutex failure_mutex_;
     std::string failure_;
+    std::atomic<bool> is_failure_curable_ = false;
 };
 
 }  // namespace tern::node

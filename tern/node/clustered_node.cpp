@@ -498,8 +498,10 @@ void ClusteredNode::on_part_ended(const AgentTermination& termination) {
                    text != "failed to start clustered service(s)";
         };
         if (failure_.empty() || failure_ == cluster::kUnexplainedTermination ||
-            (!is_explained(failure_) && is_explained(termination.what())))
+            (!is_explained(failure_) && is_explained(termination.what()))) {
             failure_ = termination.what();
+            is_failure_curable_ = termination.is_curable();
+        }
     }
     if (!ended_.exchange(true, std::memory_order_acq_rel) && context_.on_end) context_.on_end();
 }
@@ -507,6 +509,11 @@ void ClusteredNode::on_part_ended(const AgentTermination& termination) {
 std::string ClusteredNode::failure() const {
     const std::lock_guard lock(failure_mutex_);
     return failure_;
+}
+
+bool ClusteredNode::is_failure_curable() const {
+    const std::lock_guard lock(failure_mutex_);
+    return is_failure_curable_;
 }
 
 void ClusteredNode::close() {

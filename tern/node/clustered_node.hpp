@@ -122,6 +122,12 @@ class ClusteredNode {
     [[nodiscard]] bool ended() const noexcept { return ended_.load(std::memory_order_acquire); }
     /// Why, if it was not expected; else empty.
     [[nodiscard]] std::string failure() const;
+    /// Whether launching the node again would cure that failure.
+    [[nodiscard]] bool is_failure_curable() const;
+    /// This member leads, and its followers are too busy with a snapshot to take over.
+    [[nodiscard]] bool awaits_successor() const {
+        return module_ && !ended() && module_->awaits_successor();
+    }
 
     /// As in use: with directories shared and filled in.
     [[nodiscard]] const NodeContext& context() const noexcept { return context_; }
@@ -181,6 +187,7 @@ class ClusteredNode {
     std::atomic<bool> ended_{false};
     mutable std::mutex failure_mutex_;
     std::string failure_;
+    bool is_failure_curable_ = false;
 };
 
 }  // namespace tern::node

@@ -10,11 +10,12 @@
 #include <string>
 #include <string_view>
 
+#include "tern/cluster/service/data_directory.hpp"
 #include "tern/node/member_list.hpp"
 
 namespace tern::node {
 
-inline constexpr std::string_view kMemberFileName = "member.conf";
+using cluster::kMemberFileName;
 
 /// The services run in other processes.
 inline constexpr std::string_view kExternalService = "none";

@@ -2,6 +2,7 @@
 // archive on a driver that runs already (upstream's Archive).
 
 #include <fmt/format.h>
+#include <atomic>
 
 #include "tern/node/archiving_driver.hpp"
 #include "tern/node/runtime/buffer_room.hpp"
@@ -10,6 +11,7 @@
 #include "tern/node/runtime/service_process.hpp"
 #include "tern/node/runtime/thread_room.hpp"
 #include "tern/node/shared_event_log.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
@@ -18,7 +20,6 @@
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -100,13 +101,17 @@ void run_archive(Properties properties, bool is_driver_elsewhere, const ArchiveJ
     auto context = node::ArchivingDriverContext::from_properties(properties, platform);
     ErrorLines errors(platform.clock, fallback_logger(properties));
     node::DriverNetwork network(properties);
-    metrics::OwnMetrics own_metrics(properties);
+    observe::OwnMetrics own_metrics(properties);
     node::OwnHosts hosts(properties);
     node::refuse_unknown_settings(properties);
     node::warn_of_unknown(archive::unknown_archive_settings(properties), "an archive", properties);
     context.driver.termination_hook = [&stop] { stop.raise(); };
     context.on_end = [&stop] { stop.raise(); };
-    context.archive.error_handler = [&errors](const std::exception& error) { errors(error); };
+    std::atomic<bool> is_failure_curable = false;
+    context.archive.error_handler = [&](const std::exception& error) {
+        if (is_curable(error)) is_failure_curable = true;
+        errors(error);
+    };
     context.archive.event_sink = [](std::string_view line) { say("{}", printable(line)); };
 
     const platform::Platform drivers = network.start(platform);
@@ -116,29 +121,40 @@ void run_archive(Properties properties, bool is_driver_elsewhere, const ArchiveJ
     hosts.add_endpoint(own_metrics.listen());
     if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.archive.archive_directory}, platform);
-    const Launched launched = launch_once_free(
-        platform, stop, [&] { return launch(context, is_driver_elsewhere, drivers); });
-    const archive::ArchiveContext& archive = launched.archive().context();
-    say("archive started, pid {}", platform.system.process_id());
-    say("  media driver  {}", launched.driver());
-    say("  archive       {} ({})", archive.archive_directory,
-        archive::to_string(archive.threading_mode));
-    say("  control       {}",
-        archive.control_channel_enabled ? archive.control_channel : "aeron:ipc");
-    if (!profile.empty() && !is_driver_elsewhere) say("profile: {}", profile);
-    process.ready({archive.archive_directory});
-    if (job) {
-        job(archive, [&] { return process.goes_on(); });
-    } else {
-        serve(launched, process);
+    while (true) {
+        const Launched launched = launch_once_free(
+            platform, stop, [&] { return launch(context, is_driver_elsewhere, drivers); });
+        const archive::ArchiveContext& archive = launched.archive().context();
+        say("archive started, pid {}", platform.system.process_id());
+        say("  media driver  {}", launched.driver());
+        say("  archive       {} ({})", archive.archive_directory,
+            archive::to_string(archive.threading_mode));
+        say("  control       {}",
+            archive.control_channel_enabled ? archive.control_channel : "aeron:ipc");
+        if (!profile.empty() && !is_driver_elsewhere) say("profile: {}", profile);
+
+        process.ready({archive.archive_directory});
+        try {
+            job ? job(archive, [&] { return process.goes_on(); }) : serve(launched, process);
+        } catch (const Error&) {
+            // After a pause of the process, the job may time out just before the archive does.
+            if (!stop.wait(kNanosPerSecond) || !is_failure_curable) throw;
+        }
+        if (job && is_failure_curable.exchange(false)) {
+            launched.close();
+            if (process.may_restart()) {
+                say("restarting the archive");
+                continue;
+            }
+        }
+        process.closing();
+        say("Shutdown Archive...");
+        launched.close();
+        if (const std::string failure = launched.archive().failure(); !failure.empty())
+            throw Error(fmt::format("the archive failed: {}", failure));
+        say("archive closed");
+        return;
     }
-    process.closing();
-    say("Shutdown Archive...");
-    launched.close();
-    if (const std::string failure = launched.archive().failure(); !failure.empty()) {
-        throw Error(fmt::format("the archive failed: {}", failure));
-    }
-    say("archive closed");
 }
 
 namespace {

@@ -8,7 +8,8 @@
 
 namespace tern::tools {
 
-/// It runs on the main thread, and must return when `goes_on` returns false.
+/// It runs on the main thread, and must return when `goes_on` returns false. It is run
+/// again, with a new archive, if the process has been paused for too long.
 using ArchiveJob = std::function<void(const archive::ArchiveContext& archive,
                                       const std::function<bool()>& goes_on)>;
 

@@ -6,12 +6,16 @@
 #include <cstdio>
 
 #include "tern/archive/archive_context.hpp"
+#include "tern/cluster/client/ingress_members.hpp"
+#include "tern/cluster/tool/status_poll.hpp"
 #include "tern/node/backup_node.hpp"
+#include "tern/node/client_driver.hpp"
 #include "tern/node/runtime/buffer_room.hpp"
 #include "tern/node/runtime/driver_network.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/service_process.hpp"
 #include "tern/node/runtime/thread_room.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
@@ -19,7 +23,6 @@
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -59,18 +62,45 @@ cluster::BackupListener say_progress() {
             .on_deleted = [](std::string_view what) { say("deleted {}", what); }};
 }
 
-void run_backup(const ConfigurationArguments& configuration) {
+/// Derives what is not set from the members' ingress endpoints, whose next ports are their
+/// consensus endpoints.
+void derive_backup_settings(Properties& properties, const std::string& endpoints,
+                            platform::Network& network) {
+    const auto set_default = [&](std::string_view name, const std::string& value) {
+        properties.set(name, properties.get(name, value));
+    };
+    std::string consensus;
+    for (const auto& member : cluster::parse_ingress_endpoints(endpoints))
+        consensus.append(consensus.empty() ? "" : ",")
+            .append(cluster::with_next_port(member.endpoint));
+    const std::string own = node::egress_endpoint_for(endpoints, network);
+    set_default("aeron.cluster.consensus.endpoints", consensus);
+    set_default("aeron.cluster.backup.catchup.endpoint", own);
+    for (const auto* name : {"aeron.cluster.consensus.channel", "aeron.archive.control.channel",
+                             "aeron.archive.replication.channel"})
+        set_default(name, "aeron:udp?endpoint=" + own);
+    set_default("aeron.cluster.backup.cool.down.interval", "1s");
+    set_default("aeron.archive.file.sync.level", "1");
+    set_default("aeron.archive.catalog.file.sync.level",
+                properties.get("aeron.archive.file.sync.level", ""));
+    set_default("aeron.dir.delete.on.shutdown", "true");
+}
+
+void run_backup(const ConfigurationArguments& configuration, std::string endpoints) {
     const platform::Platform platform = platform::posix::make_platform();
     node::ServiceProcess process(platform);
     platform::posix::ShutdownSignal& stop = process.stop();
     Properties properties = read_configuration(configuration, platform);
+    if (endpoints.empty() && !properties.find("aeron.cluster.consensus.endpoints"))
+        endpoints = properties.get("aeron.cluster.ingress.endpoints", "");
+    if (!endpoints.empty()) derive_backup_settings(properties, endpoints, platform.network);
     const int cpus = platform::posix::usable_cpus();
     const std::string profile = apply_driver_profile(properties, cpus);
     node::choose_archive_threads(properties, cpus);
     node::tell_of_short_buffers(
         node::choose_driver_buffers(properties, node::room_for_driver(properties, platform)));
     node::DriverNetwork network(properties);
-    metrics::OwnMetrics own_metrics(properties);
+    observe::OwnMetrics own_metrics(properties);
     ErrorLines errors(platform.clock, fallback_logger(properties));
     node::OwnHosts hosts(properties);
     auto context = make_backup_context(properties, platform);
@@ -88,31 +118,45 @@ void run_backup(const ConfigurationArguments& configuration) {
     if (!hosts.await(platform, stop)) return;
     own_metrics.start({context.backup.cluster_directory, context.archive.archive_directory},
                       platform);
-    const auto node = launch_once_free(platform, stop,
-                                       [&] { return node::BackupNode::launch(context, drivers); });
-    say("backup started, pid {}", platform.system.process_id());
-    say("  media driver  {}", node->driver().aeron_directory());
-    say("  archive       {}", node->archive().context().archive_directory);
-    say("  backup        {}, of the cluster at {}", context.backup.cluster_directory,
-        context.backup.consensus_endpoints);
     if (!profile.empty()) say("profile: {}", profile);
-    const auto idle = platform::make_idle_strategy(context.backup.idle_strategy);
-    process.ready({context.backup.cluster_directory, node->archive().context().archive_directory});
-    while (node->is_invoked() && process.goes_on()) idle->idle(node->invoke());
-    process.wait();
-    process.closing();
-    say("{}", node->failure().empty() ? "asked to stop, closing" : "backup has stopped, closing");
-    node->close();
-    if (const std::string failure = node->failure(); !failure.empty()) {
-        throw Error(fmt::format("the backup failed: {}", failure));
+    while (true) {
+        const auto node = launch_once_free(
+            platform, stop, [&] { return node::BackupNode::launch(context, drivers); });
+        say("backup started, pid {}", platform.system.process_id());
+        say("  media driver  {}", node->driver().aeron_directory());
+        say("  archive       {}", node->archive().context().archive_directory);
+        say("  backup        {}, of the cluster at {}", context.backup.cluster_directory,
+            context.backup.consensus_endpoints);
+
+        const auto idle = platform::make_idle_strategy(context.backup.idle_strategy);
+        process.ready(
+            {context.backup.cluster_directory, node->archive().context().archive_directory});
+        while (node->is_invoked() && process.goes_on()) idle->idle(node->invoke());
+        process.wait();
+        if (node->is_failure_curable()) {
+            node->close();
+            if (process.may_restart()) {
+                say("restarting the backup");
+                continue;
+            }
+        }
+        process.closing();
+        say("{}",
+            node->failure().empty() ? "asked to stop, closing" : "backup has stopped, closing");
+        node->close();
+        if (const std::string failure = node->failure(); !failure.empty())
+            throw Error(fmt::format("the backup failed: {}", failure));
+        say("backup closed");
+        return;
     }
-    say("backup closed");
 }
 
 std::string backup_help() {
     return fmt::format(
         "{}\n\n"
-        "A backup needs five settings, as in Aeron:\n"
+        "For members that were started with --members, this is enough:\n"
+        "  tern backup --data /var/lib/tern-backup --endpoints alpha:9000,beta:9000,gamma:9000\n\n"
+        "Without --endpoints, a backup needs five settings, as in Aeron:\n"
         "  aeron.cluster.consensus.endpoints       The members: host:port,host:port,host:port\n"
         "  aeron.cluster.consensus.channel         The local UDP channel for their responses\n"
         "  aeron.cluster.backup.catchup.endpoint   The local endpoint for the log and snapshots\n"
@@ -140,11 +184,16 @@ std::string backup_help() {
 void add_backup_command(Command& tern) {
     auto configuration = std::make_shared<ConfigurationArguments>();
     Command command = tern.add_command("backup", "Continuously back up a running cluster");
+    auto endpoints = std::make_shared<std::string>();
+    command.add_option("--data", configuration->data_directory, "The backup's own directory")
+        .value_name("DIR");
+    command.add_option("-e,--endpoints", *endpoints, "Ingress endpoints of the members")
+        .value_name("LIST");
     add_certs_option(command, configuration->certs);
     add_credentials_option(command, configuration->credentials);
     add_configuration_arguments(command, *configuration);
     command.footer(backup_help());
-    command.run([configuration] { run_backup(*configuration); });
+    command.run([configuration, endpoints] { run_backup(*configuration, *endpoints); });
 }
 
 }  // namespace tern::tools

@@ -11,13 +11,13 @@
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
 #include "tern/cluster/tool/snapshot_fallback.hpp"
+#include "tern/observe/life.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster_mark_text.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/error_text.hpp"
-#include "tern/tools/health/life.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
 
@@ -201,7 +201,7 @@ bool ClusterTool::is_node_running() const {
     // A crash can leave a mark file without a header. No node runs with such a file.
     const auto path = directory_.module_mark_path();
     if (platform_.storage.file_size(path) < memory::kMarkHeaderLength) return false;
-    return is_running(memory::ClusterMarkFile::open(platform_.storage, path), platform_);
+    return observe::is_running(memory::ClusterMarkFile::open(platform_.storage, path), platform_);
 }
 
 int ClusterTool::refuse_while_running(std::string_view file_name) {

@@ -41,11 +41,12 @@ int run(const ClusterToolArguments& line) {
         return kExitRefused;
     }
     platform::Platform platform = platform::posix::make_platform();
-    ClusterToolOptions options{.directory = cluster_directory_of(line.directory, platform.storage),
-                               .properties = {},
-                               .json = line.json,
-                               .wait_ns = {},
-                               .accepts_loss = line.accepts_loss};
+    ClusterToolOptions options{
+        .directory = observe::cluster_directory_of(line.directory, platform.storage),
+        .properties = {},
+        .json = line.json,
+        .wait_ns = {},
+        .accepts_loss = line.accepts_loss};
     options.properties.set_from_environment(platform.system.environment());
     for (const auto& define : line.named.defines) options.properties.set_from_define(define);
     if (line.is_waiting) {

@@ -8,6 +8,7 @@
 #include "tern/archive/client/archive_client.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/observe/life.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster/cluster_tool_request.hpp"
@@ -16,7 +17,6 @@
 #include "tern/tools/cluster_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/health/life.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {
@@ -162,8 +162,9 @@ int ClusterTool::is_leader() {
     const auto node = directory_.open_module().fields();
     // The counters of a dead node keep their last values.
     json_["is_leader"] = false;
-    if (!is_node_running() || life_of(DriverFiles(platform_.storage, node.aeron_directory).cnc(),
-                                      platform_) != Life::alive) {
+    if (!is_node_running() ||
+        observe::life_of(DriverFiles(platform_.storage, node.aeron_directory).cnc(), platform_) !=
+            observe::Life::alive) {
         return fail(fmt::format("the node in {} is not running", directory_.path()), kExitFailure);
     }
     const cluster::NodeControls controls(platform_.storage, node.aeron_directory, node.cluster_id);
@@ -343,12 +344,13 @@ std::string ClusterTool::apply(const ToggleCommand& command, cluster::NodeContro
         // The order matters: an error counts only if the toggle is still set afterwards, and the
         // module counts a snapshot before it resets the toggle.
         const bool has_new_error = controls.error_count() > errors_before;
-        const RequestEvidence seen{.toggle = current(),
-                                   .state = controls.state(),
-                                   .has_new_snapshot = controls.snapshot_count() > snapshots_before,
-                                   .has_new_error = has_new_error,
-                                   .has_exited = life_of(mark, platform_) == Life::ended ||
-                                                 mark.start_timestamp_ms() != started_ms};
+        const RequestEvidence seen{
+            .toggle = current(),
+            .state = controls.state(),
+            .has_new_snapshot = controls.snapshot_count() > snapshots_before,
+            .has_new_error = has_new_error,
+            .has_exited = observe::life_of(mark, platform_) == observe::Life::ended ||
+                          mark.start_timestamp_ms() != started_ms};
         outcome = std::visit([&](auto toggle) { return outcome_of(toggle, seen); }, command.value);
         return outcome != RequestOutcome::pending;
     });

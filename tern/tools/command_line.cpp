@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "tern/tools/settings/misspelling.hpp"
+#include "tern/node/runtime/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -48,7 +48,7 @@ bool has_command(const CLI::App& app, const std::string& name) {
 std::optional<std::string> meant_option(const CLI::App& app, const std::string& word) {
     if (!word.starts_with("--")) return std::nullopt;
     const std::string name = word.substr(2, word.find('=') - 2);
-    const std::vector<std::string> near = one_slip_from(name);
+    const std::vector<std::string> near = node::one_slip_from(name);
     for (const CLI::Option* option : app.get_options()) {
         for (const std::string& known : option->get_lnames()) {
             const bool is_meant = name.starts_with(known) || known.starts_with(name) ||

@@ -20,7 +20,7 @@
 #include <string>
 #include <vector>
 
-#include "tern/tools/exit_codes.hpp"
+#include "tern/base/exit_codes.hpp"
 
 namespace CLI {
 class App;

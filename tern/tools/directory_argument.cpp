@@ -6,9 +6,9 @@
 #include "tern/base/properties.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/node/member_directory.hpp"
+#include "tern/node/runtime/misspelling.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -38,7 +38,7 @@ std::optional<std::string> named_directory(const DirectoryArgument& argument) {
         if (!directory) directory = named;
     }
     for (const std::string& name : properties.unused()) {
-        if (const auto meant = meant_setting(name, properties)) {
+        if (const auto meant = node::meant_setting(name, properties)) {
             warn("{} is not a setting: did you mean {}?", name, *meant);
         }
     }
@@ -50,7 +50,7 @@ std::string driver_directory(const DirectoryArgument& argument, platform::Platfo
     if (!named) return default_aeron_directory(platform);
     if (!node::is_data_directory(*named, platform.storage)) return *named;
     const cluster::ClusterDirectory member(platform.storage,
-                                           cluster_directory_of(*named, platform.storage));
+                                           observe::cluster_directory_of(*named, platform.storage));
     return member.open_module().fields().aeron_directory;
 }
 

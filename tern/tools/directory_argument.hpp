@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/observe/component_files.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/health/component_files.hpp"
 
 namespace tern::tools {
 

@@ -11,13 +11,13 @@
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/service_process.hpp"
 #include "tern/node/runtime/thread_room.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/driver_profile.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -51,7 +51,7 @@ void run(const DriverOptions& options) {
         node::choose_driver_buffers(properties, node::room_for_driver(properties, platform)));
     driver::DriverContext context = driver::driver_context_from(properties, platform);
     node::DriverNetwork network(properties);
-    metrics::OwnMetrics own_metrics(properties);
+    observe::OwnMetrics own_metrics(properties);
     node::OwnHosts hosts(properties);
     node::refuse_unknown_settings(properties);
     context.termination_hook = [&process] { process.stop().raise(); };

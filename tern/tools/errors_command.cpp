@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include "tern/node/member_directory.hpp"
+#include "tern/observe/life.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/error_logs.hpp"
 #include "tern/tools/error_text.hpp"
-#include "tern/tools/health/life.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/report.hpp"
 #include "tern/tools/stat/driver_documents.hpp"
@@ -51,7 +51,7 @@ WatchTable report_table(const std::vector<ErrorLogFile>& logs, const std::string
 
 /// The driver's log is included for as long as its directory exists.
 std::vector<ErrorLogFile> member_error_logs(const std::string& data, platform::Platform& platform) {
-    auto directories = component_directories({data}, platform.storage);
+    auto directories = observe::component_directories({data}, platform.storage);
     const std::string driver = driver_directory({.directory = data}, platform);
     if (has_driver(driver, platform)) directories.push_back(driver);
     std::vector<ErrorLogFile> logs;
@@ -82,7 +82,8 @@ void run(const ErrorsOptions& options) {
                   [&] { return report_table(find_logs(), path, platform, last_beat_ms); });
     if (options.report.watch || !has_driver(path, platform)) return;
     const DriverFiles driver(platform.storage, path);
-    if (life_of(driver.cnc(), platform) != Life::alive) throw Error(dead_driver_text(path));
+    if (observe::life_of(driver.cnc(), platform) != observe::Life::alive)
+        throw Error(dead_driver_text(path));
 }
 
 constexpr std::string_view kErrorsHelp =

@@ -3,10 +3,10 @@
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/service_process.hpp"
 #include "tern/node/runtime/unknown_settings.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/http_options.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 
 namespace tern::tools {
 namespace {
@@ -28,7 +28,7 @@ void run_gateway(const GatewayOptions& options) {
     properties.set(node::kHttpFlag.setting, properties.get(node::kHttpFlag.setting, "8080"));
 
     node::OwnGateway gateway(node::GatewaySettings::standalone(properties, platform));
-    metrics::OwnMetrics metrics(properties);
+    observe::OwnMetrics metrics(properties);
     node::refuse_unknown_settings(properties);
     metrics.start({}, platform, [&](auto& set) { gateway.add_metrics(set); });
     gateway.start(platform);

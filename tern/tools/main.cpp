@@ -1,16 +1,16 @@
 #include "tern/tools/main.hpp"
 
+#include "tern/observe/metrics_service.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/console_pages.hpp"
 #include "tern/tools/log/log_command.hpp"
 #include "tern/tools/manual/manual.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 #include "tern/tools/program.hpp"
 
 namespace tern::tools {
 
 int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build& build) {
-    metrics::set_own_pages(console::console_pages);
+    observe::set_own_pages(console::console_pages);
     return run_program(argc, argv, build, [&](Command& tern) {
         add_demo_command(tern);
         add_driver_command(tern);

@@ -1,18 +1,18 @@
 // tern ping and pong: round trips (TLG-15.2).
 
+#include "tern/node/runtime/misspelling.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/samples/ping.hpp"
 #include "tern/tools/samples/pong.hpp"
-#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {
 
 void run_ping(const PingOptions& options) {
-    warn_of_misspelt_parameters(options.ping_channel);
-    warn_of_misspelt_parameters(options.pong_channel);
+    node::warn_of_misspelt_parameters(options.ping_channel);
+    node::warn_of_misspelt_parameters(options.pong_channel);
     SampleSession session(options.sample);
     Ping ping(options, session);
     const auto tell = [&] {
@@ -46,8 +46,8 @@ constexpr std::string_view kPingHelp =
     "Exit codes: 0 success, 1 no driver or pong disconnected, 2 usage error.";
 
 void run_pong(const PongOptions& options) {
-    warn_of_misspelt_parameters(options.ping_channel);
-    warn_of_misspelt_parameters(options.pong_channel);
+    node::warn_of_misspelt_parameters(options.ping_channel);
+    node::warn_of_misspelt_parameters(options.pong_channel);
     SampleSession session(options.sample);
     const std::int64_t messages = answer_pings(options, session);
     if (options.sample.json) {

@@ -2,11 +2,11 @@
 
 #include <fmt/format.h>
 
+#include "tern/node/runtime/misspelling.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/samples/publish.hpp"
 #include "tern/tools/samples/subscribe.hpp"
-#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -14,7 +14,7 @@ namespace {
 
 void run_publish(PublishOptions& options) {
     take_channel_of_place(options.sample, options.channel);
-    warn_of_misspelt_parameters(options.channel);
+    node::warn_of_misspelt_parameters(options.channel);
     SampleSession session(options.sample);
     Publisher publisher(options, session);
     publisher.run();
@@ -43,7 +43,7 @@ constexpr std::string_view kPublishHelp =
 
 void run_subscribe(SubscribeOptions& options) {
     take_channel_of_place(options.sample, options.channel);
-    warn_of_misspelt_parameters(options.channel);
+    node::warn_of_misspelt_parameters(options.channel);
     SampleSession session(options.sample);
     Subscriber subscriber(options, session);
     subscriber.run();

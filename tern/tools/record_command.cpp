@@ -2,18 +2,18 @@
 
 #include <fmt/format.h>
 
+#include "tern/node/runtime/misspelling.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/samples/record.hpp"
 #include "tern/tools/samples/replay.hpp"
-#include "tern/tools/settings/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {
 
 void run_record(const RecordOptions& options) {
-    warn_of_misspelt_parameters(options.channel);
+    node::warn_of_misspelt_parameters(options.channel);
     StreamRecorder recorder(options);
     recorder.run();
     if (options.archive.sample.json) {

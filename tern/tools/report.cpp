@@ -5,11 +5,11 @@
 #include <cstdio>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/life.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/platform/posix/terminal.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/health/life.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/stat/driver_view.hpp"
 #include "tern/tools/text.hpp"
@@ -81,11 +81,11 @@ void print_driver_reports(
     const std::function<WatchTable(const DriverFiles& files)>& make_table) {
     platform::Platform platform = platform::posix::make_platform();
     const std::string directory = driver_directory(options.where, platform);
-    Life life = Life::alive;
+    observe::Life life = observe::Life::alive;
     std::int64_t last_beat_ms = 0;
     const auto make_text = [&] {
         const DriverFiles files(platform.storage, directory);
-        life = life_of(files.cnc(), platform);
+        life = observe::life_of(files.cnc(), platform);
         return make(files, platform.clock.epoch_ms());
     };
     const auto make_titled_table = [&] {
@@ -97,7 +97,8 @@ void print_driver_reports(
         return table;
     };
     print_reports(options.report, make_text, make_titled_table);
-    if (life != Life::alive && !options.report.watch) throw Error(dead_driver_text(directory));
+    if (life != observe::Life::alive && !options.report.watch)
+        throw Error(dead_driver_text(directory));
 }
 
 }  // namespace tern::tools

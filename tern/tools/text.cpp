@@ -10,9 +10,10 @@
 #include <ctime>
 
 #include "tern/base/error.hpp"
+#include "tern/base/exit_codes.hpp"
 #include "tern/base/timestamp.hpp"
 #include "tern/platform/posix/clock.hpp"
-#include "tern/tools/exit_codes.hpp"
+#include "tern/platform/posix/log_output.hpp"
 
 namespace tern::tools {
 
@@ -106,9 +107,9 @@ bool write_line(std::FILE* stream, Level level, std::string_view text) noexcept 
     static constexpr std::array<std::string_view, 3> kLevels{"INFO", "WARN", "ERROR"};
     if (!is_log.load(std::memory_order_relaxed))
         return write_text(stream, std::string(text) + "\n");
-    return write_text(stream,
-                      fmt::format("{} {:<5} {}\n", log_time(),
-                                  kLevels.at(static_cast<std::size_t>(level)), escaped(text)));
+    return platform::posix::write_log_line(
+        stream, fmt::format("{} {:<5} {}\n", log_time(),
+                            kLevels.at(static_cast<std::size_t>(level)), escaped(text)));
 }
 
 std::string acting_version(int written, int own) {

@@ -50,7 +50,8 @@ enum class Level : std::uint8_t { info, warning, error };
 /// event is one line, "2026-12-21T00:41:07.123Z INFO  text"; times are UTC, and control characters
 /// of the text are written as \n, \t or \x1b.
 void begin_log();
-/// What was taken is seen at once, also through a pipe. Returns whether it was.
+/// What was taken is seen at once, also through a pipe. Returns whether it was. A log never waits
+/// for its reader (platform/posix/log_output.hpp).
 bool write_line(std::FILE* stream, Level level, std::string_view text) noexcept;
 
 /// A line on stdout about what a command is doing.

@@ -58,6 +58,21 @@ def test_the_limits_of_keys_and_events_apply():
         harness.verify_events()
 
 
+def test_a_consumer_reports_each_result_once_although_the_events_are_full():
+    service = journal_with(event_options=tern.EventOptions(max_bytes=50, consumers=["audit"]))
+    with tern.Harness(service) as harness:
+        harness.call("a")
+        harness.call("b")
+        with refused(tern.NotAppliedError, tern.Refusal.EVENTS_FULL):
+            harness.call("c")
+        first, _ = harness.read_events()
+        assert harness.call_and_acknowledge("done", "audit", first.cursor) == b"3"
+        harness.restart()
+        assert harness.event_status().consumers == {"audit": first.cursor}
+        with refused(tern.NotAppliedError, tern.Refusal.ALREADY_ACKNOWLEDGED):
+            harness.call_and_acknowledge("done", "audit", first.cursor)
+
+
 @pytest.mark.parametrize(
     ("on_query", "cause"),
     [

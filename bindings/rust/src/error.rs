@@ -65,6 +65,8 @@ pub enum Refusal {
     OtherHistory,
     /// The call has waited for so long that its key may have been forgotten.
     TooOld,
+    /// The command's consumer has acknowledged its cursor before, so it was not applied again.
+    AlreadyAcknowledged,
 }
 
 /// A failure, with a message for people.

@@ -14,12 +14,22 @@ pub struct Request<'a> {
     key: Option<&'a [u8]>,
     sequence: u64,
     caller: Option<&'a [u8]>,
+    consumer: Option<&'a str>,
     max_bytes: u32,
 }
 
 impl<'a> Request<'a> {
     fn new(kind: sys::tern_request_kind, bytes: &'a [u8], cursor: Option<Cursor>) -> Self {
-        Self { kind, bytes, cursor, key: None, sequence: 0, caller: None, max_bytes: 0 }
+        Self {
+            kind,
+            bytes,
+            cursor,
+            key: None,
+            sequence: 0,
+            caller: None,
+            consumer: None,
+            max_bytes: 0,
+        }
     }
 
     /// Applies a command.
@@ -72,6 +82,11 @@ impl<'a> Request<'a> {
         Self { caller: Some(principal.as_ref()), ..self }
     }
 
+    /// Makes a command also acknowledge the events up to the cursor. Both happen or neither does.
+    pub fn acknowledging(self, name: &'a str, cursor: Cursor) -> Self {
+        Self { consumer: Some(name), cursor: Some(cursor), ..self }
+    }
+
     /// Limits a batch of events, which has at least one if there is one. The default is 256 KiB.
     pub fn max_bytes(self, max_bytes: u32) -> Self {
         Self { max_bytes: max_bytes.max(1), ..self }
@@ -88,6 +103,7 @@ impl<'a> Request<'a> {
             key: self.key.map_or(Zeroed::zeroed(), sys::tern_bytes::new),
             key_sequence: self.sequence,
             principal: self.caller.map_or(Zeroed::zeroed(), sys::tern_bytes::new),
+            consumer: self.consumer.map_or(Zeroed::zeroed(), |it| sys::tern_bytes::new(it.as_bytes())),
         })
     }
 
@@ -178,6 +194,7 @@ fn refusal_of(raw: &sys::tern_response) -> Option<Refusal> {
         sys::TERN_REFUSAL_TRIMMED => Refusal::Trimmed,
         sys::TERN_REFUSAL_OTHER_HISTORY => Refusal::OtherHistory,
         sys::TERN_REFUSAL_TOO_OLD => Refusal::TooOld,
+        sys::TERN_REFUSAL_ALREADY_ACKNOWLEDGED => Refusal::AlreadyAcknowledged,
         _ => return None,
     })
 }
@@ -229,6 +246,17 @@ macro_rules! request_methods {
         /// Records that the consumer no longer needs the events up to the cursor.
         pub fn acknowledge(self: $receiver, name: &str, cursor: Cursor) -> Result<()> {
             self.request(Request::acknowledge(name, cursor)).map(drop)
+        }
+
+        /// Applies a command and acknowledges the cursor, both or neither, even if the events are
+        /// full. A repetition is refused, so each event's result arrives once.
+        pub fn call_and_acknowledge(
+            self: $receiver,
+            command: impl AsRef<[u8]>,
+            name: &str,
+            cursor: Cursor,
+        ) -> Result<Vec<u8>> {
+            Ok(self.request(Request::command(&command).acknowledging(name, cursor))?.reply)
         }
     };
 }

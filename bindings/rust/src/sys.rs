@@ -393,6 +393,7 @@ pub struct tern_request {
     pub key: tern_bytes,
     pub key_sequence: u64,
     pub principal: tern_bytes,
+    pub consumer: tern_bytes,
 }
 pub const TERN_REFUSAL_NONE: tern_refusal = 0;
 pub const TERN_REFUSAL_UNSUPPORTED: tern_refusal = 1;
@@ -407,6 +408,7 @@ pub const TERN_REFUSAL_TOO_MANY_CONSUMERS: tern_refusal = 9;
 pub const TERN_REFUSAL_TRIMMED: tern_refusal = 10;
 pub const TERN_REFUSAL_OTHER_HISTORY: tern_refusal = 11;
 pub const TERN_REFUSAL_TOO_OLD: tern_refusal = 12;
+pub const TERN_REFUSAL_ALREADY_ACKNOWLEDGED: tern_refusal = 14;
 pub type tern_refusal = ::std::os::raw::c_uint;
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

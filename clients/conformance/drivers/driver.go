@@ -96,6 +96,8 @@ func perform(ctx context.Context, op operation, data []byte) (_ any, err error) 
 		err = client.AddConsumer(ctx, op.Name)
 	case "acknowledge":
 		err = client.Acknowledge(ctx, op.Name, op.Cursor)
+	case "call_and_acknowledge":
+		return inHex(client.CallAndAcknowledge(ctx, data, op.Name, op.Cursor))
 	case "remove_consumer":
 		err = client.RemoveConsumer(ctx, op.Name)
 	case "close":

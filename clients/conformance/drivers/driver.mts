@@ -56,6 +56,8 @@ async function perform(op: Op, data: Uint8Array): Promise<unknown> {
       return client.addConsumer(op.name);
     case "acknowledge":
       return client.acknowledge(op.name, op.cursor);
+    case "call_and_acknowledge":
+      return hex(await client.callAndAcknowledge(data, op.name, op.cursor));
     case "remove_consumer":
       return client.removeConsumer(op.name);
     case "close":

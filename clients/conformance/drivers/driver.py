@@ -65,6 +65,8 @@ def perform(op):
             client.add_consumer(op["name"])
         case "acknowledge":
             client.acknowledge(op["name"], op["cursor"])
+        case "call_and_acknowledge":
+            return client.call_and_acknowledge(data, op["name"], op["cursor"]).hex()
         case "remove_consumer":
             client.remove_consumer(op["name"])
         case "close":

@@ -37,6 +37,11 @@ function checked(value: string, pattern: RegExp, what: string): string {
   throw invalid(`${JSON.stringify(value)} is not ${what}`);
 }
 
+function consumer(name: string): string {
+  const rule = "a name of 1 to 64 letters, digits, '_', '-' and '.' that does not begin with '.'";
+  return checked(name, wire.CONSUMER, rule);
+}
+
 function memberUrl(address: string, requiresTls: boolean): string {
   const scheme = requiresTls ? "https:" : "http:";
   const url = new URL(address.includes("://") ? address : `${scheme}//${address}`);
@@ -133,6 +138,21 @@ export class BaseClient {
     await this.#changeConsumer("PUT", name, checked(cursor, wire.CURSOR, "a cursor"), options);
   }
 
+  /**
+   * Applies a command and acknowledges the cursor, both or neither, even if the events are full. A
+   * repetition fails with "already_acknowledged", so each event's result arrives once.
+   */
+  async callAndAcknowledge(
+    command: Uint8Array | string,
+    name: string,
+    cursor: string,
+    options?: RequestOptions,
+  ): Promise<Uint8Array> {
+    const parameters = `consumer=${consumer(name)}&cursor=${checked(cursor, wire.CURSOR, "a cursor")}`;
+    const request = withBody("POST", `/v1/call?${parameters}`, command, wire.MAX_BODY);
+    return this.#dispatcher.run("singleCalls", { ...request, writes: true }, options);
+  }
+
   /** Removes a consumer if it exists. */
   async removeConsumer(name: string, options?: RequestOptions): Promise<void> {
     await this.#changeConsumer("DELETE", name, "", options);
@@ -144,8 +164,7 @@ export class BaseClient {
   }
 
   #changeConsumer(method: string, name: string, body: string, options?: RequestOptions) {
-    const rule = "a name of 1 to 64 letters, digits, '_', '-' and '.' that does not begin with '.'";
-    const path = `/v1/consumers/${checked(name, wire.CONSUMER, rule)}`;
+    const path = `/v1/consumers/${consumer(name)}`;
     const request = { ...withBody(method, path, body, wire.MAX_BODY), writes: true };
     return this.#dispatcher.run("singles", request, options);
   }

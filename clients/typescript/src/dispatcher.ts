@@ -92,6 +92,7 @@ export class Dispatcher {
     calls: new Queue(BATCH_LANES, wire.MAX_BATCH_ITEMS),
     queries: new Queue(BATCH_LANES, wire.MAX_BATCH_ITEMS),
     singles: new Queue(SINGLE_LANES, 1),
+    singleCalls: new Queue(SINGLE_LANES, 1),
   };
   private readonly unfinished = new Set<Pending>();
   private readonly stamps = new Stamps();
@@ -105,7 +106,7 @@ export class Dispatcher {
   ) {}
 
   run<T>(
-    kind: "calls" | "queries" | "singles",
+    kind: "calls" | "queries" | "singles" | "singleCalls",
     request: Request<T>,
     { signal, timeoutMs = this.settings.timeoutMs }: RequestOptions = {},
   ): Promise<T> {
@@ -149,7 +150,9 @@ export class Dispatcher {
 
   private async drain(queue: Queue): Promise<void> {
     const lane = queue.idleLanes.pop() ?? { sequence: 0 };
-    if (queue === this.queues.calls) lane.key ??= this.platform.randomKey();
+    if (queue === this.queues.calls || queue === this.queues.singleCalls) {
+      lane.key ??= this.platform.randomKey();
+    }
     queue.busyLanes++;
     await Promise.resolve(); // The caller's other requests join the batch.
     while (queue.waiting.size > 0) await this.deliver(queue.takeBatch(), lane);

@@ -41,7 +41,7 @@ BackupContext validated(BackupContext context) {
 }
 
 [[noreturn]] void end_backup(const std::string& reason) {
-    throw AgentTermination("unexpected termination: " + reason, false);
+    throw AgentTermination::curable("unexpected termination: " + reason);
 }
 
 }  // namespace

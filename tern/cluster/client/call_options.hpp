@@ -42,6 +42,7 @@ enum class CallRefusal : std::uint8_t {
     other_history,
     too_old,        ///< The request has waited for so long that its key may have been forgotten.
     other_cluster,  ///< The request's stamp is that of another cluster.
+    already_acknowledged,  ///< The command's consumer is at or beyond its cursor.
 };
 
 /// For all but `command`, the call's bytes are the name of a consumer of events.
@@ -62,10 +63,13 @@ struct CallAttributes {
     /// The caller for whom a gateway calls. Only members and operators may set it.
     std::optional<std::string_view> principal{};
     CallOperation operation = CallOperation::command;
-    EventCursor cursor{};  ///< for `acknowledge`
+    EventCursor cursor{};  ///< for `acknowledge`, and with `consumer`
     /// For a gateway: the stamp that its caller had before it first sent this request. Without one,
     /// the client uses its own.
     std::optional<ClusterStamp> stamp{};
+    /// The command also acknowledges `cursor` for this consumer. Both happen or neither does, and
+    /// the command is admitted although the events are full.
+    std::string_view consumer{};
 
     /// Whether only members and operators may make this call.
     [[nodiscard]] bool needs_trust() const noexcept {

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/channel_uri.hpp"
 #include "tern/wire/cluster_messages.hpp"
 
@@ -15,7 +16,7 @@ namespace tern::cluster {
 inline constexpr std::string_view kSealText = "connect with ats=true to present the certificate";
 
 struct CallerNotice {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30040};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kCallerNotice};
     /// The client needs its name, and has a certificate that mode `accept` leaves unused.
     std::uint8_t offers_certificate = 0;
     std::uint8_t has_principal = 0;

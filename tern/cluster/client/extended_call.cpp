@@ -9,7 +9,11 @@ namespace {
 constexpr std::byte kTrustedCall{1};
 constexpr std::byte kStampedCall{2};
 
-/// The principal, the key and, for an acknowledgement, the cursor follow it.
+/// The operation of a command that acknowledges, which earlier releases refuse as invalid.
+constexpr auto kAcknowledgingCommand = static_cast<CallOperation>(4);
+
+/// The principal, the key and, for an acknowledgement, the cursor follow it. In a command that
+/// acknowledges, the consumer's name comes next, after a byte with its length.
 struct ExtendedCallHeader {
     std::byte flags;
     CallOperation operation;
@@ -25,21 +29,28 @@ struct ExtendedCallHeader {
 std::optional<ExtendedCall> ExtendedCall::read(ConstBytes payload) noexcept {
     if (payload.size() < sizeof(ExtendedCallHeader)) return std::nullopt;
     const auto header = load<ExtendedCallHeader>(payload.data());
-    const bool has_cursor = header.operation == CallOperation::acknowledge;
+    const bool has_consumer = header.operation == kAcknowledgingCommand;
+    const bool has_cursor = has_consumer || header.operation == CallOperation::acknowledge;
     const std::size_t key_offset = sizeof header + header.principal_length;
     const std::size_t cursor_offset = key_offset + header.key_length;
-    const std::size_t end = cursor_offset + (has_cursor ? sizeof(EventCursor) : 0);
+    const std::size_t name_offset =
+        cursor_offset + (has_cursor ? sizeof(EventCursor) : 0) + (has_consumer ? 1 : 0);
+    if (payload.size() < name_offset) return std::nullopt;
+    const std::size_t end =
+        name_offset + (has_consumer ? std::to_integer<std::size_t>(payload[name_offset - 1]) : 0);
     const bool is_stamped = (header.flags & ~kTrustedCall) == kStampedCall;
     const std::size_t stamp_length = is_stamped ? sizeof(std::int64_t) : 0;
     if (payload.size() < end + stamp_length || header.key_length > kMaxKeyLength ||
-        header.key_index > kMaxKeyIndex || header.operation > CallOperation::acknowledge)
+        header.key_index > kMaxKeyIndex || header.operation > kAcknowledgingCommand)
         return std::nullopt;
     ExtendedCall call{{.key = as_text(payload.subspan(key_offset, header.key_length)),
                        .key_sequence = header.key_sequence,
                        .key_index = header.key_index,
-                       .operation = header.operation},
+                       .operation = has_consumer ? CallOperation::command : header.operation,
+                       .consumer = as_text(payload.subspan(name_offset, end - name_offset))},
                       (is_stamped ? header.flags & kTrustedCall : header.flags) != std::byte{},
                       payload.subspan(end, payload.size() - end - stamp_length)};
+    if (has_consumer && !is_consumer_name(call.attributes.consumer)) return std::nullopt;
     if (is_stamped) call.sent_ms = load<std::int64_t>(payload.last(stamp_length).data());
     if (header.has_principal != 0)
         call.attributes.principal =
@@ -49,7 +60,12 @@ std::optional<ExtendedCall> ExtendedCall::read(ConstBytes payload) noexcept {
 }
 
 void ExtendedCall::append(std::string& message, const CallAttributes& attributes) {
-    if (attributes.key.empty() && !attributes.principal &&
+    const bool has_consumer = !attributes.consumer.empty();
+    if (has_consumer &&
+        (attributes.operation != CallOperation::command || !is_consumer_name(attributes.consumer)))
+        throw CallError(std::string(describe_refusal(CallRefusal::invalid)),
+                        CallStatus::not_applied, CallRefusal::invalid);
+    if (attributes.key.empty() && !attributes.principal && !has_consumer &&
         attributes.operation == CallOperation::command)
         return;
     const std::string_view principal = attributes.principal.value_or("");
@@ -62,7 +78,7 @@ void ExtendedCall::append(std::string& message, const CallAttributes& attributes
     }
     append_packed(message,
                   ExtendedCallHeader{{},
-                                     attributes.operation,
+                                     has_consumer ? kAcknowledgingCommand : attributes.operation,
                                      static_cast<std::uint8_t>(attributes.principal.has_value()),
                                      static_cast<std::uint8_t>(principal.size()),
                                      static_cast<std::uint16_t>(attributes.key.size()),
@@ -70,8 +86,9 @@ void ExtendedCall::append(std::string& message, const CallAttributes& attributes
                                      attributes.key_sequence});
     message += principal;
     message += attributes.key;
-    if (attributes.operation == CallOperation::acknowledge)
+    if (has_consumer || attributes.operation == CallOperation::acknowledge)
         append_packed(message, attributes.cursor);
+    if (has_consumer) append_short_text(message, attributes.consumer);
 }
 
 void ExtendedCall::mark_stamped(Bytes message) noexcept {
@@ -146,6 +163,9 @@ std::string_view describe_refusal(CallRefusal refusal) noexcept {
         case CallRefusal::other_cluster:
             return "the member belongs to another cluster than the one that this client has used: "
                    "check its data directory, or restart the client if the cluster was replaced";
+        case CallRefusal::already_acknowledged:
+            return "the consumer has acknowledged this event already, so the command was not "
+                   "applied again: go on with the next event";
         case CallRefusal::none:
             break;
     }

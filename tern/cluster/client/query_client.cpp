@@ -106,7 +106,10 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
     const bool is_foreign = !check_cluster();
     if (is_foreign)
         end = {QueryStatus::unavailable, std::string(describe_refusal(CallRefusal::other_cluster))};
-    if (!responses_.empty() || was_open != connection_->is_open()) progress_ns_ = now_ns;
+    if (!responses_.empty() || was_open != connection_->is_open())
+        progress_ns_ = replied_ns_ = now_ns;
+    // A query that has outlasted its timeout may never end, so the others move on.
+    if (connection_->take_heartbeat() && expired_ns_ < replied_ns_) progress_ns_ = now_ns;
     if (!responses_.empty()) {
         failures_ = timeouts_ = foreign_failures_ = 0;
         refusal_.reset();

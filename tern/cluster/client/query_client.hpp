@@ -75,6 +75,7 @@ class QueryClient {
     QueryId last_sent_id_ = 0;
 
     std::int64_t progress_ns_ = 0;
+    std::int64_t replied_ns_ = 0;
     std::int64_t expired_ns_ = INT64_MIN;  // when a query last timed out
     bool was_idle_ = true;
     std::int64_t connect_ns_ = INT64_MIN;

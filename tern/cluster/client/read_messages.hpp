@@ -5,6 +5,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/client/query.hpp"
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_messages.hpp"
 
 namespace tern::cluster {
@@ -28,7 +29,7 @@ ConstBytes encode_into(std::vector<std::byte>& buffer, const Message& message) {
 }
 
 struct ReaderConnect {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30010};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReaderConnect};
     std::int64_t correlation_id = -1;  ///< a random number, which every response repeats
     std::int32_t response_stream_id = 0;
     std::string_view response_channel{};
@@ -43,7 +44,7 @@ struct ReaderConnect {
 };
 
 struct ReadRequest {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30011};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReadRequest};
     /// Beyond this, the encoded message is invalid.
     static constexpr std::size_t kMaxLength = kMaxQueryLength + 512;
     std::uint64_t query_id = 0;
@@ -84,9 +85,10 @@ struct ReadRequest {
     }
 };
 
-/// Query id 0 stands for the connection: `ok` opens it, and any other status ends it.
+/// Query id 0 stands for the connection: `ok` opens it, and any other status ends it. A further
+/// `ok` says that a query is still running.
 struct ReadResponse {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30012};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReadResponse};
     static constexpr ClusterStamp kNoStamp{0, -1};
     std::int64_t correlation_id = -1;
     std::uint64_t query_id = 0;

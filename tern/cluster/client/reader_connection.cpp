@@ -39,6 +39,10 @@ void ReaderConnection::on_message(ConstBytes message) {
         if (response->correlation_id != token_) return;
         if (response->query_id != 0) return responses_->push(message);
         const QueryResult result = response->result();
+        if (result.status == QueryStatus::ok && is_open_) {
+            has_heartbeat_ = true;
+            return;
+        }
         is_open_ = result.status == QueryStatus::ok;
         members_ = as_text(result.reply);
         if (!is_open_) end_ = End{result.status, std::string(result.error)};

@@ -9,7 +9,6 @@
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/access/message_sender.hpp"
-#include "tern/cluster/consensus/backups/backup_sessions.hpp"
 #include "tern/cluster/consensus/election/election.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/install/snapshot_fetch.hpp"
@@ -27,6 +26,7 @@
 #include "tern/cluster/consensus/roles/leader.hpp"
 #include "tern/cluster/consensus/service_messages.hpp"
 #include "tern/cluster/consensus/snapshotting.hpp"
+#include "tern/cluster/control/requests.hpp"
 
 namespace tern::cluster {
 
@@ -47,6 +47,7 @@ class ConsensusModule::Impl {
         is_stop_near_ = true;
         return !has_open_log_;
     }
+    [[nodiscard]] bool awaits_successor() const { return awaits_successor_; }
     void quiesce();
     void close();
     [[nodiscard]] std::string_view role_name() const { return name_; }
@@ -96,6 +97,12 @@ class ConsensusModule::Impl {
         retention_.cancel();
         fetch_.cancel();
     }
+    [[nodiscard]] bool has_damage() const {
+        return core_.conditions.own().has(rules::flaw::kDamaged);
+    }
+    [[nodiscard]] bool repairs_in_place(const std::exception& error);
+    [[nodiscard]] std::optional<ServingWatch::Office> office() const;
+    [[nodiscard]] bool are_successors_saving() const;
     void leave_log();
 
     ModuleCore core_;
@@ -104,17 +111,18 @@ class ConsensusModule::Impl {
     ServiceMessages service_messages_{
         core_, [this](const auto& request) { configurations_.on_tool_request(request); }};
     ReadRounds read_rounds_{core_, core_.standing, core_.links};
-    Readers readers_{core_, core_.standing, read_rounds_, core_.event_rights};
+    Readers readers_{core_, core_.standing, core_.conditions, read_rounds_, core_.event_rights};
     Ingress ingress_{core_, readers_, [this](ConstBytes request, const client::Header& header) {
-                         backups_.on_message(request, header);
+                         outside_requests_.on_message(request, header);
                      }};
     TerminationDuty termination_{core_};
     Snapshotting snapshotting_{core_, termination_};
     LogReader reader_{core_};
     CatchupReplays catchups_{
         core_, [this](std::int64_t position) { integrity_.scrubber().check_log_from(position); }};
-    RecordingCleanup cleanup_{core_};
-    SnapshotFetch fetch_{core_};
+    RecordingCleanup cleanup_{core_, core_.standing};
+    SnapshotFetch fetch_{core_, core_.standing, core_.conditions};
+    LogRepair log_repair_{core_, core_.standing, core_.links};
 
     // Each of these exists only while the member has that role.
     std::optional<MemberStartup> startup_;
@@ -122,13 +130,20 @@ class ConsensusModule::Impl {
     std::optional<Leader> leader_;
     std::unique_ptr<Election> election_;
 
-    MemberMessages member_messages_{core_,     catchups_, termination_,
-                                    election_, follower_, read_rounds_};
+    MemberMessages member_messages_{core_,     catchups_,    termination_, election_,
+                                    follower_, read_rounds_, log_repair_};
     ConfigurationExchange configurations_{core_, election_, leader_};
-    DataIntegrity integrity_{core_, termination_};
+    DataIntegrity integrity_{core_, core_.standing, core_.conditions, core_.log_extent,
+                             log_repair_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
-    Retention retention_{core_, integrity_.scrubber()};
-    BackupSessions backups_{core_, leader_, retention_, readers_};
+    Retention retention_{core_,
+                         core_.standing,
+                         core_.conditions,
+                         core_.fitness.space(),
+                         core_.log_extent,
+                         integrity_.scrubber()};
+    BackupSessions backups_{core_, retention_};
+    Requests outside_requests_{core_, leader_, backups_, readers_};
     NodeRequests requests_{core_};
     OutcomeWatch outcomes_{core_, core_.standing, core_.links};
     ConsensusInvariants invariants_;
@@ -142,6 +157,7 @@ class ConsensusModule::Impl {
     bool is_quiet_ = false;
     bool is_closed_ = false;
     std::atomic<bool> is_stop_near_ = false;
+    std::atomic<bool> awaits_successor_ = false;
     std::atomic<bool> has_open_log_ = false;  // It leads, and may have outcomes without a verdict.
 };
 
@@ -149,7 +165,7 @@ class ConsensusModule::Impl {
 
 ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
     const auto on_member_message = [this](ConstBytes message, const client::Header& header) {
-        if (backups_.on_message(message, header) || !hears_members()) return;
+        if (outside_requests_.on_message(message, header) || !hears_members()) return;
         if (const PeerIdentity peer = header.context()->peer(); !is_own_message(message, peer)) {
             return core_.errors.event(fmt::format(
                 "ignoring {}, which speaks as a member that its certificate does not stand for; "
@@ -175,7 +191,7 @@ int ConsensusModule::Impl::recover() {
         hears_members() ? core_.links->poll() + configurations_.poll() + exchange_.poll() : 0;
     report_each_second();
     publish_standing();
-    backups_.process(core_.now(), false);
+    outside_requests_.process(core_.now(), false);
     if (!requests_.poll_start()) return work;
     if (!startup_) startup_.emplace(core_, cleanup_, integrity_.scrubber(), retention_);
     if (!startup_->poll()) return work + (integrity_.scrubber().has_just_read() ? 1 : 0);
@@ -228,7 +244,7 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
     // A failed allocation may have left a log entry half applied.
     const bool is_fatal = (known != nullptr && known->severity() == Severity::fatal) ||
                           dynamic_cast<const std::bad_alloc*>(&error) != nullptr;
-    if (phase_ != Phase::running || is_fatal) {
+    if (phase_ != Phase::running || (is_fatal && !repairs_in_place(error))) {
         core_.errors.report(error);
         const auto reason = prepare_restart(error);
         connection_.fail(reason);
@@ -250,6 +266,12 @@ void ConsensusModule::Impl::on_error(const std::exception& error) {
     } else {
         core_.errors.report(error);
     }
+}
+
+bool ConsensusModule::Impl::repairs_in_place(const std::exception& error) {
+    const auto end = election_ != nullptr ? election_->known_log_end() : std::nullopt;
+    return end && dynamic_cast<const DamagedData*>(&error) != nullptr &&
+           integrity_.repair_for_election(error.what(), end->position.value());
 }
 
 /// A member with damaged data replaces it at its next start, once the others can do without it.
@@ -289,7 +311,7 @@ int ConsensusModule::Impl::run() {
     if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
     exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
     work += configurations_.poll() + exchange_.poll();
-    if (may_do_housekeeping()) work += integrity_.poll();
+    work += integrity_.poll(may_do_housekeeping() && !termination_.is_pending());
     work += begin_election();
     if (!may_do_housekeeping()) pause_housekeeping();
     work += service_messages_.poll(connection_.control());
@@ -297,11 +319,13 @@ int ConsensusModule::Impl::run() {
     work += snapshotting_.poll(is_catching_up() && core_.committed_log().has_value());
     if (election_ != nullptr) {
         termination_.leave_if_stranded();
-        work += election_->do_work();
+        if (!integrity_.blocks_election() || !election_->has_withdrawn())
+            work += election_->do_work();
         if (election_->is_closed()) {
             election_.reset();
             if (core_.role() == Role::leader)
                 leader_.emplace(core_, ingress_, termination_, fetch_);
+            core_.serving.poll(office());
         }
     } else {
         work += leader_ ? leader_->work() : follow();
@@ -335,13 +359,13 @@ int ConsensusModule::Impl::slow_tick() {
     report_each_second();
     if (core_.history.is_mark_due() || core_.standing.lacks_log_start_time())
         save_committed_position();
-    integrity_.slow_tick();
+    integrity_.slow_tick(termination_.is_pending());
     outcomes_.tick();
     readers_.slow_tick();
     if (!core_.standing.is_voter()) {
         exchange_.review();
     } else if (may_do_housekeeping() && !snapshotting_.has_unlisted_recordings()) {
-        fetch_.poll();
+        fetch_.poll(core_.committed_log());
         // An archive that was lost or rolled back gives a disposable id to a new recording.
         if (election_ == nullptr && !fetch_.is_copying()) cleanup_.poll();
     }
@@ -349,10 +373,10 @@ int ConsensusModule::Impl::slow_tick() {
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);
     const bool is_serving = election_ == nullptr && core_.state() == ModuleState::active;
-    work += backups_.process(now, is_serving);
+    work += outside_requests_.process(now, is_serving);
     if (is_serving) work += requests_.poll();
     // A member that lags may need old data to reach the final position of a shutdown.
-    if (may_do_housekeeping() && core_.standing.is_voter() && !integrity_.has_damage() &&
+    if (may_do_housekeeping() && core_.conditions.may(rules::Permission::purge) &&
         !termination_.is_pending() && !fetch_.is_repairing()) {
         work += retention_.poll();
     }
@@ -410,7 +434,7 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
     if (!standing.is_admitted()) return RecoveryStage::awaiting_admission;
     if (startup_ && startup_->is_installing()) return RecoveryStage::copying_snapshot;
     if (!standing.is_voter()) return RecoveryStage::catching_up;
-    if (integrity_.has_damage()) return RecoveryStage::damaged;
+    if (has_damage()) return RecoveryStage::damaged;
     return standing.is_unrecognised() ? RecoveryStage::unrecognised : RecoveryStage::voter;
 }
 
@@ -424,6 +448,32 @@ void ConsensusModule::Impl::publish_standing() {
     core_.counters.set(ModuleCounter::voters, std::ssize(core_.voters()));
     core_.counters.set(ModuleCounter::is_learner, core_.is_learner() ? 1 : 0);
     core_.counters.set(ModuleCounter::service_version, core_.versions.in_force());
+    if (const auto versions = core_.versions.supported())
+        core_.counters.set(ModuleCounter::newest_version, versions->newest);
+    core_.counters.set(ModuleCounter::snapshot_length, integrity_.scrubber().snapshot_length());
+    core_.serving.poll(office());
+    awaits_successor_.store(leader_ && are_successors_saving(), std::memory_order_relaxed);
+}
+
+std::optional<ServingWatch::Office> ConsensusModule::Impl::office() const {
+    if (phase_ != Phase::running || election_ != nullptr) return std::nullopt;
+    if (leader_)
+        return {{.log_session_id = core_.leader_log->publication()->session_id(),
+                 .committed = core_.commit_position().value(),
+                 .lacks_space = leader_->lacks_space()}};
+    return {{.log_session_id = core_.follower_log->session_id(),
+             .committed = core_.terms.notified_commit_position().value(),
+             .leader_silence_ns = follower_->leader_silence_ns()}};
+}
+
+/// Any follower may win the election, and would then make the clients wait for its snapshot.
+bool ConsensusModule::Impl::are_successors_saving() const {
+    return core_.state() == ModuleState::active &&
+           core_.delegated_position() > core_.latest_snapshot_position() && core_.has_quorum() &&
+           std::ranges::any_of(core_.voters(), [&](const ClusterMember& member) {
+               return member.is_busy &&
+                      member.is_active(core_.now_ns(), core_.ctx.leader_heartbeat_timeout_ns);
+           });
 }
 
 // --- what happens to a running module
@@ -441,6 +491,7 @@ int ConsensusModule::Impl::begin_election() {
     readers_.close_all("this member is in an election");
     start_election(std::nullopt, cause->closed_leader_id);
     leader_.reset();  // Only now, so that a tool that awaits a transfer sees the election.
+    core_.serving.poll(std::nullopt);
     return 1;
 }
 
@@ -534,7 +585,7 @@ void ConsensusModule::Impl::close() {
     core_.links.reset();
     core_.fitness.close();
     core_.archive.reset();
-    backups_.close();
+    outside_requests_.close();
     ingress_.disconnect();
     connection_.disconnect();
     if (core_.ctx.aeron == nullptr && core_.aeron != nullptr) {
@@ -570,7 +621,7 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
         .timer_count = core_.timers->size(),
         .is_closed = is_closed_,
         .is_voter = core_.standing.is_voter(),
-        .has_damage = integrity_.has_damage(),
+        .has_damage = has_damage(),
         .scrub_passes = integrity_.scrubber().passes(),
         .identity = {identity.high, identity.low},
         .is_learner = core_.is_learner(),
@@ -612,6 +663,7 @@ int ConsensusModule::do_work() { return impl_->do_work(); }
 
 bool ConsensusModule::prepare_to_stop() { return impl_->prepare_to_stop(); }
 
+bool ConsensusModule::awaits_successor() const { return impl_->awaits_successor(); }
 void ConsensusModule::quiesce() { impl_->quiesce(); }
 
 void ConsensusModule::on_close() { impl_->close(); }

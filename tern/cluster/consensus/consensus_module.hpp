@@ -72,6 +72,9 @@ class ConsensusModule final : public Agent {
     /// Call it from any thread before a graceful stop, until it returns true. A leader then takes
     /// no more commands, and logs a verdict on the last outcomes.
     [[nodiscard]] bool prepare_to_stop();
+    /// For any thread. This member leads, and its followers are too busy with a snapshot to take
+    /// over.
+    [[nodiscard]] bool awaits_successor() const;
     /// On the module's thread, or while that stands still; harmless when repeated.
     void quiesce();
     void on_close() override;  ///< harmless when repeated

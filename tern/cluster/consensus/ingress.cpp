@@ -248,11 +248,13 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         is_sender_trusted, core_.outcomes.is_logged());
     if (is_accepted && !core_.log_publisher.ensure_fence(arrival().cluster_time)) return {};
     const auto extended = ExtendedCall::read(call.subspan(CallEnvelope::kLength));
-    if (!is_accepted || !extended || extended->attributes.operation != CallOperation::acknowledge)
-        return decided_call_;
+    if (!is_accepted || !extended) return decided_call_;
     const auto& forwarded = extended->attributes.principal;
-    const std::string_view consumer = as_text(extended->command);
-    if ((is_sender_trusted && !forwarded) || !core_.event_rights.has_owner(consumer))
+    const std::string_view consumer = extended->attributes.operation == CallOperation::acknowledge
+                                          ? as_text(extended->command)
+                                          : extended->attributes.consumer;
+    if (consumer.empty() || (is_sender_trusted && !forwarded) ||
+        !core_.event_rights.has_owner(consumer))
         return decided_call_;
     const auto name = forwarded ? std::string(*forwarded) : principal_of(session, image);
     if (!name) {
@@ -359,9 +361,7 @@ void Ingress::on_admin_request(ConstBytes message, const client::Header& header)
     } else if (type != msg::AdminRequestType::snapshot) {
         egress_.admin_response(response, *request, Code::error,
                                fmt::format("Unknown request type: {}", msg::to_string(type)));
-    } else if (core_.counters.at(ModuleCounter::control_toggle)
-                   .compare_and_set(static_cast<std::int64_t>(ControlToggle::neutral),
-                                    static_cast<std::int64_t>(ControlToggle::snapshot))) {
+    } else if (core_.request_toggle(ControlToggle::snapshot)) {
         if (role != PeerRole::none) {
             const PeerIdentity caller =
                 session->caller.is_named() ? session->caller : header.context()->peer();

@@ -35,7 +35,10 @@ class LogPublisher {
     [[nodiscard]] std::size_t max_payload_length() const noexcept {
         return static_cast<std::size_t>(publication_->max_message_length()) - kSessionHeaderLength;
     }
-    /// Explains that limit in an error message.
+    [[nodiscard]] std::int32_t term_length() const noexcept {
+        return publication_->term_buffer_length();
+    }
+    /// Explains the limit for payloads in an error message.
     [[nodiscard]] std::string describe_limit() const;
     /// Where the next message begins; only when connected.
     [[nodiscard]] std::int64_t position() const;

@@ -58,17 +58,6 @@ void ModuleCore::enter_election(std::string reason, std::int32_t closed_leader_i
     election_cause_ = ElectionCause{std::move(reason), closed_leader_id, is_expected};
 }
 
-bool ModuleCore::keeps_up(const ClusterMember& member) const {
-    const auto& status = standing.peers().find(member.id)->status;
-    const auto lag = published_position().value() - member.progress.match().value();
-    return status && status->identity == standing.state().identity &&
-           status->testimony.standing == rules::Standing::voter &&
-           status->testimony.office == rules::Office::follower &&
-           status->testimony.log.term == term() && !status->has(status_flags::kDamaged) &&
-           !member.is_busy &&
-           lag <= near_live_window(leader_log->publication()->term_buffer_length());
-}
-
 void ModuleCore::tell_of_election(std::string_view reason) const {
     events.tell(ClusterEvent::new_election, [&] {
         return fmt::format("leadershipTermId={} logPosition={} appendPosition={} reason=\"{}\"",

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "tern/cluster/consensus/access/event_rights.hpp"
+#include "tern/cluster/consensus/condition/serving_watch.hpp"
 #include "tern/cluster/consensus/election/election_memory.hpp"
 #include "tern/cluster/consensus/fitness/fitness.hpp"
 #include "tern/cluster/consensus/fitness/suspicions.hpp"
@@ -58,6 +59,8 @@ class ModuleCore : public ReplicaState {
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
     Fitness fitness{*this, standing};
+    MemberConditions conditions{*this, standing, fitness};
+    ServingWatch serving{*this, standing, conditions};
     OutcomeLog outcomes{*this, standing};
     Suspicions suspicions{2 * ctx.leader_heartbeat_interval_ns};
     rules::TermState terms;  ///< set when the recovery plan is known
@@ -113,8 +116,6 @@ class ModuleCore : public ReplicaState {
         return is_single_member() ||
                has_active_quorum(voters(), now_ns(), ctx.leader_heartbeat_timeout_ns);
     }
-    /// Leader: this other member is intact, and follows the log closely.
-    [[nodiscard]] bool keeps_up(const ClusterMember& member) const;
     /// Leader: takes over what the archive has recorded, and commits what a quorum has (CON-7.7).
     int update_leader_position();
     /// Leader: makes the next update send the commit position, even if it has not changed.

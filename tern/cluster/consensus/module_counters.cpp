@@ -7,6 +7,7 @@
 #include "tern/base/label_commit.hpp"
 #include "tern/base/version.hpp"
 #include "tern/cluster/impairments.hpp"
+#include "tern/cluster/outage.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -60,6 +61,10 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {requested_version, kRequestedVersionTypeId, "Cluster requested service version"},
         {impairments, kImpairmentsTypeId, "Cluster member impairments"},
         {outcomes, kOutcomesTypeId, "Cluster outcome comparison"},
+        {outage, kOutageTypeId, "Cluster outage cause"},
+        {can_take_over, kCanTakeOverTypeId, "Cluster member can take over"},
+        {snapshot_length, kSnapshotLengthTypeId, "Cluster snapshot length"},
+        {newest_version, kNewestVersionTypeId, "Cluster member newest service version"},
     }};
 }
 

@@ -54,6 +54,8 @@ inline constexpr std::int32_t kVoterCountTypeId = 298;
 inline constexpr std::int32_t kLearnerTypeId = 299;
 inline constexpr std::int32_t kServiceVersionTypeId = 288;
 inline constexpr std::int32_t kRequestedVersionTypeId = 289;
+inline constexpr std::int32_t kNewestVersionTypeId = 279;
+inline constexpr std::int32_t kSnapshotLengthTypeId = 280;
 
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
@@ -86,8 +88,12 @@ enum class ModuleCounter : std::uint8_t {
     requested_version,       ///< Tern's own: the version that an operator wants, or -1
     impairments,             ///< Tern's own: a set of Impairments
     outcomes,                ///< Tern's own: an OutcomeCondition
+    outage,                  ///< Tern's own: an Outage
+    can_take_over,           ///< Tern's own
+    snapshot_length,         ///< Tern's own: of the latest that has been read back
+    newest_version,          ///< Tern's own: that its services implement, or -1
 };
-inline constexpr std::size_t kModuleCounterCount = 29;
+inline constexpr std::size_t kModuleCounterCount = 33;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

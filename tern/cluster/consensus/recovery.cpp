@@ -113,7 +113,7 @@ void Recovery::look_for_lost_log() {
     if (!outcome->ok()) throw Error("failed to look for logs in the archive: " + outcome->message);
     if (lost_log_) {
         core_.files.recording_log().discard_new();
-        throw Error(
+        throw UnlistedLog(
             fmt::format("recording.log in {} lists no log, but the archive has one: recording {}, "
                         "stream {}, positions {} to {}. Starting now would ignore it. If it is "
                         "this member's log, restore recording.log from a copy. If it belongs to "

@@ -29,6 +29,11 @@
 
 namespace tern::cluster {
 
+/// The archive has a log, but recording.log lists none.
+class UnlistedLog : public Error {
+    using Error::Error;
+};
+
 class Recovery {
   public:
     Recovery(ReplicaState& core, LogCheck check_log);

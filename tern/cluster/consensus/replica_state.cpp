@@ -126,8 +126,20 @@ void ReplicaState::set_leader(std::int32_t id) {
     set_role(id == ctx.member_id ? Role::leader : Role::follower);
 }
 
-void ReplicaState::set_control_toggle(ControlToggle toggle) const {
+void ReplicaState::set_control_toggle(ControlToggle toggle) {
     counters.set(ModuleCounter::control_toggle, static_cast<std::int64_t>(toggle));
+    known_toggle_ = toggle;
+}
+
+bool ReplicaState::request_toggle(ControlToggle toggle) {
+    const auto replaces = [&](ControlToggle current) {
+        return counters.at(ModuleCounter::control_toggle)
+            .compare_and_set(std::to_underlying(current), std::to_underlying(toggle));
+    };
+    const bool is_taken = replaces(ControlToggle::neutral) ||
+                          (toggle == ControlToggle::resume && replaces(ControlToggle::suspend));
+    if (is_taken) known_toggle_ = toggle;
+    return is_taken;
 }
 
 void ReplicaState::set_term(rules::Term term) {
@@ -214,13 +226,14 @@ bool ReplicaState::is_in_snapshot_grace() const {
     return now_ns() < snapshot_grace_end_ns_ && !planted(Fault::snapshot_causes_election);
 }
 
-void ReplicaState::terminate_unexpectedly(const std::string& reason) {
+void ReplicaState::terminate_unexpectedly(const std::string& reason, bool is_curable) {
     // Services at any other position than 0 take it as the end of everything.
     if (!services.termination_position(0)) {
         errors.event("failed to send service termination position");
     }
     set_state(ModuleState::closed);
-    throw AgentTermination("unexpected termination: " + reason, false);
+    const auto text = "unexpected termination: " + reason;
+    throw is_curable ? AgentTermination::curable(text) : AgentTermination(text, false);
 }
 
 }  // namespace tern::cluster

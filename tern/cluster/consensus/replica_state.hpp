@@ -14,6 +14,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "tern/archive/client/async_archive_client.hpp"
@@ -123,7 +124,15 @@ class ReplicaState {
     /// This member leads if the id is its own, and follows otherwise.
     void set_leader(std::int32_t id);
     void set_electing(bool is_electing) noexcept { is_electing_ = is_electing; }
-    void set_control_toggle(ControlToggle toggle) const;
+    void set_control_toggle(ControlToggle toggle);
+    /// Makes a request through the toggle, so that it takes turns with those of tools. Returns
+    /// false while another request occupies it.
+    bool request_toggle(ControlToggle toggle);
+    /// Whether another process has set this value of the toggle. It returns true once for each
+    /// change.
+    [[nodiscard]] bool is_toggled_by_tool(ControlToggle toggle) {
+        return std::exchange(known_toggle_, toggle) != toggle;
+    }
 
     /// The term of the log entries that this member is applying or appending.
     [[nodiscard]] rules::Term term() const noexcept { return term_; }
@@ -182,13 +191,14 @@ class ReplicaState {
         if (ctx.on_notice) ctx.on_notice(notice);
     }
     /// Ends the node at once: services are told, the reason is logged; throws AgentTermination.
-    [[noreturn]] void terminate_unexpectedly(const std::string& reason);
+    [[noreturn]] void terminate_unexpectedly(const std::string& reason, bool is_curable = false);
 
   private:
     std::size_t own_index_ = find_own_member(members, ctx.member_id, ctx.member_endpoints);
     ModuleState state_ = ModuleState::init;
     Role role_ = Role::follower;
     std::int32_t leader_id_ = -1;
+    ControlToggle known_toggle_ = ControlToggle::inactive;
     bool is_electing_ = false;
     bool is_control_drained_ = false;
     rules::Term term_{-1};

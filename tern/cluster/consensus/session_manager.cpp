@@ -145,6 +145,7 @@ void SessionManager::on_connect(const SessionConnect& request, bool is_leader,
                                  request.client_info.empty() ? "" : " ", request.source_identity,
                                  request.image_session_id));
     const auto sessions = pending_.size() + sessions_.size();
+    has_refused_ = is_leader && std::cmp_greater_equal(sessions, ctx_.max_concurrent_sessions);
     if (!is_leader) {
         session->reject_code = EventCode::redirect;
         session->reject_detail = ingress_endpoints_;

@@ -129,6 +129,10 @@ class SessionManager {
         return next_committed_session_id_;
     }
     [[nodiscard]] std::size_t session_count() const noexcept { return sessions_.size(); }
+    /// The last client to ask was refused because all sessions are in use, and they still are.
+    [[nodiscard]] bool is_refusing() const noexcept {
+        return has_refused_ && std::ssize(sessions_) >= ctx_.max_concurrent_sessions;
+    }
     [[nodiscard]] std::int64_t highest_session_id() const noexcept {
         return sessions_.empty() ? 0 : sessions_.back()->id;
     }
@@ -180,6 +184,7 @@ class SessionManager {
     UncommittedQueue<std::int64_t> uncommitted_opens_;  // id + 1
     UncommittedQueue<SessionPtr> uncommitted_closes_;
     std::int64_t timed_out_ = 0;
+    bool has_refused_ = false;
     std::int64_t leader_since_ns_ = 0;
     std::int64_t last_reconnect_ns_ = INT64_MIN;
 };

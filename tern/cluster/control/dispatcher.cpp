@@ -31,6 +31,12 @@ constexpr std::array<std::string_view, 13> kOperationTexts{"raise the cluster's 
                                                            "move member {0} to {1:.200}",
                                                            "set {2} to {1:.200}"};
 
+std::string describe_action(Operation operation, std::int64_t number, std::string_view text = {}) {
+    const auto limit = static_cast<std::size_t>(number);
+    return fmt::format(fmt::runtime(kOperationTexts.at(std::to_underlying(operation))), number,
+                       text, limit < kLimits.size() ? kLimits.at(limit).name : "an unknown limit");
+}
+
 ChangeAnswer refuse_while_suspended() {
     return {ChangeState::refused, "the cluster is suspended. Run `tern cluster-tool DIR resume`"};
 }
@@ -64,13 +70,33 @@ ChangeAnswer ControlDispatcher::on_request(const ControlRequest& request, std::s
     }
 }
 
+void ControlDispatcher::on_counter(Operation operation, std::int64_t number) {
+    leader_.log("a tool on this machine asks to " + describe_action(operation, number));
+}
+
+void ControlDispatcher::on_toggle(ControlToggle toggle) {
+    switch (toggle) {
+        case ControlToggle::suspend:
+            return on_counter(Operation::suspend);
+        case ControlToggle::resume:
+            return on_counter(Operation::resume);
+        case ControlToggle::snapshot:
+        case ControlToggle::standby_snapshot:
+            return on_counter(Operation::snapshot);
+        case ControlToggle::shutdown:
+            return on_counter(Operation::shutdown);
+        case ControlToggle::abort:
+            return on_counter(Operation::abort);
+        case ControlToggle::inactive:
+        case ControlToggle::neutral:
+            return;
+    }
+}
+
 ControlDispatcher::Known& ControlDispatcher::recall(const ControlRequest& request,
                                                     std::string_view caller) {
-    const auto limit = static_cast<std::size_t>(request.number);
-    const auto action = fmt::format(
-        fmt::runtime(kOperationTexts.at(std::to_underlying(request.operation))), request.number,
-        request.endpoints, limit < kLimits.size() ? kLimits.at(limit).name : "an unknown limit");
-    auto line = fmt::format("{} asks to {}; request {:x}", caller, action,
+    auto line = fmt::format("{} asks to {}; request {:x}", caller,
+                            describe_action(request.operation, request.number, request.endpoints),
                             static_cast<std::uint64_t>(request.id));
     if (const auto found = std::ranges::find(known_, line, &Known::line); found != known_.end())
         return *found;

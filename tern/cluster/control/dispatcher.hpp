@@ -39,6 +39,10 @@ class ControlDispatcher {
 
     /// `caller` describes somebody whose permission has been checked.
     [[nodiscard]] ChangeAnswer on_request(const ControlRequest& request, std::string_view caller);
+    /// A tool on the leader's machine has made this request through a counter, as Aeron's tools do.
+    /// The leader acts on the counter itself, so these two only log the request.
+    void on_counter(Operation operation, std::int64_t number = -1);
+    void on_toggle(ControlToggle toggle);
     /// Call it while the leader terminates. It holds the exit briefly, so that a tool gets its
     /// answer.
     [[nodiscard]] bool may_exit(std::int64_t now_ns);

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
+#include "tern/cluster/template_ids.hpp"
 
 namespace tern::cluster {
 
@@ -41,7 +42,7 @@ struct ControlRequest {
 };
 
 struct OperatorRequest {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30007};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kOperatorRequest};
 
     std::int64_t correlation_id = -1;
     std::int64_t position = 0;  ///< the commit position that the tool has seen

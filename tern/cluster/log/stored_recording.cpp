@@ -108,6 +108,25 @@ void find_live_end(platform::Storage& storage, StoredRecording& recording) {
     recording.has_partial_frame = frames.end_of_bytes(end, header_end) != end;
 }
 
+/// For a recording without a stop position, `end` is only what was known before.
+StoredRecording read_catalog_entry(platform::Storage& storage, const std::string& archive_directory,
+                                   std::int64_t recording_id, const StoredRecording* earlier) {
+    const archive::CatalogFile catalog(storage, archive_directory, platform::Access::read_only);
+    const archive::CatalogEntry& entry = find_catalog_entry(catalog, recording_id);
+    StoredRecording recording;
+    recording.archive_directory = archive_directory;
+    recording.summary = entry.summary;
+    recording.stamp = archive::record_stamp(catalog.record(entry).data());
+    recording.is_catalog_entry_intact = is_entry_intact(catalog, entry);
+    const bool is_same = earlier != nullptr && earlier->stamp == recording.stamp &&
+                         earlier->summary.stop_position == entry.summary.stop_position &&
+                         earlier->start() == recording.start() && earlier->end > earlier->start();
+    find_checksums(storage, recording, entry.checksum != 0, is_same ? earlier : nullptr);
+    recording.end = entry.summary.stop_position;
+    if (entry.summary.is_live()) recording.end = is_same ? earlier->end : recording.start();
+    return recording;
+}
+
 }  // namespace
 
 std::string StoredRecording::segment_path(std::int64_t position) const {
@@ -132,23 +151,16 @@ std::string StoredRecording::describe_partial_frame() const {
 
 StoredRecording find_recording(platform::Storage& storage, const std::string& archive_directory,
                                std::int64_t recording_id, const StoredRecording* earlier) {
-    const archive::CatalogFile catalog(storage, archive_directory, platform::Access::read_only);
-    const archive::CatalogEntry& entry = find_catalog_entry(catalog, recording_id);
-    StoredRecording recording;
-    recording.archive_directory = archive_directory;
-    recording.summary = entry.summary;
-    recording.stamp = archive::record_stamp(catalog.record(entry).data());
-    recording.is_catalog_entry_intact = is_entry_intact(catalog, entry);
-    const bool is_same = earlier != nullptr && earlier->stamp == recording.stamp &&
-                         earlier->summary.stop_position == entry.summary.stop_position &&
-                         earlier->start() == recording.start() && earlier->end > earlier->start();
-    find_checksums(storage, recording, entry.checksum != 0, is_same ? earlier : nullptr);
-    if (entry.summary.is_live()) {
-        recording.end = is_same ? earlier->end : recording.start();
-        find_live_end(storage, recording);
-    } else {
-        recording.end = entry.summary.stop_position;
-    }
+    auto recording = read_catalog_entry(storage, archive_directory, recording_id, earlier);
+    if (recording.summary.is_live()) find_live_end(storage, recording);
+    return recording;
+}
+
+StoredRecording find_recording_up_to(platform::Storage& storage,
+                                     const std::string& archive_directory,
+                                     std::int64_t recording_id, std::int64_t end) {
+    auto recording = read_catalog_entry(storage, archive_directory, recording_id, nullptr);
+    recording.end = recording.summary.is_live() ? end : std::min(end, recording.end);
     return recording;
 }
 

@@ -52,6 +52,11 @@ struct StoredRecording {
                                              std::int64_t recording_id,
                                              const StoredRecording* earlier = nullptr);
 
+/// The same for a caller who knows where the recording ends, so that no segment is read.
+[[nodiscard]] StoredRecording find_recording_up_to(platform::Storage& storage,
+                                                   const std::string& archive_directory,
+                                                   std::int64_t recording_id, std::int64_t end);
+
 /// A whole message. Its bytes are valid until the reader is used again.
 struct StoredMessage {
     std::int64_t begin = 0;
@@ -74,14 +79,16 @@ class StoredMessageReader {
     /// Where the next message, or the padding before it, begins.
     [[nodiscard]] std::int64_t position() const noexcept { return position_; }
 
-  private:
     struct Frame {
         wire::DataHeader header;
-        ConstBytes payload;
+        ConstBytes payload;  ///< empty for padding
     };
+    /// Verifies the frame that begins at this position. Throws DamagedRecording.
+    [[nodiscard]] Frame read_frame(std::int64_t position);
+
+  private:
     void seek();
     [[nodiscard]] std::optional<StoredMessage> read_message(std::int64_t limit);
-    [[nodiscard]] Frame read_frame(std::int64_t position);
     [[nodiscard]] archive::SegmentFrames& segment(std::int64_t position);
     [[noreturn]] void fail(std::int64_t position, std::string_view fault) const;
 

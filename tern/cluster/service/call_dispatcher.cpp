@@ -58,6 +58,9 @@ std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& req
     if (!call) return settle(request, CallRefusal::invalid);
     const CallAttributes& attributes = call->attributes;
     const CallOperation operation = attributes.operation;
+    // Before log format 2, a member may run a release that cannot read such a command.
+    if (!attributes.consumer.empty() && !tables_.elapsed_ns())
+        return settle(request, CallRefusal::invalid);
     if (attributes.needs_trust() && !call->is_trusted)
         return settle(request, CallRefusal::forbidden);
     if (operation != CallOperation::command) {
@@ -79,11 +82,24 @@ std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& req
             return std::nullopt;
         }
     }
-    if (are_events_full()) return settle(request, CallRefusal::events_full);
+    if (const auto refusal = admit(attributes); refusal != CallRefusal::none)
+        return settle(request, refusal);
     has_key_ = !attributes.key.empty();
     if (attributes.principal)
         caller_->swap_principal(own_principal_.emplace(*attributes.principal));
     return call->command;
+}
+
+/// A command that throws has been applied too, so its acknowledgement can come first.
+CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
+    if (attributes.consumer.empty())
+        return are_events_full() ? CallRefusal::events_full : CallRefusal::none;
+    EventTable* const table = events();
+    if (table == nullptr) return CallRefusal::unsupported;
+    const CallRefusal refusal = table->check_result(attributes.consumer, attributes.cursor);
+    return refusal != CallRefusal::none
+               ? refusal
+               : table->apply(CallOperation::acknowledge, attributes.consumer, attributes.cursor);
 }
 
 std::nullopt_t CallDispatcher::settle(const CallEnvelope& request, CallRefusal refusal) {

@@ -73,6 +73,8 @@ class CallDispatcher {
     [[nodiscard]] std::optional<ConstBytes> begin_extended(const CallEnvelope& request,
                                                            ConstBytes payload);
 
+    /// Decides whether the events allow a new command, and applies its acknowledgement if they do.
+    [[nodiscard]] CallRefusal admit(const CallAttributes& attributes);
     /// Ends the call without the service. `none` reports a success.
     std::nullopt_t settle(const CallEnvelope& request, CallRefusal refusal);
     void end_call(CallEnvelope outcome);

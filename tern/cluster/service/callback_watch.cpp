@@ -55,6 +55,7 @@ SlowCallback CallbackWatch::check(std::int64_t interrupt_ns) {
         mark_file_->update_activity(now_ms);
         aeron->keep_alive();
     }
+    if (remind_ != nullptr && seen_progress_ == progress) (*remind_)();
     if (std::exchange(seen_progress_, progress) != progress) seen_ns_ = now_ns;
     if (now_ns - seen_ns_ < kCallbackTimeoutNs) return {};
 

@@ -4,6 +4,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -47,6 +48,26 @@ class CallbackWatch {
         CallbackWatch* watch_;
     };
 
+    /// While it exists, the other thread calls `remind` at each check that finds the same callback
+    /// running.
+    class Reminder {
+      public:
+        Reminder(CallbackWatch& watch, const std::function<void()>& remind) : watch_(watch) {
+            set(&remind);
+        }
+        ~Reminder() { set(nullptr); }
+        Reminder(const Reminder&) = delete;
+        Reminder& operator=(const Reminder&) = delete;
+
+      private:
+        void set(const std::function<void()>* remind) {
+            const std::scoped_lock lock(watch_.mutex_);
+            watch_.remind_ = remind;
+        }
+
+        CallbackWatch& watch_;
+    };
+
     CallbackWatch(const platform::Clock& clock, std::int32_t cluster_id, std::int32_t service_id)
         : clock_(clock), cluster_id_(cluster_id), service_id_(service_id) {}
 
@@ -82,6 +103,7 @@ class CallbackWatch {
     std::recursive_mutex mutex_;
     std::shared_ptr<client::Aeron> aeron_;
     memory::ClusterMarkFile* mark_file_ = nullptr;
+    const std::function<void()>* remind_ = nullptr;
     std::uint64_t seen_progress_ = 0;
     std::int64_t seen_ns_ = 0;
     std::optional<std::int64_t> report_id_;  // the counter's registration

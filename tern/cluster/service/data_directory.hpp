@@ -13,6 +13,8 @@ namespace tern::cluster {
 inline constexpr std::string_view kDataDirectorySetting = "tern.node.data";
 inline constexpr std::string_view kClusterSubdirectory = "cluster";
 inline constexpr std::string_view kArchiveSubdirectory = "archive";
+/// This file marks a directory as a data directory.
+inline constexpr std::string_view kMemberFileName = "member.conf";
 
 /// If tern.node.data is set, makes it absolute and derives aeron.cluster.dir, aeron.archive.dir and
 /// aeron.dir from it. Any of the three that is already set keeps its value.

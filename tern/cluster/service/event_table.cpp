@@ -32,9 +32,24 @@ EventTable::EventTable(std::vector<EventOptions> options) : options_(std::move(o
 
 void EventTable::use_next_options() {
     for (const std::string& name : options_[used_++].consumers) {
-        if (consumers_.size() < kMaxEventConsumers) consumers_.try_emplace(name, oldest_);
+        if (consumers_.size() < kMaxEventConsumers)
+            consumers_.try_emplace(name, start_of_new_consumer());
     }
     on_consumers_changed();
+}
+
+/// Acknowledged events are retained up to the limit, so holding them all would refuse the next
+/// call.
+EventCursor EventTable::start_of_new_consumer() const {
+    if (!leaves_room_) return oldest_;
+    EventCursor start = oldest_;
+    std::uint64_t held = bytes();
+    for (auto event = events_.begin(); held > max_bytes() / 2 && start.sequence < acknowledged_;
+         ++event) {
+        start = event->header.cursor;
+        held = end_offset_ - event->end_offset;
+    }
+    return start;
 }
 
 void EventTable::replace_options(std::vector<EventOptions> options, std::int32_t service_version,
@@ -58,7 +73,7 @@ void EventTable::replace_options(std::vector<EventOptions> options, std::int32_t
     }
     for (const auto& [name, cursor] : next.consumers_) {
         if (!before.consumers_.contains(name) && consumers_.size() < kMaxEventConsumers)
-            consumers_.try_emplace(name, oldest_);
+            consumers_.try_emplace(name, start_of_new_consumer());
     }
     const std::size_t wanted = std::exchange(next.options_[next.used_ - 1].max_bytes, SIZE_MAX);
     options_ = std::move(next.options_);
@@ -128,12 +143,25 @@ CallRefusal EventTable::apply(CallOperation operation, std::string_view consumer
         found->second = cursor;
     } else if (operation == CallOperation::add_consumer && !exists) {
         if (consumers_.size() >= kMaxEventConsumers) return CallRefusal::too_many_consumers;
-        consumers_.emplace(consumer, oldest_);
+        consumers_.emplace(consumer, start_of_new_consumer());
     } else if (operation == CallOperation::remove_consumer && exists) {
         consumers_.erase(found);
     }
     on_consumers_changed();
     return CallRefusal::none;
+}
+
+/// Such commands may emit more than they acknowledge, and at twice the limit events would be
+/// dropped.
+CallRefusal EventTable::check_result(std::string_view consumer, EventCursor cursor) const {
+    const auto found = consumers_.find(consumer);
+    if (found == consumers_.end()) return CallRefusal::unknown_consumer;
+    const CallRefusal refusal = check(cursor);
+    if (cursor.sequence <= found->second.sequence && refusal != CallRefusal::other_history)
+        return CallRefusal::already_acknowledged;
+    if (refusal != CallRefusal::none) return refusal;
+    return is_full() && bytes() - max_bytes() > max_bytes() / 2 ? CallRefusal::events_full
+                                                                : CallRefusal::none;
 }
 
 EventStatus EventTable::status() const {

@@ -37,9 +37,13 @@ class EventTable {
 
     /// Throws Error if the event is too long.
     void append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
-    [[nodiscard]] bool is_full() const noexcept {
-        return end_offset_ - begin_offset_ > options().max_bytes;
-    }
+    [[nodiscard]] std::size_t bytes() const noexcept { return end_offset_ - begin_offset_; }
+    [[nodiscard]] bool is_full() const noexcept { return bytes() > options().max_bytes; }
+    /// From here on, a new consumer holds back at most half of the limit. It is a rule of log
+    /// format 2.
+    void leave_room_beside_new_consumers() noexcept { leaves_room_ = true; }
+    /// Whether a command that acknowledges this cursor may be applied.
+    [[nodiscard]] CallRefusal check_result(std::string_view consumer, EventCursor cursor) const;
     [[nodiscard]] CallRefusal apply(CallOperation operation, std::string_view consumer,
                                     EventCursor cursor);
 
@@ -67,12 +71,14 @@ class EventTable {
 
     [[nodiscard]] const EventOptions& options() const noexcept { return options_[used_ - 1]; }
     void use_next_options();
+    [[nodiscard]] EventCursor start_of_new_consumer() const;
     void push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
     void on_consumers_changed();
     void trim();
 
     std::vector<EventOptions> options_;  // in the order of their versions
     std::size_t used_ = 0;
+    bool leaves_room_ = false;
     std::deque<Event> events_;
     EventCursor oldest_;
     std::uint64_t begin_offset_ = 0;  // These two count bytes.

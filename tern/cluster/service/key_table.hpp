@@ -36,6 +36,11 @@ class KeyTable {
     KeyTable& operator=(const KeyTable&) = delete;
 
     [[nodiscard]] std::size_t size() const noexcept { return keys_.size(); }
+    /// The size that counts against the limit.
+    [[nodiscard]] std::size_t bytes() const noexcept {
+        return bytes_ + (is_shared_ ? 0 : reply_bytes_);
+    }
+    [[nodiscard]] bool is_full() const noexcept { return bytes() >= max_bytes_; }
     /// With `is_shared`, other services decide on the same calls. Replies then have a limit of
     /// their own, so that their lengths decide nothing.
     void set_limits(std::int64_t timeout_ns, std::size_t max_bytes, bool is_shared);
@@ -60,9 +65,6 @@ class KeyTable {
         std::vector<Result> results{};  // in the order of their indexes
     };
 
-    [[nodiscard]] bool is_full() const noexcept {
-        return bytes_ + (is_shared_ ? 0 : reply_bytes_) >= max_bytes_;
-    }
     void insert(Result result);
     void add(Key key);
     void clear_results(Key& key);

@@ -6,6 +6,7 @@
 
 #include "tern/cluster/service/call_limits.hpp"
 #include "tern/cluster/service/outcome_ledger.hpp"
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
 namespace tern::cluster {
@@ -14,7 +15,7 @@ namespace tern::cluster {
 inline constexpr std::int64_t kElapsedStepNs = 100 * kNanosPerMilli;
 
 struct OutcomeEntry {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30030};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kOutcomeEntry};
 
     /// The values are logged.
     enum class Kind : std::uint8_t {
@@ -56,15 +57,16 @@ struct OutcomeProgress {
     OutcomeDigest pending;
     OutcomeLedger::Findings findings;
     std::int16_t has_open_outcomes = 0;
-    std::int16_t is_holding = 0;  ///< Its responses wait for a verdict.
-    std::int32_t is_used = 0;     ///< Its tables hold clients, keys or events.
+    std::int16_t is_holding = 0;    ///< Its responses wait for a verdict.
+    std::int16_t is_used = 0;       ///< Its tables hold clients, keys or events.
+    std::uint16_t full_tables = 0;  ///< as in outage.hpp
 
     bool operator==(const OutcomeProgress&) const = default;
 };
 
 /// From a container before it acknowledges its start, and whenever its progress changes.
 struct OutcomeReport {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30031};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kOutcomeReport};
 
     std::int32_t service_id = -1;
     ConstBytes progress{};        ///< an OutcomeProgress

@@ -18,8 +18,9 @@ constexpr int kQueriesPerPoll = 4096;
 }  // namespace
 
 QueryServer::QueryServer(client::Aeron& aeron, platform::Clock& clock, ServiceInterfaces service,
-                         const ReadStreamNotice& stream, memory::WrittenPublications* written)
-    : aeron_(aeron), clock_(clock), service_(std::move(service)), written_(written) {
+                         CallbackWatch& watch, const ReadStreamNotice& stream,
+                         memory::WrittenPublications* written)
+    : aeron_(aeron), clock_(clock), service_(std::move(service)), watch_(watch), written_(written) {
     subscription_.begin(aeron,
                         aeron.async_add_subscription(
                             fmt::format("{}|session-id={}", kReadStreamChannel, stream.session_id),
@@ -108,7 +109,7 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     query.principal = query.principal.value_or(reader.principal);
     query.max_bytes = std::min(query.max_bytes, max_length);
     QueryResult result = is_allowed
-                             ? answer_query(service_, query, reply_)
+                             ? run(reader, query)
                              : QueryResult{.status = QueryStatus::forbidden,
                                            .error = describe_refusal(CallRefusal::forbidden)};
     now_ns_ = clock_.nano_time();
@@ -132,6 +133,18 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     reader.waiting_bytes += sizeof(Answered) + response.size();
     waiting_bytes_ += sizeof(Answered) + response.size();
     return nullptr;
+}
+
+/// A client that heard nothing would repeat a slow query on one member after the other.
+QueryResult QueryServer::run(Reader& reader, const ServiceQuery& query) {
+    const std::function<void()> send_heartbeat = [&reader] {
+        std::vector<std::byte> heartbeat;
+        if (!planted(Fault::slow_query_repeated))
+            static_cast<void>(reader.publication.get()->offer(
+                encode_into(heartbeat, ReadResponse::of(reader.correlation_id, {}))));
+    };
+    const CallbackWatch::Reminder reminder(watch_, send_heartbeat);
+    return answer_query(service_, query, reply_);
 }
 
 bool QueryServer::send(Reader& reader, ConstBytes response) {

@@ -12,6 +12,7 @@
 
 #include "tern/client/async_resource.hpp"
 #include "tern/client/fragment_assembler.hpp"
+#include "tern/cluster/service/callback_watch.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/read_stream.hpp"
 #include "tern/memory/written_publications.hpp"
@@ -24,7 +25,8 @@ class QueryServer {
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{32} << 20;
 
     QueryServer(client::Aeron& aeron, platform::Clock& clock, ServiceInterfaces service,
-                const ReadStreamNotice& stream, memory::WrittenPublications* written);
+                CallbackWatch& watch, const ReadStreamNotice& stream,
+                memory::WrittenPublications* written);
 
     /// Call it between log entries. While the log is busy, queries get at most half of the time.
     int poll(std::int64_t applied_position, bool is_log_busy);
@@ -54,6 +56,7 @@ class QueryServer {
     void close(std::int64_t id);
     /// Returns the queue in which the query has to wait, or null if it is finished.
     std::deque<Waiting>* serve(Reader& reader, ConstBytes message, std::int64_t arrival_ns);
+    [[nodiscard]] QueryResult run(Reader& reader, const ServiceQuery& query);
     int serve_waiting();
     int serve_delayed(Reader& reader);
     int send_confirmed(Reader& reader);
@@ -63,6 +66,7 @@ class QueryServer {
     client::Aeron& aeron_;
     platform::Clock& clock_;
     ServiceInterfaces service_;
+    CallbackWatch& watch_;
     memory::WrittenPublications* written_;  // may be null
     client::AsyncResource<client::Subscription> subscription_;
     client::ControlledFragmentAssembler<> assembler_{

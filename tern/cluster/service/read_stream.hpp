@@ -3,6 +3,7 @@
 #pragma once
 
 #include "tern/cluster/client/read_messages.hpp"
+#include "tern/cluster/template_ids.hpp"
 
 namespace tern::cluster {
 
@@ -11,7 +12,7 @@ inline constexpr std::string_view kReadStreamChannel = "aeron:ipc?alias=queries|
 
 /// From a container, before it acknowledges its start.
 struct InterfacesNotice {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30013};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kInterfacesNotice};
     std::int32_t service_id = -1;
     std::uint8_t has_calls = 0;
     std::uint8_t has_reads = 0;
@@ -25,7 +26,7 @@ struct InterfacesNotice {
 
 /// From the module, on the control stream. It makes that service subscribe.
 struct ReadStreamNotice {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30014};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReadStreamNotice};
     std::int32_t service_id = -1;
     std::int32_t stream_id = 0;
     std::int32_t session_id = 0;
@@ -46,7 +47,7 @@ struct ReadStreamHeader {
 };
 
 struct ReaderOpened {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30015};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReaderOpened};
     std::int64_t correlation_id = -1;
     std::int32_t response_stream_id = 0;
     std::uint8_t is_trusted = 0;

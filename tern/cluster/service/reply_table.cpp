@@ -97,9 +97,8 @@ ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request,
                                                  std::int64_t session_id, std::int64_t now_ns,
                                                  std::int64_t cluster_time_ns) {
     const auto known = index_.find(request.client);
-    if (known == index_.end() && client_count() >= limits_.max_clients) {
-        return respond(request.response(Kind::table_full));
-    }
+    has_refused_ = known == index_.end() && client_count() >= limits_.max_clients;
+    if (has_refused_) return respond(request.response(Kind::table_full));
     const auto client =
         known != index_.end()
             ? known->second

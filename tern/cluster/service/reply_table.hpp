@@ -35,6 +35,10 @@ class ReplyTable {
     [[nodiscard]] std::size_t client_count() const noexcept { return index_.size(); }
     [[nodiscard]] std::size_t stored_bytes() const noexcept { return stored_bytes_; }
 
+    /// The last client to register was refused, and the table is still full.
+    [[nodiscard]] bool is_refusing() const noexcept {
+        return has_refused_ && client_count() >= limits_.max_clients;
+    }
     /// Clients are evicted after `idle_ns`. With `is_shared`, other services decide on the same
     /// calls, so no decision may depend on the length of this service's replies.
     void set_limits(const ExactlyOnceLimits& limits, std::int64_t idle_ns, bool is_shared);
@@ -87,7 +91,8 @@ class ReplyTable {
     ExactlyOnceLimits limits_;
     std::int64_t idle_ns_ = limits_.client_timeout_ns;
     bool is_shared_ = false;
-    Clients clients_;  // the least recently active first
+    bool has_refused_ = false;  // It decides nothing, so snapshots omit it.
+    Clients clients_;           // the least recently active first
     std::map<std::uint64_t, Clients::iterator> index_;
     std::size_t stored_bytes_ = 0;
     std::array<std::byte, CallEnvelope::kLength> response_{};

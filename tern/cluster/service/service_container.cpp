@@ -185,13 +185,13 @@ int ServiceContainer::Impl::do_state() {
 }
 
 bool ServiceContainer::Impl::tick() {
-    if (aeron_->is_closed()) throw AgentTermination("unexpected Aeron close", false);
+    if (aeron_->is_closed()) throw AgentTermination::curable("unexpected Aeron close");
     const std::int64_t now_ns = platform_.clock.nano_time();
     if (last_tick_ns_ != 0 && now_ns - last_tick_ns_ <= kTickIntervalNs) return false;
     last_tick_ns_ = now_ns;
     watch_.note_tick();
     aeron_->do_work();
-    if (aeron_->is_closed()) throw AgentTermination("unexpected Aeron close", false);
+    if (aeron_->is_closed()) throw AgentTermination::curable("unexpected Aeron close");
     if (is_commit_position_lost_ && state_ != State::terminate) {
         error_log_->record(platform_.clock.epoch_ms(),
                            "WARN - commit-pos counter unexpectedly closed, terminating");
@@ -535,7 +535,7 @@ void ServiceContainer::Impl::close() noexcept {
     queries_.reset();
     interfaces_ = {};
     outcomes_ = &unused_outcomes_;
-    event_counters_.close();
+    table_counters_.close();
     if (context_.make_service) {
         const CallbackWatch::Scope watched(watch_, "its destructor", log_position_);
         context_.service.reset();

@@ -11,13 +11,13 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/callback_errors.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
-#include "tern/cluster/service/event_counters.hpp"
 #include "tern/cluster/service/module_link.hpp"
 #include "tern/cluster/service/query_server.hpp"
 #include "tern/cluster/service/response_backlog.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/cluster/service/service_snapshot.hpp"
 #include "tern/cluster/service/service_tables.hpp"
+#include "tern/cluster/service/table_counters.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/distinct_error_log.hpp"
@@ -271,8 +271,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // Queries and events.
     ServiceInterfaces interfaces_;
     std::optional<QueryServer> queries_;
-    EventCounters event_counters_{context_.cluster_id, context_.service_id};
-    std::int64_t event_counters_due_ns_ = INT64_MIN;
+    TableCounters table_counters_{context_.cluster_id, context_.service_id};
+    std::int64_t table_counters_due_ns_ = INT64_MIN;
 
     // Outcomes. A service without calls has a ledger that is never turned on.
     OutcomeLedger unused_outcomes_;

@@ -113,6 +113,14 @@ int ServiceContainer::Impl::do_join() {
 
 void ServiceContainer::Impl::attach_image() {
     const std::int64_t join_position = log_image_->join_position();
+    // A replay that is stopped early takes its unread entries with it, and the module has moved on.
+    if (join_position > log_position_ && join_position == joining_.log_position &&
+        !planted(Fault::gap_in_log_awaited)) {
+        throw AgentTermination::curable(
+            fmt::format("the member must restart: its log ended while the service was at position "
+                        "{}, before the committed position {}",
+                        log_position_, join_position));
+    }
     if (join_position != log_position_ || joining_.log_position != log_position_) {
         const std::string text = fmt::format(
             "Cluster log must be contiguous for joining image: expectedPosition={} "

@@ -6,6 +6,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/packed.hpp"
+#include "tern/cluster/outage.hpp"
 #include "tern/cluster/service/crc64.hpp"
 
 namespace tern::cluster {
@@ -76,6 +77,7 @@ void ServiceTables::take_limits(PackedReader& reader, std::int32_t service_id,
     reader.require(own.has_value(), "it has no limits for this service's id");
     put_in_force(own->calls);
     events_.replace_options(std::move(own->events), service_version, !outcomes_.is_on());
+    events_.leave_room_beside_new_consumers();
 }
 
 void ServiceTables::change_limit(std::size_t limit, std::int64_t value,
@@ -101,6 +103,8 @@ void ServiceTables::add_elapsed(std::int64_t duration_ns) {
     logged_.elapsed_ns += std::min(duration_ns, kLongestAgeNs - logged_.elapsed_ns);
     logged_.forgotten_until_ns = std::max(logged_.forgotten_until_ns,
                                           logged_.elapsed_ns - with_margin(limits_.key_timeout_ns));
+    replies_.evict_idle(logged_.elapsed_ns);
+    keys_.expire(logged_.elapsed_ns);
 }
 
 OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
@@ -119,8 +123,12 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
             .findings = outcomes_.findings(),
             .has_open_outcomes = static_cast<std::int16_t>(windows.open != OutcomeDigest{}),
             .is_holding = static_cast<std::int16_t>(outcomes_.unconfirmed() != 0),
-            .is_used = static_cast<std::int32_t>(
-                has_callers() || (table != nullptr && table->newest().sequence > 0))};
+            .is_used = static_cast<std::int16_t>(
+                has_callers() || (table != nullptr && table->newest().sequence > 0)),
+            .full_tables = static_cast<std::uint16_t>(
+                (table != nullptr && table->is_full() ? full_table::kEvents : 0) |
+                (keys_.is_full() ? full_table::kKeys : 0) |
+                (replies_.is_refusing() ? full_table::kClients : 0))};
 }
 
 void ServiceTables::load_logged(PackedReader reader) {
@@ -132,6 +140,7 @@ void ServiceTables::load_logged(PackedReader reader) {
     CallLimits limits = CallLimits::read(reader);
     put_in_force(limits.calls);
     events_ = EventTable(std::move(limits.events));
+    events_.leave_room_beside_new_consumers();
 }
 
 void ServiceTables::save(std::int32_t service_version,

@@ -4,12 +4,13 @@
 
 #include <cstdint>
 
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_control_messages.hpp"
 
 namespace tern::cluster {
 
 struct VersionsNotice {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30007};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kVersionsNotice};
 
     std::int32_t service_id = -1;
     std::int32_t oldest = 0;
@@ -23,7 +24,8 @@ struct VersionsNotice {
 };
 
 struct CanonicalSnapshotsNotice {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30008};
+    static constexpr wire::Template kId{wire::cluster::kSchema,
+                                        template_id::kCanonicalSnapshotsNotice};
 
     std::int32_t service_id = -1;
 

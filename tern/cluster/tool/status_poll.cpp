@@ -18,14 +18,14 @@ constexpr std::int64_t kStatusRetryNs = 300 * kNanosPerMilli;
 constexpr int kStatusesPerPoll = 10;
 constexpr std::size_t kMaxStatusTargets = 4 * kMaxMembers;
 
+}  // namespace
+
 std::string with_next_port(const std::string& endpoint) {
     const auto digits = endpoint.rfind(':') + 1;
     int port = 0;
     std::from_chars(endpoint.data() + digits, endpoint.data() + endpoint.size(), port);
     return fmt::format("{}{}", endpoint.substr(0, digits), std::int64_t{port} + 1);
 }
-
-}  // namespace
 
 std::optional<MemberStatus> read_member_status(ConstBytes message) {
     const auto response = wire::decode<MemberStatusResponse>(message);
@@ -37,6 +37,11 @@ std::optional<MemberStatus> read_member_status(ConstBytes message) {
         status.impairments = notice->impairments;
         status.outcomes = notice->outcomes;
         status.limits = notice->limits;
+        if (notice->has_verdict != 0) {
+            status.outage = notice->outage;
+            status.can_take_over = notice->can_take_over != 0;
+            status.newest_version = notice->newest_version;
+        }
     }
     try {
         status.members = parse_cluster_members(response->member_list);

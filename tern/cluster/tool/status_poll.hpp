@@ -29,10 +29,16 @@ struct MemberStatus {
     Impairments impairments = 0;
     std::uint8_t outcomes = 0;  ///< an OutcomeCondition
     LimitValues limits{};
+    /// An earlier release reports none of these three.
+    std::optional<Outage> outage{};
+    std::optional<bool> can_take_over{};
+    std::int32_t newest_version = -1;
 };
 
 /// Empty if the message is no response, or holds values that no member sends.
 [[nodiscard]] std::optional<MemberStatus> read_member_status(ConstBytes message);
+/// The consensus endpoint of a member that was started with --members, given its ingress endpoint.
+[[nodiscard]] std::string with_next_port(const std::string& endpoint);
 /// The status whose member list is the newest. `statuses` is not empty.
 [[nodiscard]] const MemberStatus& best_informed(const std::vector<MemberStatus>& statuses);
 

@@ -5,7 +5,7 @@
 
 #include <algorithm>
 
-#include "tern/tools/metrics/http_server.hpp"
+#include "tern/observe/http_server.hpp"
 
 namespace tern::node::gateway {
 namespace {
@@ -27,7 +27,7 @@ std::string basic_credentials(std::string_view header) {
 std::optional<Response> Access::check_page(const Request& request, bool is_tls,
                                            bool is_host_certified) const {
     if (!request.host) return error_response(400, "invalid", "the Host header is missing");
-    if (!is_host_certified && !tools::metrics::is_own_host(*request.host, host_names)) {
+    if (!is_host_certified && !observe::is_own_host(*request.host, host_names)) {
         return error_response(
             403, "forbidden",
             "unknown host name: use an IP address, or list the name in tern.http.host.names");

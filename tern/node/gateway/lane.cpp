@@ -23,7 +23,8 @@ std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, cons
                                         .principal = principal,
                                         .operation = operation.action,
                                         .cursor = operation.cursor.value_or(cluster::EventCursor{}),
-                                        .stamp = operation.stamp});
+                                        .stamp = operation.stamp,
+                                        .consumer = operation.consumer});
     }
     cluster::ServiceQuery query{.request = item,
                                 .after = operation.cursor,

@@ -134,6 +134,27 @@ Refusal read_event_options(const Request& request, std::string_view parameters,
     return read_cursor(*request.last_event_id, operation);
 }
 
+Refusal read_acknowledgement(const Request& request, std::string_view parameters,
+                             Operation& operation) {
+    constexpr std::string_view kUsage =
+        "this path takes no parameters, except consumer=NAME and cursor=CURSOR together; use the "
+        "body and the headers";
+    while (!parameters.empty()) {
+        auto value = take_item(parameters, '&');
+        const auto name = take_item(value, '=');
+        if (name == "consumer" && operation.consumer.empty() && cluster::is_consumer_name(value)) {
+            operation.consumer = value;
+        } else if (name != "cursor" || operation.cursor) {
+            return bad_request(kUsage);
+        } else if (auto refusal = read_cursor(value, operation)) {
+            return refusal;
+        }
+    }
+    if (operation.consumer.empty() || !operation.cursor) return bad_request(kUsage);
+    if (auto refusal = read_items(request, operation)) return refusal;
+    return operation.is_batch() ? bad_request("a batch cannot acknowledge events") : Refusal();
+}
+
 Refusal read_consumer_change(const Request& request, std::string_view name, Operation& operation) {
     using enum cluster::CallOperation;
     if (!cluster::is_consumer_name(name)) {
@@ -167,7 +188,7 @@ Refusal read_route(const Request& request, Operation& operation) {
         return refusal;
     }
     // An ignored `?key=` or `?cursor=` would change the request's meaning.
-    if (!parameters.empty() && (row->route == Route::call || row->route == Route::query))
+    if (!parameters.empty() && (names_consumer || row->route == Route::query))
         return bad_request("this path takes no parameters; use the body and the headers");
     operation.route = row->route;
     if (auto refusal = read_stamp(request, operation)) return refusal;
@@ -175,6 +196,7 @@ Refusal read_route(const Request& request, Operation& operation) {
         return read_consumer_change(request, path.substr(kConsumerPath.size()), operation);
     if (row->route == Route::call) {
         if (auto refusal = read_idempotency_key(request, operation)) return refusal;
+        if (!parameters.empty()) return read_acknowledgement(request, parameters, operation);
     }
     if (request.method == "POST") return read_items(request, operation);
     if (!operation.body.empty()) return bad_request("this request must not have a body");

@@ -23,6 +23,7 @@ struct Operation {
     std::uint64_t sequence = 0;
     std::optional<cluster::ClusterStamp> stamp{};
     std::optional<cluster::EventCursor> cursor{};
+    std::string consumer{};  ///< for which a command acknowledges the cursor
     std::uint32_t max_bytes = cluster::kDefaultEventBatchBytes;
 
     [[nodiscard]] bool is_batch() const noexcept { return content_type == kBatchType; }

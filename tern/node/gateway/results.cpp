@@ -5,6 +5,7 @@
 #include "tern/base/append_format.hpp"
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/node/event_text.hpp"
+#include "tern/observe/cluster_view.hpp"
 
 namespace tern::node::gateway {
 namespace {
@@ -88,6 +89,8 @@ Response unstamped_response(const Operation& operation, const cluster::CallResul
             return error_response(410, "trimmed", text);
         case other_history:
             return error_response(409, "other_history", text);
+        case already_acknowledged:
+            return error_response(409, "already_acknowledged", text);
         case too_old:
             if (operation.stamp) return error_response(409, "too_old", text);
             return error_response(503, "unavailable", text, unsent_outcome(operation));
@@ -164,16 +167,23 @@ Response query_response(const Operation& operation, const cluster::QueryResult& 
 }
 
 Response status_response(const std::vector<cluster::MemberStatus>& statuses, const Caller& caller) {
-    std::int32_t leader = -1;
+    const auto view = observe::view_of(statuses);
+    const std::int32_t leader = view.leader_id.value_or(-1);
     std::string members;
     if (!statuses.empty()) {
         const auto& best = cluster::best_informed(statuses);
-        if (best.figures.leader_id == best.figures.member_id) leader = best.figures.leader_id;
         for (const auto& member : best.members)
             members.append(members.empty() ? "" : ",")
                 .append(member_json(member, member.id == leader, statuses));
     }
     std::string fields = R"("leader_member_id":)" + (leader < 0 ? "null" : std::to_string(leader));
+    if (view.outage == cluster::kServing) {
+        fields += R"(,"serving":true,"cause":null)";
+    } else {
+        append_format(fields, R"(,"serving":false,"cause":"{}","explanation":{})",
+                      cluster::cause_of(view.outage).name,
+                      json_string(observe::describe_outage(view.outage)));
+    }
     if (caller.role != PeerRole::client) append_format(fields, R"(,"members":[{}])", members);
     if (leader >= 0) return {.body = "{" + fields + "}\n"};
     return error_response(503, "unavailable", "no leader has replied", "not_applied", "," + fields);

@@ -23,11 +23,11 @@
 #include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/runtime/unknown_settings.hpp"
 #include "tern/node/source_ports.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/stop_flag.hpp"
 #include "tern/tools/error_lines.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 
 namespace tern::node {
 namespace {
@@ -74,10 +74,16 @@ void log_start(const NodeContext& context, const std::string& service, std::int6
     }
 }
 
-/// The parts of a node time out on each other only when their process has been paused.
-bool has_failed_from_pause(const std::string& failure) {
-    return failure.contains("unexpected Aeron close") ||
-           failure.contains("local archive is not connected");
+/// If the leader left while all followers take a snapshot, clients would wait for the whole save.
+void await_successor(const ClusteredNode& node, const platform::Clock& clock) {
+    constexpr std::int64_t kLongestWaitNs = 45 * kNanosPerSecond;  // systemd allows a stop 60 s.
+    if (!node.awaits_successor()) return;
+    tools::say(
+        "asked to stop; leading on for up to {} s, until a follower has finished its snapshot",
+        kLongestWaitNs / kNanosPerSecond);
+    const std::int64_t deadline_ns = clock.nano_time() + kLongestWaitNs;
+    while (node.awaits_successor() && clock.nano_time() < deadline_ns)
+        platform::posix::park_thread(10 * kNanosPerMilli);
 }
 
 struct Restarts {
@@ -113,8 +119,8 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         on_start(node->context());
         process.ready({context.module.cluster_directory, context.archive.archive_directory});
         process.wait();
-        const bool is_curable =
-            is_restart_needed.exchange(false) || has_failed_from_pause(node->failure());
+        if (!node->ended()) await_successor(*node, platform.clock);
+        const bool is_curable = is_restart_needed.exchange(false) || node->is_failure_curable();
         if (!node->ended() || !is_curable || ++restarts.count > kMaxRestarts) {
             process.closing();
             tools::say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
@@ -173,7 +179,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     tell_of_short_buffers(plan.short_buffers);
     DriverNetwork network(properties);
     OwnGateway gateway(GatewaySettings::of_member(properties, context, platform));
-    tools::metrics::OwnMetrics metrics(properties);
+    observe::OwnMetrics metrics(properties);
     tools::ErrorLines errors(platform.clock, tools::fallback_logger(properties));
     tools::ErrorLines callback_errors(platform.clock, tools::fallback_logger(properties));
     OwnHosts hosts(properties);

@@ -7,7 +7,7 @@
 #include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/security_settings.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::node {
@@ -130,7 +130,7 @@ GatewaySettings GatewaySettings::standalone(const Properties& properties,
 
 void OwnGateway::start(const platform::Platform& platform) {
     if (settings_.address.empty()) return;
-    const auto address = tools::metrics::listen_address(settings_.address, platform.network);
+    const auto address = observe::listen_address(settings_.address, platform.network);
     check_gateway_credentials(settings_, platform.storage);
     if (!address.is_loopback() && !settings_.uses_tls()) {
         if (!settings_.is_insecure) {
@@ -145,8 +145,8 @@ void OwnGateway::start(const platform::Platform& platform) {
     thread_ = gateway::start_thread(settings_, address, counters_, platform);
 }
 
-void OwnGateway::add_metrics(tools::metrics::MetricSet& metrics) const {
-    using enum tools::metrics::MetricType;
+void OwnGateway::add_metrics(observe::MetricSet& metrics) const {
+    using enum observe::MetricType;
     if (settings_.address.empty()) return;
     for (std::size_t status = 0; status < counters_.responses.size(); ++status) {
         const std::int64_t count = counters_.responses[status];

@@ -10,7 +10,7 @@
 #include "tern/cluster/client/cluster_client_context.hpp"
 #include "tern/cluster/service/program_arguments.hpp"
 #include "tern/node/clustered_node.hpp"
-#include "tern/tools/metrics/metric_set.hpp"
+#include "tern/observe/metric_set.hpp"
 
 namespace tern::node {
 
@@ -67,7 +67,7 @@ class OwnGateway {
     void start(const platform::Platform& platform);
     void stop() { thread_.reset(); }
     /// Any thread may call it.
-    void add_metrics(tools::metrics::MetricSet& metrics) const;
+    void add_metrics(observe::MetricSet& metrics) const;
 
   private:
     const GatewaySettings settings_;

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <variant>
 
+#include "tern/observe/component_files.hpp"
+#include "tern/observe/life.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/health/component_files.hpp"
-#include "tern/tools/health/life.hpp"
 
 namespace tern::node {
 namespace {
@@ -13,7 +13,7 @@ namespace {
 bool is_own_and_silent(const auto& file, const std::string& /*directory*/,
                        const platform::Platform& platform) {
     return file.pid() == platform.system.process_id() &&
-           tools::life_of(file, platform) != tools::Life::alive;
+           observe::life_of(file, platform) != observe::Life::alive;
 }
 
 bool is_own_and_silent(std::monostate /*driver*/, const std::string& directory,
@@ -32,7 +32,7 @@ bool has_fresh_heartbeats(const std::vector<std::string>& directories,
                           const platform::Platform& platform) noexcept {
     try {
         return std::ranges::none_of(
-            tools::find_components(directories, platform.storage), [&](const auto& files) {
+            observe::find_components(directories, platform.storage), [&](const auto& files) {
                 return std::visit(
                     [&](const auto& mark) {
                         return is_own_and_silent(mark, files.directory, platform);

@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "tern/base/duration.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/service_manager.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -54,6 +55,16 @@ class ServiceProcess {
         }
         return !stop_.is_raised();
     }
+    /// Call it when a part has failed in a way that a restart cures. Returns false if the process
+    /// must exit instead, because it was asked to, or because it keeps failing.
+    [[nodiscard]] bool may_restart() {
+        constexpr std::int64_t kShortestRunNs = 5 * kNanosPerSecond;
+        const std::int64_t now_ns = platform_.clock.nano_time();
+        if (now_ns < std::exchange(next_restart_ns_, now_ns + kShortestRunNs)) return false;
+        stop_.lower();
+        return !stop_.is_requested();
+    }
+
     void closing() { manager_.tell("STOPPING=1"); }
 
   private:
@@ -66,6 +77,7 @@ class ServiceProcess {
     platform::posix::ServiceManager manager_;
     std::vector<std::string> directories_;
     std::int64_t next_ping_ns_ = 0;
+    std::int64_t next_restart_ns_ = INT64_MIN;
 };
 
 }  // namespace tern::node

@@ -6,7 +6,7 @@
 #include <array>
 
 #include "tern/driver/configuration.hpp"
-#include "tern/tools/settings/misspelling.hpp"
+#include "tern/node/runtime/misspelling.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::node {
@@ -56,7 +56,7 @@ void refuse_unknown_settings(const Properties& properties, bool shares_environme
     for (const std::string& name : properties.unused()) {
         const bool is_upstreams = Properties::fold(name).starts_with("AERON_");
         if (is_upstreams && !is_own(name)) continue;  // It may belong to another component.
-        const auto meant = tools::meant_setting(name, properties);
+        const auto meant = meant_setting(name, properties);
         if (shares_environment ? name.starts_with("tern.") : is_own(name)) {
             throw ConfigurationError(
                 fmt::format("{} is not a setting of this {}{}", name,
@@ -67,7 +67,7 @@ void refuse_unknown_settings(const Properties& properties, bool shares_environme
     }
     warn_of_unknown(driver::unknown_driver_settings(properties), "a driver", properties);
     for (const std::string_view name : kChannels) {
-        tools::warn_of_misspelt_parameters(Properties(properties).get(name, ""));
+        warn_of_misspelt_parameters(Properties(properties).get(name, ""));
     }
 }
 
@@ -75,7 +75,7 @@ void warn_of_unknown(const std::vector<std::string>& names, std::string_view com
                      const Properties& properties) {
     for (const std::string& name : names) {
         tools::warn("{} is not a setting of {}; it has no effect{}", name, component,
-                    did_you_mean(tools::meant_setting(name, properties)));
+                    did_you_mean(meant_setting(name, properties)));
     }
 }
 

@@ -495,6 +495,21 @@ void PosixStorage::sync_directory(const std::string& directory) {
     if (::fsync(fd.get()) != 0) fail("sync directory", directory, errno);
 }
 
+namespace {
+
+/// A file system reports 0 for what it does not count, so that value is confirmed by an attempt.
+bool lacks_inodes(const fs::path& directory, const struct statvfs& info) {
+    constexpr fsfilcnt_t kReservedInodes = 8;  // for a snapshot, a segment and a replaced file
+    if (info.f_files == 0 || info.f_favail >= kReservedInodes) return false;
+    if (info.f_favail > 0) return true;
+    const int probe = ::open(directory.c_str(), O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (probe < 0) return errno == ENOSPC;
+    ::close(probe);
+    return false;
+}
+
+}  // namespace
+
 std::int64_t PosixStorage::free_space(const std::string& path) {
     // The nearest ancestor that exists tells for a path that does not yet.
     fs::path place = absolute(path);
@@ -503,6 +518,7 @@ std::int64_t PosixStorage::free_space(const std::string& path) {
         if (errno != ENOENT || place == place.parent_path()) fail("free space of", path, errno);
         place = place.parent_path();
     }
+    if (lacks_inodes(place, info)) return 0;
     constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());
     const std::uint64_t blocks = std::min<std::uint64_t>(info.f_bavail, kMax / info.f_frsize);
     return static_cast<std::int64_t>(blocks * info.f_frsize);

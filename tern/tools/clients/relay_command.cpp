@@ -135,10 +135,12 @@ void add_relay_command(Command& tern) {
     command.run([options] {
         options->relay.resume_after = options->resume_after.transform(
             [](const auto& text) { return node::parse_typed_cursor("--resume-after", text); });
-        run_archive(relay_properties(*options, platform::posix::make_platform()), false,
-                    [&](const auto& archive, const auto& goes_on) {
-                        relay_events(*options, archive, goes_on);
-                    });
+        auto properties = relay_properties(*options, platform::posix::make_platform());
+        if (options->service.endpoints.empty())
+            options->service.endpoints = properties.get("aeron.cluster.ingress.endpoints", "");
+        run_archive(std::move(properties), false, [&](const auto& archive, const auto& goes_on) {
+            relay_events(*options, archive, goes_on);
+        });
     });
 }
 

@@ -8,6 +8,7 @@
 
 #include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/cluster/member_state_file.hpp"
+#include "tern/observe/cluster_view.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -43,19 +44,6 @@ cluster::ClusterIdentity identity_in(const MemberFigures& figures) {
             static_cast<std::uint64_t>(figures.identity_low)};
 }
 
-std::string_view condition_word(const MemberStatus& status, std::int32_t leader_id) {
-    const auto& figures = status.figures;
-    const auto is_stage = [&](cluster::RecoveryStage stage) {
-        return figures.recovery_stage == std::to_underlying(stage);
-    };
-    if (is_stage(cluster::RecoveryStage::damaged)) return "damaged";
-    if (!is_stage(cluster::RecoveryStage::voter)) return "recovering";
-    if (status.outcomes == std::to_underlying(cluster::OutcomeCondition::diverged))
-        return "diverged";
-    if (figures.state == std::to_underlying(cluster::ModuleState::init)) return "starting";
-    return figures.leader_id == -1 || figures.leader_id != leader_id ? "electing" : "up";
-}
-
 ordered_json figures_json(const MemberStatus& status, const MemberFigures* leader) {
     constexpr std::array kRetention{"off", "bounded", "growing"};
     const auto& figures = status.figures;
@@ -65,7 +53,10 @@ ordered_json figures_json(const MemberStatus& status, const MemberFigures* leade
     const auto lag = leader == nullptr ? -1
                                        : std::max<std::int64_t>(
                                              0, leader->commit_position - figures.commit_position);
-    return {{"condition", condition_word(status, leader == nullptr ? -1 : leader->member_id)},
+    const auto leader_id = leader == nullptr ? std::nullopt : std::optional(leader->member_id);
+    return {{"condition", observe::member_condition(status, leader_id)},
+            {"can_take_over", observe::can_take_over(status, leader_id)},
+            {"newest_service_version", unless_negative(status.newest_version)},
             {"release", status.release},
             {"slow_callback", status.slow_callback.empty()
                                   ? ordered_json()
@@ -95,19 +86,14 @@ std::string age_text(std::int64_t age_ms) {
 std::string status_headline(const ordered_json& report) {
     const auto quorum = fmt::format("A quorum is {} of the {} voters.", report["quorum"].get<int>(),
                                     report["voters"].get<int>());
-    if (report["leader_member_id"].is_null()) {
-        return "No leader has replied, so the cluster is not serving, or its leader cannot be "
-               "reached from here. " +
-               quorum;
+    if (report["serving"] == false) {
+        const auto headline =
+            "The cluster is not serving: " + report["explanation"].get<std::string>();
+        if (report["leader_member_id"].is_null())
+            return headline +
+                   " No leader has replied, but this machine may be unable to reach it. " + quorum;
+        return report["tolerated_failures"].is_null() ? headline + " " + quorum : headline;
     }
-    if (report["suspended"])
-        return "The cluster is suspended. To resume it, run `tern cluster-tool DIR resume` on the "
-               "leader.";
-    if (report["tolerated_failures"].is_null())
-        return "The cluster has a leader, but too few voters have replied that they follow it. " +
-               quorum;
-    if (report["impaired"]) return "The cluster has a leader, but is not serving new clients.";
-    if (report["serving"] == false) return "The cluster is waiting for the leader's service.";
     const int failures = report["tolerated_failures"];
     if (failures == 0) return "The cluster is serving. One more failure could stop it. " + quorum;
     return fmt::format("The cluster is serving. It can tolerate {} member failure{}. {}", failures,
@@ -147,10 +133,9 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
                         best.figures.member_id, to_string(identity), status.figures.member_id,
                         to_string(other)));
     }
-    const auto* leader = best.figures.leader_id == best.figures.member_id ? &best.figures : nullptr;
+    const auto view = observe::view_of(statuses);
+    const auto* leader = view.leader_id ? &best.figures : nullptr;
     auto members = ordered_json::array();
-    int available = 0;
-    int full = 0;
     for (const auto& member : best.members) {
         const bool is_leader = leader != nullptr && leader->member_id == member.id;
         const auto* role = member.is_learner ? "learner" : "voter";
@@ -161,30 +146,21 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
         for (const auto& status : statuses) {
             if (status.figures.member_id == member.id) entry.update(figures_json(status, leader));
         }
-        if (!member.is_learner && entry["condition"] == "up") ++available;
-        if (!member.is_learner &&
-            (entry.value("impairments", 0) & cluster::impairment::kDiskFull) != 0)
-            ++full;
         members.push_back(std::move(entry));
     }
-    const auto quorum = static_cast<int>(
-        cluster::quorum_threshold(static_cast<std::size_t>(best.figures.voter_count)));
-    const bool is_impaired =
-        (best.impairments & cluster::impairment::kOutages) != 0 ||
-        best.figures.voter_count - full < quorum ||
-        best.outcomes >= std::to_underlying(cluster::OutcomeCondition::unconfirmed);
-    const bool is_blocked = leader != nullptr && !best.slow_callback.empty();
-    const bool is_suspended =
-        best.figures.state == std::to_underlying(cluster::ModuleState::suspended);
+    const bool is_serving = view.outage == cluster::kServing;
     return {
-        {"serving", available >= quorum && !is_suspended && !is_blocked && !is_impaired},
-        {"impaired", is_impaired},
-        {"suspended", is_suspended},
+        {"serving", is_serving},
+        {"cause", is_serving ? ordered_json() : ordered_json(cluster::cause_of(view.outage).name)},
+        {"explanation",
+         is_serving ? ordered_json() : ordered_json(observe::describe_outage(view.outage))},
+        {"impaired", view.is_impaired},
+        {"suspended", best.figures.state == std::to_underlying(cluster::ModuleState::suspended)},
         {"tolerated_failures",
-         available >= quorum ? ordered_json(available - quorum) : ordered_json()},
+         view.tolerated_failures ? ordered_json(*view.tolerated_failures) : ordered_json()},
         {"leader_member_id", leader == nullptr ? ordered_json() : ordered_json(leader->member_id)},
         {"voters", best.figures.voter_count},
-        {"quorum", quorum},
+        {"quorum", view.quorum},
         {"identity", identity.is_set() ? ordered_json(to_string(identity)) : ordered_json()},
         {"level", best.figures.membership_version > 0 ? 1 : 0},
         {"membership_version", best.figures.membership_version},
@@ -216,6 +192,12 @@ std::string status_text(const ordered_json& report) {
             text += fmt::format("\nMember {} is impaired: {}.\n", member["member_id"].dump(),
                                 cluster::describe_impairments(impairments));
         }
+        if (member["role"] == "voter" && member["condition"] == "up" &&
+            member["can_take_over"] == false && member["impairments"] == 0)
+            text += fmt::format(
+                "\nMember {} could not take over now, because it is taking a snapshot or its "
+                "service is behind.\n",
+                member["member_id"].dump());
         const auto slow = member.value("slow_callback", ordered_json());
         if (slow.is_string())
             text += fmt::format("\nOn member {}, {}.\n", member["member_id"].dump(),

@@ -36,7 +36,8 @@ class VerdictRules {
         if (roster_.is_ambiguous) return ambiguous();
         const MemberReport* const witness = roster_.leader ? &*roster_.leader : remote_follower();
         const bool has_quorum = !roster_.is_complete || available_ >= quorum_;
-        if (witness != nullptr && witness->state == "SUSPENDED") return suspended();
+        if (const auto outage = outage_of(witness); outage != cluster::kServing)
+            return reported(outage);
         if (roster_.leader && !witness->problem.empty() && running_ >= quorum_) {
             return unhealthy_leader();
         }
@@ -113,7 +114,12 @@ class VerdictRules {
                         " The size of the cluster is not known, and so neither is the "
                         "number of failures that it can tolerate."};
         }
-        const std::size_t failures = available_ - quorum_;
+        const auto busy = static_cast<std::size_t>(
+            std::ranges::count_if(roster_.members, [](const RosterEntry& member) {
+                return member.condition == up && member.report->role == "FOLLOWER" &&
+                       !member.report->is_learner && !member.report->can_take_over;
+            }));
+        const std::size_t failures = available_ - quorum_ - std::min(busy, available_ - quorum_);
         const bool are_all_up = size_ > 1 && roster_.count({up}) == size_;
         const std::string members =
             are_all_up ? fmt::format("All {} members are up.", size_) : faults();
@@ -130,10 +136,10 @@ class VerdictRules {
     }
 
     [[nodiscard]] ClusterVerdict no_quorum() const {
-        return {Availability::not_serving, name_ + " is not serving: it has no quorum.",
-                joined_sentences(
-                    {sentences_on({down, no_contact, recovering, unknown}), quorum_rule()}),
-                advice_without_quorum()};
+        return not_serving(cluster::find_outage({.has_quorum = false}),
+                           joined_sentences({sentences_on({down, no_contact, recovering, unknown}),
+                                             quorum_rule()}),
+                           advice_without_quorum());
     }
 
     [[nodiscard]] std::string advice_without_quorum() const {
@@ -152,12 +158,13 @@ class VerdictRules {
     }
 
     [[nodiscard]] ClusterVerdict no_leader() const {
-        return {Availability::not_serving, name_ + " is not serving: it has no leader.",
-                joined_sentences({sentences_on({down, no_contact, cut_off, recovering}),
-                                  "Enough members are running to elect one."}),
-                "Wait for the election, which can take aeron.cluster.leader.heartbeat.timeout to "
-                "begin. If it does not finish, check that the members can reach each other's "
-                "consensus ports."};
+        return not_serving(
+            cluster::find_outage({.has_leader = false}),
+            joined_sentences({sentences_on({down, no_contact, cut_off, recovering}),
+                              "Enough members are running to elect one."}),
+            "Wait for the election, which can take aeron.cluster.leader.heartbeat.timeout to "
+            "begin. If it does not finish, check that the members can reach each other's "
+            "consensus ports.");
     }
 
     [[nodiscard]] ClusterVerdict unhealthy_leader() const {
@@ -167,9 +174,26 @@ class VerdictRules {
                 capitalised(roster_.leader->problem) + "."};
     }
 
-    [[nodiscard]] ClusterVerdict suspended() const {
-        return {Availability::not_serving, name_ + " is not serving: it is suspended.", faults(),
-                "Run `tern cluster-tool DIR resume` on the leader."};
+    /// The roster explains a missing leader or quorum better than a member can.
+    [[nodiscard]] cluster::Outage outage_of(const MemberReport* witness) const {
+        if (witness == nullptr) return cluster::kServing;
+        if (witness->state == "SUSPENDED")
+            return cluster::find_outage({.state = cluster::ModuleState::suspended});
+        return roster_.is_complete && running_ < quorum_ ? cluster::kServing : witness->outage;
+    }
+
+    [[nodiscard]] ClusterVerdict not_serving(cluster::Outage outage, std::string explanation,
+                                             std::string advice) const {
+        return {.availability = Availability::not_serving,
+                .headline =
+                    fmt::format("{} is not serving: {}.", name_, cluster::cause_of(outage).text),
+                .explanation = std::move(explanation),
+                .advice = std::move(advice),
+                .outage = outage};
+    }
+
+    [[nodiscard]] ClusterVerdict reported(cluster::Outage outage) const {
+        return not_serving(outage, faults(), std::string(cluster::cause_of(outage).advice));
     }
 
     [[nodiscard]] ClusterVerdict too_few_ready() const {

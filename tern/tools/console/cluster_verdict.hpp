@@ -21,6 +21,7 @@ struct ClusterVerdict {
     std::string explanation = {};
     std::string advice = {};
     std::optional<std::size_t> tolerated_failures = {};  ///< only while it is serving
+    cluster::Outage outage = cluster::kServing;          ///< the cause, if it is known not to serve
 };
 
 /// `name` is the subject of the headline: "The cluster", or "Cluster 7".

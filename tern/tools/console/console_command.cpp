@@ -21,7 +21,7 @@ struct ConsoleOptions {
 void run(ConsoleOptions options) {
     ServedNodes& nodes = options.nodes;
     platform::Platform platform = platform::posix::make_platform();
-    metrics::ExporterOptions exporter;
+    observe::ExporterOptions exporter;
     exporter.directories = directories_of(nodes, platform);
     exporter.warn = [](const std::string& text) { warn("{}", one_line(text)); };
     nodes.service.pages =

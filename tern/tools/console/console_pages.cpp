@@ -16,13 +16,13 @@
 namespace tern::tools::console {
 namespace {
 
-using metrics::HttpAnswer;
-using metrics::HttpRequest;
+using observe::HttpAnswer;
+using observe::HttpRequest;
 
 constexpr std::string_view kDocuments = "/api/v1/";
 constexpr std::size_t kMaxLength = 16 * 1024 * 1024;
 
-HttpAnswer document(const NodeDocuments& documents, std::string_view name) {
+observe::HttpAnswer document(const NodeDocuments& documents, std::string_view name) {
     const auto found = documents.make(name);
     if (!found) return {.status = 404, .body = "unknown document\n"};
     std::string text = to_line(*found) + "\n";
@@ -49,16 +49,16 @@ constexpr std::array<PageFile, 6> kPageFiles{{
     {"/node_pages.js", "text/javascript", text::node_pages_js},
 }};
 
-HttpAnswer page(std::string_view path) {
+observe::HttpAnswer page(std::string_view path) {
     const auto file = std::ranges::find(kPageFiles, path, &PageFile::path);
     if (file == kPageFiles.end()) return {.status = 404, .body = "page not found\n"};
     return {200, fmt::format("{}; charset=utf-8", file->type), std::string(file->text)};
 }
 
-metrics::HttpServer::Handler local_pages(std::vector<std::string> directories,
+observe::HttpServer::Handler local_pages(std::vector<std::string> directories,
                                          const platform::Platform& platform) {
     return [documents = std::make_shared<NodeDocuments>(std::move(directories), platform)](
-               const HttpRequest& request) {
+               const observe::HttpRequest& request) {
         if (!request.path.starts_with(kDocuments)) return page(request.path);
         return document(*documents, request.path.substr(kDocuments.size()));
     };
@@ -66,13 +66,13 @@ metrics::HttpServer::Handler local_pages(std::vector<std::string> directories,
 
 }  // namespace
 
-metrics::HttpServer::Handler console_pages(std::vector<std::string> directories,
+observe::HttpServer::Handler console_pages(std::vector<std::string> directories,
                                            const platform::Platform& platform) {
     return with_status(local_pages(std::move(directories), platform), Sampling::on_request,
                        platform);
 }
 
-metrics::HttpServer::Handler standalone_console_pages(std::vector<std::string> directories,
+observe::HttpServer::Handler standalone_console_pages(std::vector<std::string> directories,
                                                       const std::vector<std::string>& peers,
                                                       const platform::Platform& platform) {
     return with_status(with_peers(peers, local_pages(std::move(directories), platform), platform),

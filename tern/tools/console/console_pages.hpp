@@ -1,5 +1,5 @@
 #pragma once
-// The pages of `tern console`, and what they ask for: a handler for metrics::HttpServer (OBS-9).
+// The pages of `tern console`, and what they ask for: a handler for observe::HttpServer (OBS-9).
 //
 //     /                          the page; its scripts and style sheet are beside it
 //     /api/v1/status             StatusDocument::make()
@@ -10,17 +10,17 @@
 #include <string>
 #include <vector>
 
+#include "tern/observe/http_server.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/metrics/http_server.hpp"
 
 namespace tern::tools::console {
 
 /// `directories`: of drivers, archives and cluster members.
-[[nodiscard]] metrics::HttpServer::Handler console_pages(std::vector<std::string> directories,
+[[nodiscard]] observe::HttpServer::Handler console_pages(std::vector<std::string> directories,
                                                          const platform::Platform& platform);
 
 /// The same for `tern console`, which also shows `peers` and keeps a history while no page is open.
-[[nodiscard]] metrics::HttpServer::Handler standalone_console_pages(
+[[nodiscard]] observe::HttpServer::Handler standalone_console_pages(
     std::vector<std::string> directories, const std::vector<std::string>& peers,
     const platform::Platform& platform);
 

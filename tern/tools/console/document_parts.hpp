@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "tern/base/error.hpp"
-#include "tern/tools/stat/own_counters.hpp"
+#include "tern/observe/own_counters.hpp"
 
 namespace tern::tools::console {
 
@@ -22,7 +22,7 @@ template <typename Value>
 }
 
 template <typename Id>
-[[nodiscard]] nlohmann::ordered_json value_json(const OwnCounters<Id>& counters,
+[[nodiscard]] nlohmann::ordered_json value_json(const observe::OwnCounters<Id>& counters,
                                                 std::int32_t type_id) {
     const CounterSample* const found = counters.find(type_id);
     return found == nullptr ? nlohmann::ordered_json() : nlohmann::ordered_json(found->value);

@@ -6,11 +6,12 @@
 
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/consensus/module_counters.hpp"
+#include "tern/cluster/outage.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/observe/life.hpp"
 #include "tern/tools/console/document_parts.hpp"
 #include "tern/tools/console/member_readings.hpp"
-#include "tern/tools/health/life.hpp"
 #include "tern/tools/stat/lonely_ends.hpp"
 
 namespace tern::tools::console {
@@ -22,14 +23,14 @@ namespace type = memory::counter_type;
 
 /// The name of a state.
 template <typename State>
-ordered_json state_json(const OwnCounters<std::int32_t>& counters, std::int32_t type_id) {
+ordered_json state_json(const observe::OwnCounters<std::int32_t>& counters, std::int32_t type_id) {
     const CounterSample* const found = counters.find(type_id);
     return found == nullptr ? ordered_json(nullptr)
                             : ordered_json(cluster::to_string(static_cast<State>(found->value)));
 }
 
 /// A member with damaged data goes on voting until it replaces that data.
-bool is_recovering(const OwnCounters<std::int32_t>& counters) {
+bool is_recovering(const observe::OwnCounters<std::int32_t>& counters) {
     using cluster::RecoveryStage;
     const CounterSample* const stage = counters.find(cluster::kRecoveryStageTypeId);
     return stage != nullptr && stage->value != static_cast<std::int64_t>(RecoveryStage::voter) &&
@@ -60,7 +61,7 @@ ordered_json links_json(const memory::ClusterMarkFile& mark, const DriverFiles& 
 ordered_json member_json(const std::string& directory, const memory::ClusterMarkFile& mark,
                          const platform::Platform& platform) {
     const memory::ClusterMarkFields fields = mark.fields();
-    const bool is_alive = life_of(mark, platform) == Life::alive;
+    const bool is_alive = observe::life_of(mark, platform) == observe::Life::alive;
     const std::int64_t now_ms = platform.clock.epoch_ms();
     std::vector<CounterSample> counters;
     ordered_json links;
@@ -69,10 +70,10 @@ ordered_json member_json(const std::string& directory, const memory::ClusterMark
         counters = sample_counters(driver.cnc().counters());
         // The links of a dead member still show which members its cluster has.
         links = links_json(mark, driver, counters, is_alive, now_ms);
-        if (life_of(driver.cnc(), platform) != Life::alive) counters.clear();
+        if (observe::life_of(driver.cnc(), platform) != observe::Life::alive) counters.clear();
     } catch (const Error&) {  // The driver has exited or is starting, which the overview reports.
     }
-    const OwnCounters own(counters, fields.cluster_id);
+    const observe::OwnCounters own(counters, fields.cluster_id);
     return {{"directory", directory},
             {"component", memory::to_string(mark.component())},
             {"cluster_id", fields.cluster_id},
@@ -83,6 +84,8 @@ ordered_json member_json(const std::string& directory, const memory::ClusterMark
             {"election", state_json<cluster::ElectionState>(own, type::kClusterElectionState)},
             {"recovering", is_recovering(own)},
             {"learner", value_json(own, cluster::kLearnerTypeId) == 1},
+            {"outage", value_json(own, cluster::kOutageTypeId)},
+            {"can_take_over", value_json(own, cluster::kCanTakeOverTypeId)},
             {"voters", value_json(own, cluster::kVoterCountTypeId)},
             {"elections", value_json(own, type::kClusterElectionCount)},
             {"leadership_term_id", value_json(own, type::kClusterLeadershipTermId)},
@@ -96,17 +99,17 @@ ordered_json member_json(const std::string& directory, const memory::ClusterMark
 }
 
 /// The services of the member in this directory.
-ordered_json services_json(const std::vector<ComponentFiles>& all, const std::string& directory,
-                           const platform::Platform& platform) {
+ordered_json services_json(const std::vector<observe::ComponentFiles>& all,
+                           const std::string& directory, const platform::Platform& platform) {
     auto services = ordered_json::array();
-    for (const ComponentFiles& files : all) {
+    for (const observe::ComponentFiles& files : all) {
         const auto* const mark = std::get_if<memory::ClusterMarkFile>(&files.mark);
         if (mark == nullptr || files.directory != directory ||
             mark->component() != ClusterComponent::container) {
             continue;
         }
         services.push_back({{"service_id", mark->fields().service_id},
-                            {"alive", life_of(*mark, platform) == Life::alive}});
+                            {"alive", observe::life_of(*mark, platform) == observe::Life::alive}});
     }
     return services;
 }
@@ -127,10 +130,10 @@ void add_snapshot(ordered_json& document, const std::string& directory,
 
 }  // namespace
 
-ordered_json members_document(const std::vector<ComponentFiles>& components,
+ordered_json members_document(const std::vector<observe::ComponentFiles>& components,
                               const platform::Platform& platform) {
     auto documents = ordered_json::array();
-    for (const ComponentFiles& files : components) {
+    for (const observe::ComponentFiles& files : components) {
         const auto* const mark = std::get_if<memory::ClusterMarkFile>(&files.mark);
         if (mark == nullptr || mark->component() == ClusterComponent::container) continue;
         ordered_json document = member_json(files.directory, *mark, platform);

@@ -5,12 +5,12 @@
 #include <nlohmann/json_fwd.hpp>
 #include <vector>
 
+#include "tern/observe/component_files.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/health/component_files.hpp"
 
 namespace tern::tools::console {
 
-[[nodiscard]] nlohmann::ordered_json members_document(const std::vector<ComponentFiles>& components,
-                                                      const platform::Platform& platform);
+[[nodiscard]] nlohmann::ordered_json members_document(
+    const std::vector<observe::ComponentFiles>& components, const platform::Platform& platform);
 
 }  // namespace tern::tools::console

@@ -8,9 +8,9 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
+#include "tern/observe/log_positions.hpp"
+#include "tern/observe/own_counters.hpp"
 #include "tern/tools/stat/difference.hpp"
-#include "tern/tools/stat/log_positions.hpp"
-#include "tern/tools/stat/own_counters.hpp"
 
 namespace tern::tools::console {
 namespace {
@@ -47,8 +47,8 @@ bool is_consensus_publication(std::span<const CounterSample> counters, const Cou
 
 std::optional<std::vector<ConsensusPublication>> consensus_publications(
     std::span<const CounterSample> counters, std::int32_t cluster_id) {
-    const CounterSample* const commit =
-        OwnCounters(counters, cluster_id).find(memory::counter_type::kClusterCommitPosition);
+    const CounterSample* const commit = observe::OwnCounters(counters, cluster_id)
+                                            .find(memory::counter_type::kClusterCommitPosition);
     if (commit == nullptr) return std::nullopt;
     std::vector<ConsensusPublication> found;
     for (const CounterSample& each : counters) {
@@ -65,8 +65,8 @@ std::optional<std::vector<ConsensusPublication>> consensus_publications(
         }
     }
     // A module that is still starting may not have added them yet.
-    const CounterSample* const state =
-        OwnCounters(counters, cluster_id).find(memory::counter_type::kConsensusModuleState);
+    const CounterSample* const state = observe::OwnCounters(counters, cluster_id)
+                                           .find(memory::counter_type::kConsensusModuleState);
     const bool is_starting =
         state == nullptr || state->value == static_cast<std::int64_t>(cluster::ModuleState::init);
     if (found.empty() && is_starting) return std::nullopt;
@@ -86,15 +86,15 @@ std::size_t unlinked_member_count(ConstBytes error_log, std::int64_t now_ms) {
 
 std::optional<std::int64_t> commit_lag(std::span<const CounterSample> counters,
                                        std::int32_t cluster_id) {
-    const auto positions = log_positions(counters, cluster_id);
+    const auto positions = observe::log_positions(counters, cluster_id);
     if (!positions) return std::nullopt;
     if (!positions->is_leader) return positions->backlog();
     // The driver samples a publisher's position only once a second, but the sender's is current.
-    const CounterSample* const commit =
-        OwnCounters(counters, cluster_id).find(memory::counter_type::kClusterCommitPosition);
-    const CounterSample* const sent =
-        counter_of_publication(counters, memory::counter_type::kSenderPosition,
-                               find_log_publication(counters, commit->owner_id)->registration_id);
+    const CounterSample* const commit = observe::OwnCounters(counters, cluster_id)
+                                            .find(memory::counter_type::kClusterCommitPosition);
+    const CounterSample* const sent = counter_of_publication(
+        counters, memory::counter_type::kSenderPosition,
+        observe::find_log_publication(counters, commit->owner_id)->registration_id);
     return std::max(positions->backlog(),
                     sent == nullptr ? 0 : difference(sent->value, positions->commit));
 }

@@ -12,14 +12,14 @@
 #include "tern/base/version.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/observe/life.hpp"
+#include "tern/observe/own_counters.hpp"
 #include "tern/tools/console/document_parts.hpp"
 #include "tern/tools/console/findings.hpp"
 #include "tern/tools/console/member_documents.hpp"
 #include "tern/tools/console/ownership.hpp"
 #include "tern/tools/health/health.hpp"
-#include "tern/tools/health/life.hpp"
 #include "tern/tools/stat/driver_documents.hpp"
-#include "tern/tools/stat/own_counters.hpp"
 
 namespace tern::tools::console {
 namespace {
@@ -31,7 +31,7 @@ std::vector<CounterSample> counters_of(const std::string& aeron_directory,
                                        const platform::Platform& platform) {
     try {
         const DriverFiles files(platform.storage, aeron_directory);
-        if (life_of(files.cnc(), platform) != Life::alive) return {};
+        if (observe::life_of(files.cnc(), platform) != observe::Life::alive) return {};
         return sample_counters(files.cnc().counters());
     } catch (const Error&) {  // none is there, or it is just starting
         return {};
@@ -142,7 +142,7 @@ std::vector<std::string> NodeDocuments::present_directories(
     std::vector<std::string> present;
     for (const std::string& directory : directories_) {
         try {
-            static_cast<void>(find_components({directory}, platform_.storage));
+            static_cast<void>(observe::find_components({directory}, platform_.storage));
             present.push_back(directory);
         } catch (const Error& error) {
             tell_absent(error.what());
@@ -151,10 +151,10 @@ std::vector<std::string> NodeDocuments::present_directories(
     return present;
 }
 
-std::vector<ComponentFiles> NodeDocuments::components() const {
+std::vector<observe::ComponentFiles> NodeDocuments::components() const {
     const auto present = present_directories([](const std::string& /*what*/) {});
-    return present.empty() ? std::vector<ComponentFiles>()
-                           : find_components(present, platform_.storage);
+    return present.empty() ? std::vector<observe::ComponentFiles>()
+                           : observe::find_components(present, platform_.storage);
 }
 
 ordered_json NodeDocuments::overview() const {
@@ -184,9 +184,9 @@ ordered_json NodeDocuments::overview() const {
 
 ordered_json NodeDocuments::of_drivers(DriverDocument describe) const {
     auto documents = ordered_json::array();
-    const std::vector<ComponentFiles> all = components();
+    const std::vector<observe::ComponentFiles> all = components();
     const Ownership ownership(all);
-    for (const ComponentFiles& files : all) {
+    for (const observe::ComponentFiles& files : all) {
         if (!std::holds_alternative<std::monostate>(files.mark)) continue;
         ordered_json document{{"directory", files.directory}};
         attempt(document, [&] {  // none may be there, or it is just starting
@@ -206,9 +206,9 @@ ordered_json NodeDocuments::errors() const {
     std::vector<ErrorLogFile> logs;
     std::vector<std::optional<MemberKey>> members;  // of each log
     std::set<std::string> seen;
-    const std::vector<ComponentFiles> all = components();
+    const std::vector<observe::ComponentFiles> all = components();
     const Ownership ownership(all);
-    for (const ComponentFiles& files : all) {
+    for (const observe::ComponentFiles& files : all) {
         try {
             for (ErrorLogFile& log : find_error_logs(platform_.storage, files.directory)) {
                 if (!seen.insert(log.path).second) continue;
@@ -227,18 +227,18 @@ ordered_json NodeDocuments::errors() const {
 
 ordered_json NodeDocuments::archives() const {
     auto documents = ordered_json::array();
-    const std::vector<ComponentFiles> all = components();
+    const std::vector<observe::ComponentFiles> all = components();
     const Ownership ownership(all);
-    for (const ComponentFiles& files : all) {
+    for (const observe::ComponentFiles& files : all) {
         const auto* const mark = std::get_if<memory::ArchiveMarkFile>(&files.mark);
         if (mark == nullptr) continue;
         const std::int64_t id = mark->fields().archive_id;
         const auto counters = counters_of(mark->fields().aeron_directory, platform_);
-        const OwnCounters own(counters, id);
+        const observe::OwnCounters own(counters, id);
         ordered_json document{
             {"directory", files.directory},
             {"archive_id", id},
-            {"alive", life_of(*mark, platform_) == Life::alive},
+            {"alive", observe::life_of(*mark, platform_) == observe::Life::alive},
             {"timestamp_ms", platform_.clock.epoch_ms()},
             {"free_bytes", platform_.storage.free_space(files.directory)},
             {"written_bytes", value_json(own, type::kArchiveRecorderTotalWriteBytes)},

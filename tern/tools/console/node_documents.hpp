@@ -18,9 +18,9 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/observe/component_files.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/health/component_files.hpp"
 #include "tern/tools/health/stall_watch.hpp"
 
 namespace tern::tools::console {
@@ -43,7 +43,7 @@ class NodeDocuments {
 
     [[nodiscard]] std::vector<std::string> present_directories(
         const std::function<void(const std::string& what)>& tell_absent) const;
-    [[nodiscard]] std::vector<ComponentFiles> components() const;
+    [[nodiscard]] std::vector<observe::ComponentFiles> components() const;
     [[nodiscard]] nlohmann::ordered_json overview() const;
     [[nodiscard]] nlohmann::ordered_json of_drivers(DriverDocument describe) const;
     [[nodiscard]] nlohmann::ordered_json errors() const;

@@ -63,19 +63,22 @@ ObservedMember parse_member(const std::string& peer, const ordered_json& json,
     ObservedMember member;
     member.cluster_id = key.cluster_id;
     member.pid = number("pid").value_or(-1);
-    member.report = {.member_id = key.member_id,
-                     .peer = peer,
-                     .directory = directory,
-                     .is_alive = json.at("alive").get<bool>(),
-                     .is_recovering = optional_field<bool>(json, "recovering").value_or(false),
-                     .is_learner = optional_field<bool>(json, "learner").value_or(false),
-                     .voter_count = optional_field<std::int64_t>(json, "voters").value_or(0),
-                     .problem = problem_of(components, key, directory),
-                     .role = text_field(json, "role"),
-                     .election = text_field(json, "election"),
-                     .state = text_field(json, "state"),
-                     .term = number("leadership_term_id").value_or(-1),
-                     .links = links_field(json)};
+    member.report = {
+        .member_id = key.member_id,
+        .peer = peer,
+        .directory = directory,
+        .is_alive = json.at("alive").get<bool>(),
+        .is_recovering = optional_field<bool>(json, "recovering").value_or(false),
+        .is_learner = optional_field<bool>(json, "learner").value_or(false),
+        .voter_count = optional_field<std::int64_t>(json, "voters").value_or(0),
+        .problem = problem_of(components, key, directory),
+        .role = text_field(json, "role"),
+        .election = text_field(json, "election"),
+        .state = text_field(json, "state"),
+        .term = number("leadership_term_id").value_or(-1),
+        .links = links_field(json),
+        .outage = static_cast<cluster::Outage>(number("outage").value_or(cluster::kServing)),
+        .can_take_over = number("can_take_over") != 0};
     member.commit_lag_bytes = number("commit_lag_bytes");
     const std::int64_t now_ms = number("timestamp_ms").value_or(0);
     if (const auto count = number("commands")) {

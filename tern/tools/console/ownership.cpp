@@ -4,8 +4,8 @@
 
 namespace tern::tools::console {
 
-Ownership::Ownership(std::span<const ComponentFiles> components) {
-    for (const ComponentFiles& files : components) {
+Ownership::Ownership(std::span<const observe::ComponentFiles> components) {
+    for (const observe::ComponentFiles& files : components) {
         if (const auto* archive = std::get_if<memory::ArchiveMarkFile>(&files.mark)) {
             const memory::ArchiveMarkFields fields = archive->fields();
             drivers_[files.directory] = fields.aeron_directory;

@@ -13,8 +13,8 @@
 #include <string>
 #include <string_view>
 
+#include "tern/observe/component_files.hpp"
 #include "tern/tools/console/stream_purpose.hpp"
-#include "tern/tools/health/component_files.hpp"
 
 namespace tern::tools::console {
 
@@ -27,7 +27,7 @@ struct MemberKey {
 class Ownership {
   public:
     Ownership() = default;
-    explicit Ownership(std::span<const ComponentFiles> components);
+    explicit Ownership(std::span<const observe::ComponentFiles> components);
 
     [[nodiscard]] std::optional<MemberKey> member_of(const std::string& directory) const;
     [[nodiscard]] std::string_view purpose_of(const std::string& driver_directory,

@@ -24,8 +24,8 @@
 namespace tern::tools::console {
 namespace {
 
-using metrics::HttpAnswer;
-using metrics::HttpRequest;
+using observe::HttpAnswer;
+using observe::HttpRequest;
 
 constexpr std::string_view kPeers = "/api/v1/peers";
 constexpr std::string_view kDefaultPort = "10041";
@@ -45,7 +45,7 @@ class Peer final : public Agent {
           idle_(platform::make_idle_strategy("sleep-ms")) {}
 
     /// The page's thread.
-    HttpAnswer answer(const std::string& document) {
+    observe::HttpAnswer answer(const std::string& document) {
         if (std::ranges::find(kPeerDocuments, document) == kPeerDocuments.end()) {
             return {.status = 404, .body = "unknown document\n"};
         }
@@ -145,7 +145,7 @@ class Peers {
     }
 
     /// `path` is what follows kPeers.
-    HttpAnswer answer(std::string_view path) {
+    observe::HttpAnswer answer(std::string_view path) {
         if (path.empty()) return {200, "application/json", names_};
         std::size_t index = 0;
         const char* end = path.data() + path.size();
@@ -188,11 +188,11 @@ std::string peer_of(const std::string& url) {
     return fmt::format("{}:{}", host, port);
 }
 
-metrics::HttpServer::Handler with_peers(const std::vector<std::string>& urls,
-                                        metrics::HttpServer::Handler own,
+observe::HttpServer::Handler with_peers(const std::vector<std::string>& urls,
+                                        observe::HttpServer::Handler own,
                                         const platform::Platform& platform) {
     return [peers = std::make_shared<Peers>(urls, platform),
-            own = std::move(own)](const HttpRequest& request) {
+            own = std::move(own)](const observe::HttpRequest& request) {
         if (!request.path.starts_with(kPeers)) return own(request);
         return peers->answer(request.path.substr(kPeers.size()));
     };

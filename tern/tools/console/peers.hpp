@@ -15,8 +15,8 @@
 #include <string>
 #include <vector>
 
+#include "tern/observe/http_server.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/metrics/http_server.hpp"
 
 namespace tern::tools::console {
 
@@ -24,8 +24,8 @@ namespace tern::tools::console {
 [[nodiscard]] std::string peer_of(const std::string& url);
 
 /// `own` answers all else. The threads end with the handler.
-[[nodiscard]] metrics::HttpServer::Handler with_peers(const std::vector<std::string>& urls,
-                                                      metrics::HttpServer::Handler own,
+[[nodiscard]] observe::HttpServer::Handler with_peers(const std::vector<std::string>& urls,
+                                                      observe::HttpServer::Handler own,
                                                       const platform::Platform& platform);
 
 }  // namespace tern::tools::console

@@ -13,6 +13,7 @@
 #include <string>
 #include <string_view>
 #include <vector>
+#include "tern/cluster/outage.hpp"
 
 namespace tern::tools::console {
 
@@ -38,6 +39,9 @@ struct MemberReport {
     std::string state = {};
     std::int64_t term = -1;
     std::optional<std::vector<ConsensusLink>> links = {};
+    /// Aeron and earlier releases report neither of these, and get the defaults.
+    cluster::Outage outage = cluster::kServing;
+    bool can_take_over = true;
 };
 
 enum class Condition : std::uint8_t {

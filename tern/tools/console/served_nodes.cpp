@@ -32,14 +32,14 @@ std::vector<std::string> directories_of(const ServedNodes& nodes, platform::Plat
     std::vector<std::string> named = nodes.directories;
     if (!nodes.where.directory.empty()) named.push_back(nodes.where.directory);
     if (named.empty()) named = node_directories(nodes.where, platform);
-    return component_directories(named, platform.storage);
+    return observe::component_directories(named, platform.storage);
 }
 
-void serve(const ServedNodes& nodes, metrics::ExporterOptions exporter,
+void serve(const ServedNodes& nodes, observe::ExporterOptions exporter,
            const platform::Platform& platform, std::string_view what, std::string_view path) {
     node::ServiceProcess process(platform);
-    metrics::MetricsService service(nodes.service, std::move(exporter), platform);
-    tell_of(service, what, path);
+    observe::MetricsService service(nodes.service, std::move(exporter), platform);
+    observe::tell_of(service, what, path);
     process.ready({});
     while (process.goes_on()) service.serve_for(kServingTurnNs);
     process.closing();

@@ -6,15 +6,15 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/observe/metrics_service.hpp"
 #include "tern/tools/directory_argument.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 
 namespace tern::tools {
 
 struct ServedNodes {
     DirectoryArgument where;
     std::vector<std::string> directories;
-    metrics::MetricsServiceOptions service;
+    observe::MetricsServiceOptions service;
 };
 
 /// DIR..., --dir, -D, --listen and --allow-host.
@@ -25,7 +25,7 @@ void add_served_nodes(Command& command, ServedNodes& nodes);
                                                       platform::Platform& platform);
 
 /// `what` is at `path`. Warnings of the exporter go to standard error.
-void serve(const ServedNodes& nodes, metrics::ExporterOptions exporter,
+void serve(const ServedNodes& nodes, observe::ExporterOptions exporter,
            const platform::Platform& platform, std::string_view what, std::string_view path);
 
 }  // namespace tern::tools

@@ -19,8 +19,8 @@ namespace {
 using nlohmann::ordered_json;
 using MembersByCluster = std::map<std::int32_t, std::vector<ObservedMember>>;
 
-std::string body_of(const metrics::HttpServer::Handler& source, const std::string& path) {
-    metrics::HttpAnswer answer = source({.path = path, .accept = ""});
+std::string body_of(const observe::HttpServer::Handler& source, const std::string& path) {
+    observe::HttpAnswer answer = source({.path = path, .accept = ""});
     if (answer.status != 200) throw Error(answer.body);
     return std::move(answer.body);
 }
@@ -101,6 +101,9 @@ ordered_json cluster_json(const AssessedCluster& assessed, const ClusterHistory&
             {"serving", verdict.availability == Availability::unknown
                             ? ordered_json()
                             : ordered_json(verdict.availability == Availability::serving)},
+            {"cause", verdict.outage == cluster::kServing
+                          ? ordered_json()
+                          : ordered_json(cluster::cause_of(verdict.outage).name)},
             {"headline", verdict.headline},
             {"explanation", verdict.explanation},
             {"advice", verdict.advice},
@@ -131,7 +134,7 @@ ordered_json causes_json(const std::vector<Cause>& causes) {
 
 }  // namespace
 
-StatusDocument::StatusDocument(metrics::HttpServer::Handler source) : source_(std::move(source)) {}
+StatusDocument::StatusDocument(observe::HttpServer::Handler source) : source_(std::move(source)) {}
 
 ordered_json StatusDocument::make(std::int64_t now_ms) {
     const std::vector<Observation> observations = observe();

@@ -10,16 +10,16 @@
 #include <string>
 #include <vector>
 
+#include "tern/observe/http_server.hpp"
 #include "tern/tools/console/cluster_history.hpp"
 #include "tern/tools/console/observation.hpp"
-#include "tern/tools/metrics/http_server.hpp"
 
 namespace tern::tools::console {
 
 class StatusDocument {
   public:
     /// `source` answers /api/v1/overview, /api/v1/members and the routes of peers.hpp.
-    explicit StatusDocument(metrics::HttpServer::Handler source);
+    explicit StatusDocument(observe::HttpServer::Handler source);
 
     /// Also adds a sample to each cluster's history. Throws Error if this console's own files
     /// cannot be understood.
@@ -30,7 +30,7 @@ class StatusDocument {
     [[nodiscard]] Observation observe_peer(const std::string& peer, const std::string& path);
     [[nodiscard]] Observation remember(const std::string& peer, Observation observation);
 
-    metrics::HttpServer::Handler source_;
+    observe::HttpServer::Handler source_;
     /// The last answer of each console. It identifies members after they or their console stop.
     std::map<std::string, Observation> last_seen_;
     std::map<std::int32_t, ClusterHistory> histories_;  // by cluster id

@@ -18,10 +18,10 @@ namespace {
 
 class StatusRoute final : public Agent {
   public:
-    StatusRoute(metrics::HttpServer::Handler others, Sampling sampling,
+    StatusRoute(observe::HttpServer::Handler others, Sampling sampling,
                 const platform::Platform& platform)
         : others_(std::move(others)),
-          status_([this](const metrics::HttpRequest& request) { return others_(request); }),
+          status_([this](const observe::HttpRequest& request) { return others_(request); }),
           platform_(platform) {
         if (sampling == Sampling::on_request) return;
         runner_ = std::make_unique<platform::AgentRunner>(
@@ -33,7 +33,7 @@ class StatusRoute final : public Agent {
         if (runner_) runner_->start();
     }
 
-    metrics::HttpAnswer answer(const metrics::HttpRequest& request) {
+    observe::HttpAnswer answer(const observe::HttpRequest& request) {
         const std::scoped_lock lock(mutex_);
         if (request.path != "/api/v1/status") return others_(request);
         return {200, "application/json", sample_.empty() ? make() : sample_};
@@ -56,7 +56,7 @@ class StatusRoute final : public Agent {
     std::string make() { return to_line(status_.make(platform_.clock.epoch_ms())) + "\n"; }
 
     std::mutex mutex_;  // guards others_, status_ and sample_
-    metrics::HttpServer::Handler others_;
+    observe::HttpServer::Handler others_;
     StatusDocument status_;
     std::string sample_;  // the latest document that the thread has made, if it succeeded
     platform::Platform platform_;
@@ -66,11 +66,11 @@ class StatusRoute final : public Agent {
 
 }  // namespace
 
-metrics::HttpServer::Handler with_status(metrics::HttpServer::Handler others, Sampling sampling,
+observe::HttpServer::Handler with_status(observe::HttpServer::Handler others, Sampling sampling,
                                          const platform::Platform& platform) {
     const auto route = std::make_shared<StatusRoute>(std::move(others), sampling, platform);
     route->start();
-    return [route](const metrics::HttpRequest& request) { return route->answer(request); };
+    return [route](const observe::HttpRequest& request) { return route->answer(request); };
 }
 
 }  // namespace tern::tools::console

@@ -5,8 +5,8 @@
 
 #include <cstdint>
 
+#include "tern/observe/http_server.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/metrics/http_server.hpp"
 
 namespace tern::tools::console {
 
@@ -15,7 +15,7 @@ enum class Sampling : std::uint8_t {
     continuous,  ///< a thread takes a sample each second, and stops with the handler
 };
 
-[[nodiscard]] metrics::HttpServer::Handler with_status(metrics::HttpServer::Handler others,
+[[nodiscard]] observe::HttpServer::Handler with_status(observe::HttpServer::Handler others,
                                                        Sampling sampling,
                                                        const platform::Platform& platform);
 

@@ -95,8 +95,8 @@ class ClusterStatus : public ::testing::Test {
     std::vector<std::string> causes() { return texts(status()["causes"]); }
 
   private:
-    std::map<std::string, metrics::HttpAnswer> answers_{{"/api/v1/peers", {.body = "[]"}}};
-    StatusDocument document_{[this](const metrics::HttpRequest& request) {
+    std::map<std::string, observe::HttpAnswer> answers_{{"/api/v1/peers", {.body = "[]"}}};
+    StatusDocument document_{[this](const observe::HttpRequest& request) {
         return answers_.at(std::string(request.path));
     }};
     std::int64_t now_ms_ = 0;

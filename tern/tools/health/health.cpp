@@ -13,10 +13,11 @@
 #include "tern/cluster/service/callback_watch.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
+#include "tern/observe/cluster_view.hpp"
+#include "tern/observe/component_files.hpp"
+#include "tern/observe/life.hpp"
+#include "tern/observe/own_counters.hpp"
 #include "tern/tools/driver_files.hpp"
-#include "tern/tools/health/component_files.hpp"
-#include "tern/tools/health/life.hpp"
-#include "tern/tools/stat/own_counters.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -32,15 +33,16 @@ struct Verdict {
     std::string meaning;
     bool is_undecided = false;
     std::string warning{};
+    std::optional<cluster::Outage> outage{};
 };
 
-Verdict verdict_of(Life life) {
+Verdict verdict_of(observe::Life life) {
     switch (life) {
-        case Life::alive:
+        case observe::Life::alive:
             return {true, "running"};
-        case Life::starting:
+        case observe::Life::starting:
             return {false, "still starting: wait, or run `tern errors`"};
-        case Life::ended:
+        case observe::Life::ended:
             return {false, "has exited: start it again"};
         default:
             return {false, "heartbeat is stale: the process was killed or hangs; restart it"};
@@ -60,7 +62,8 @@ class MemberCounters {
 
     template <typename State>
     [[nodiscard]] std::optional<State> get(std::int32_t type_id) const {
-        const CounterSample* const found = OwnCounters(counters_, cluster_id_).find(type_id);
+        const CounterSample* const found =
+            observe::OwnCounters(counters_, cluster_id_).find(type_id);
         if (found == nullptr) return std::nullopt;
         return static_cast<State>(found->value);
     }
@@ -74,8 +77,11 @@ class MemberCounters {
             .value_or(cluster::OutcomeCondition::not_logged);
     }
 
-    [[nodiscard]] std::optional<LogPositions> positions() const {
-        return log_positions(counters_, cluster_id_);
+    [[nodiscard]] std::optional<cluster::Outage> outage() const {
+        return observe::outage_in(counters_, cluster_id_);
+    }
+    [[nodiscard]] std::optional<observe::LogPositions> positions() const {
+        return observe::log_positions(counters_, cluster_id_);
     }
 
   private:
@@ -196,14 +202,14 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
 
 /// The positions of a member that should be committing. A follower does not apply the log while it
 /// takes a snapshot.
-std::optional<LogPositions> expected_progress(const MemberCounters& counters) {
+std::optional<observe::LogPositions> expected_progress(const MemberCounters& counters) {
     const auto positions = counters.positions();
     const auto state = counters.get<ModuleState>(type::kConsensusModuleState);
     if (positions && !positions->is_leader && state == ModuleState::snapshot) return std::nullopt;
     return positions;
 }
 
-std::string stall_text(const LogPositions& positions) {
+std::string stall_text(const observe::LogPositions& positions) {
     if (positions.is_leader) {
         return fmt::format(
             "commit is stalled at position {} with {} uncommitted; check the followers, the disks "
@@ -236,39 +242,48 @@ Verdict verdict_of_backup(const MemberCounters& counters, std::int64_t now_ms) {
     return {true, text};
 }
 
+/// If several members are examined, one that sees an outage decides.
+std::optional<cluster::Outage> outage_of(const std::vector<ComponentHealth>& components) {
+    std::optional<cluster::Outage> outage;
+    for (const ComponentHealth& part : components) outage = std::max(outage, part.outage);
+    return outage;
+}
+
 class Examination {
   public:
     Examination(const platform::Platform& platform, StallWatch& stalls)
         : platform_(platform), stalls_(stalls) {}
 
-    [[nodiscard]] ComponentHealth look_at(const ComponentFiles& files) {
+    [[nodiscard]] ComponentHealth look_at(const observe::ComponentFiles& files) {
         return std::visit([&](const auto& mark) { return look_at(files.directory, mark); },
                           files.mark);
     }
 
   private:
     [[nodiscard]] static ComponentHealth health(std::string component, std::string directory,
-                                                Life life, Verdict verdict, std::int64_t pid,
-                                                ConstBytes error_log) {
-        return {std::move(component),    std::move(directory),       life == Life::alive,
+                                                observe::Life life, Verdict verdict,
+                                                std::int64_t pid, ConstBytes error_log) {
+        return {std::move(component),    std::move(directory),       life == observe::Life::alive,
                 verdict.is_healthy,      std::move(verdict.meaning), pid,
-                count_errors(error_log), verdict.is_undecided,       std::move(verdict.warning)};
+                count_errors(error_log), verdict.is_undecided,       std::move(verdict.warning),
+                verdict.outage};
     }
 
     [[nodiscard]] ComponentHealth look_at(const std::string& directory, std::monostate /*driver*/) {
         try {
             const DriverFiles files(platform_.storage, directory);
-            const Life life = life_of(files.cnc(), platform_);
+            const observe::Life life = observe::life_of(files.cnc(), platform_);
             return health("MEDIA_DRIVER", directory, life, verdict_of(life), files.cnc().pid(),
                           files.cnc().error_log());
         } catch (const Error& error) {  // none is there, or it is just starting
-            return health("MEDIA_DRIVER", directory, Life::ended, {false, error.what()}, -1, {});
+            return health("MEDIA_DRIVER", directory, observe::Life::ended, {false, error.what()},
+                          -1, {});
         }
     }
 
     [[nodiscard]] ComponentHealth look_at(const std::string& directory,
                                           const memory::ArchiveMarkFile& mark) {
-        const Life life = life_of(mark, platform_);
+        const observe::Life life = observe::life_of(mark, platform_);
         return health("ARCHIVE", directory, life, verdict_of(life), mark.pid(), mark.error_log());
     }
 
@@ -279,8 +294,9 @@ class Examination {
         const auto positions = verdict.is_healthy ? expected_progress(counters) : std::nullopt;
         const auto progress = stalls_.observe(directory, positions, platform_.clock.nano_time());
         if (positions && progress == StallWatch::Result::stalled) {
-            return {false, fmt::format("{}, but {}", verdict.meaning, stall_text(*positions))};
+            verdict = {false, fmt::format("{}, but {}", verdict.meaning, stall_text(*positions))};
         }
+        verdict.outage = counters.outage();
         verdict.is_undecided = progress == StallWatch::Result::undecided;
         return verdict;
     }
@@ -300,7 +316,8 @@ class Examination {
             auto slow = cluster::find_slow_callback(
                 DriverFiles(platform_.storage, fields.aeron_directory).cnc().counters(),
                 fields.cluster_id, fields.service_id);
-            return slow.empty() ? verdict_of(Life::alive) : Verdict{false, printable(slow)};
+            return slow.empty() ? verdict_of(observe::Life::alive)
+                                : Verdict{false, printable(slow)};
         } catch (const Error& error) {  // its driver has gone
             return {false, error.what()};
         }
@@ -308,9 +325,9 @@ class Examination {
 
     [[nodiscard]] ComponentHealth look_at(const std::string& directory,
                                           const memory::ClusterMarkFile& mark) {
-        const Life life = life_of(mark, platform_);
+        const observe::Life life = observe::life_of(mark, platform_);
         return health(std::string(memory::to_string(mark.component())), directory, life,
-                      life == Life::alive
+                      life == observe::Life::alive
                           ? verdict_of_work(directory, mark.component(), mark.fields())
                           : verdict_of(life),
                       mark.pid(), mark.error_log());
@@ -326,7 +343,8 @@ std::vector<ComponentHealth> health_of(const std::vector<std::string>& directori
                                        const platform::Platform& platform, StallWatch& stalls) {
     Examination examination(platform, stalls);
     std::vector<ComponentHealth> found;
-    for (const ComponentFiles& files : find_components(directories, platform.storage)) {
+    for (const observe::ComponentFiles& files :
+         observe::find_components(directories, platform.storage)) {
         found.push_back(examination.look_at(files));
     }
     return found;
@@ -350,12 +368,20 @@ std::string health_text(const std::vector<ComponentHealth>& components) {
         if (part.errors > 0) text += fmt::format("; distinct errors logged: {}", part.errors);
         text += "\n";
     }
+    if (const auto outage = outage_of(components);
+        outage.value_or(cluster::kServing) != cluster::kServing)
+        text += fmt::format("The cluster is not serving: {}\n", observe::describe_outage(*outage));
     return text;
 }
 
 nlohmann::ordered_json health_json(const std::vector<ComponentHealth>& components) {
     nlohmann::ordered_json report{{"healthy", are_healthy(components)},
                                   {"components", nlohmann::ordered_json::array()}};
+    const auto outage = outage_of(components);
+    report["serving"] = nullptr;
+    report["cause"] = nullptr;
+    if (outage) report["serving"] = outage == cluster::kServing;
+    if (outage && outage != cluster::kServing) report["cause"] = cluster::cause_of(*outage).name;
     for (const ComponentHealth& part : components) {
         report["components"].push_back({{"component", part.component},
                                         {"directory", part.directory},

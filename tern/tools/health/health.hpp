@@ -13,9 +13,11 @@
 
 #include <cstdint>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "tern/cluster/outage.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/tools/health/stall_watch.hpp"
 
@@ -33,6 +35,9 @@ struct ComponentHealth {
     bool is_undecided = false;
     std::string
         warning{};  ///< a problem that does not stop it from working; also part of `meaning`
+    /// A consensus module's verdict on its cluster. An outage does not make the member unhealthy,
+    /// because a load balancer would then cut off the clients that could end it.
+    std::optional<cluster::Outage> outage{};
 };
 
 /// Of all components that have files in these directories, and of the drivers that they use. Throws

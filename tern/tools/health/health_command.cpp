@@ -40,8 +40,8 @@ Answer examine(const HealthOptions& options, const std::vector<std::string>& dir
                const platform::Platform& platform, StallWatch& stalls) {
     const bool json = options.json;
     try {
-        const auto components =
-            health_of(component_directories(directories, platform.storage), platform, stalls);
+        const auto components = health_of(
+            observe::component_directories(directories, platform.storage), platform, stalls);
         return {
             options.only_life ? are_alive(components) : are_healthy(components),
             json ? to_line(health_json(components)) + "\n" : health_text(components),

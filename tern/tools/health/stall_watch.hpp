@@ -10,7 +10,7 @@
 #include <string>
 
 #include "tern/base/duration.hpp"
-#include "tern/tools/stat/log_positions.hpp"
+#include "tern/observe/log_positions.hpp"
 
 namespace tern::tools {
 
@@ -25,7 +25,7 @@ class StallWatch {
 
     /// `member` identifies whose positions these are; nullopt means that no progress is expected.
     [[nodiscard]] Result observe(const std::string& member,
-                                 const std::optional<LogPositions>& positions,
+                                 const std::optional<observe::LogPositions>& positions,
                                  std::int64_t now_ns) {
         if (!positions || positions->backlog() == 0) {
             waiting_.erase(member);

@@ -77,7 +77,8 @@ std::vector<std::pair<std::string, std::string>> named_attributes(
     const cluster::CallAttributes& attributes = call->attributes;
     if (!attributes.key.empty()) named.emplace_back("key", attributes.key);
     if (attributes.principal) named.emplace_back("principal", *attributes.principal);
-    if (attributes.operation == cluster::CallOperation::acknowledge)
+    if (!attributes.consumer.empty()) named.emplace_back("consumer", attributes.consumer);
+    if (attributes.operation == cluster::CallOperation::acknowledge || !attributes.consumer.empty())
         named.emplace_back("cursor", attributes.cursor.to_string());
     return named;
 }

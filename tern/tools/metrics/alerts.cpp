@@ -60,6 +60,13 @@ groups:
     annotations:
       summary: "Cluster {{ $labels.cluster_id }} has no leader"
       description: "Check that a majority of the members are running and can reach each other."
+  - alert: AeronNotServing
+    expr: aeron_cluster_not_serving and ignoring (cause) aeron_cluster_node_role == 2
+    for: 15s
+    labels: {severity: critical}
+    annotations:
+      summary: "Cluster {{ $labels.cluster_id }} is not serving: {{ $labels.cause }}"
+      description: "`tern status` explains the cause, and says what to do."
   - alert: AeronSnapshotsDiffer
     expr: aeron_cluster_snapshot_differing_member and aeron_cluster_snapshot_comparison == 2
     for: 15s

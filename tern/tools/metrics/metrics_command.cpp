@@ -2,13 +2,13 @@
 
 #include <utility>
 
+#include "tern/observe/exporter.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/served_nodes.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/metrics/alerts.hpp"
 #include "tern/tools/metrics/dashboard.hpp"
-#include "tern/tools/metrics/exporter.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -16,7 +16,7 @@ namespace {
 
 struct MetricsOptions {
     ServedNodes nodes;
-    metrics::ExporterOptions exporter;
+    observe::ExporterOptions exporter;
     std::string format = "text";
     std::string streams = "on";
     bool is_once = false;
@@ -38,9 +38,9 @@ void run(MetricsOptions options) {
     if (!options.is_once) {
         return serve(options.nodes, std::move(options.exporter), platform, "metrics", "/metrics");
     }
-    print(metrics::Exporter(options.exporter, platform)
-              .scrape(options.format == "text" ? metrics::Format::text
-                                               : metrics::Format::openmetrics));
+    print(observe::Exporter(options.exporter, platform)
+              .scrape(options.format == "text" ? observe::Format::text
+                                               : observe::Format::openmetrics));
 }
 
 constexpr std::string_view kMetricsHelp =

@@ -17,13 +17,13 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/testing/golden.hpp"
+#include "tern/observe/counter_metrics.hpp"
+#include "tern/observe/counter_names.hpp"
+#include "tern/observe/exposition.hpp"
+#include "tern/observe/http_server.hpp"
+#include "tern/observe/socket_drops.hpp"
 #include "tern/tools/metrics/alerts.hpp"
-#include "tern/tools/metrics/counter_metrics.hpp"
-#include "tern/tools/metrics/counter_names.hpp"
 #include "tern/tools/metrics/dashboard.hpp"
-#include "tern/tools/metrics/exposition.hpp"
-#include "tern/tools/metrics/http_server.hpp"
-#include "tern/tools/metrics/socket_drops.hpp"
 
 namespace tern::tools::metrics {
 namespace {
@@ -60,25 +60,26 @@ CounterSample counter(std::int32_t type_id, std::int64_t value, const std::strin
     return sample;
 }
 
-std::string text_of(std::vector<CounterSample> counters, Format format = Format::text) {
+std::string text_of(std::vector<CounterSample> counters,
+                    observe::Format format = observe::Format::text) {
     for (std::size_t i = 0; i < counters.size(); ++i) {
         counters[i].id = static_cast<std::int32_t>(i);
     }
-    MetricSet metrics;
-    add_counters(metrics, counters, kNowMs);
-    return exposition(metrics, format);
+    observe::MetricSet metrics;
+    observe::add_counters(metrics, counters, kNowMs);
+    return observe::exposition(metrics, format);
 }
 
 memory::CounterKey key_of_type(std::int32_t type_id) {
-    const auto metrics = metrics_of_type(type_id);
+    const auto metrics = observe::metrics_of_type(type_id);
     if (metrics.empty()) return memory::i32_key(0);
     switch (metrics.front().labels) {
-        case LabelSource::stream:
-        case LabelSource::subscriber:
+        case observe::LabelSource::stream:
+        case observe::LabelSource::subscriber:
             return memory::stream_key({1, 2, 3, "aeron:ipc"});
-        case LabelSource::channel:
+        case observe::LabelSource::channel:
             return memory::channel_key("aeron:ipc");
-        case LabelSource::recording:
+        case observe::LabelSource::recording:
             return memory::recording_position_key({4, 2, "source", 5});
         default:
             return memory::i64_key(0);
@@ -91,7 +92,7 @@ TEST(Metrics, EveryCounterOfTernHasAName) {
     ASSERT_GT(types.size(), 60U);
     for (const std::string& text : types) {
         const std::int32_t type = std::stoi(text);
-        if (type == memory::counter_type::kSystem || has_no_metric(type)) continue;
+        if (type == memory::counter_type::kSystem || observe::has_no_metric(type)) continue;
         const std::string label = type == memory::counter_type::kPerImage
                                       ? "rcv-cc-cubic-rtt: 1 2 3 aeron:ipc"
                                       : "name: 1 2 3 aeron:ipc";
@@ -114,7 +115,7 @@ TEST(Metrics, AnyOtherCounterIsToldAsItIs) {
     int others = 0;
     for (const std::string& text : found_in(types, R"([ |,(](\d{1,4})\b)")) {
         const std::int32_t type = std::stoi(text);
-        if (type == 0 || has_no_metric(type)) continue;
+        if (type == 0 || observe::has_no_metric(type)) continue;
         const std::string told =
             text_of({counter(type, 42, "rcv-cc-cubic-rtt: 1 2 3 aeron:ipc", key_of_type(type))});
         EXPECT_THAT(told, HasSubstr("# TYPE aeron_")) << "counter type " << type;
@@ -174,7 +175,7 @@ TEST(Metrics, TellHowFarApartTheEndsOfAStreamAre) {
 }
 
 TEST(Metrics, ApplicationsGiveTheirCountersNames) {
-    const CustomNames names(
+    const observe::CustomNames names(
         "\xEF\xBB\xBF# a comment\r\n\r\n"
         "1001, orders_open, gauge, \"Open, all \"\"markets\"\"\", market=i32@0, book=i64@4\r\n"
         "1002,orders_refused_total,counter,Refused",
@@ -182,10 +183,10 @@ TEST(Metrics, ApplicationsGiveTheirCountersNames) {
     memory::CounterKey key;
     key.put_i32(7);
     key.put_i64(-1);
-    MetricSet metrics;
+    observe::MetricSet metrics;
     const std::vector<CounterSample> counters{counter(1'001, 3, "x", key), counter(1'002, 4, "y")};
-    add_counters(metrics, counters, kNowMs, names);
-    EXPECT_EQ(exposition(metrics, Format::text),
+    observe::add_counters(metrics, counters, kNowMs, names);
+    EXPECT_EQ(observe::exposition(metrics, observe::Format::text),
               "# TYPE orders_open gauge\n# HELP orders_open Open, all \"markets\"\n"
               "orders_open{market=\"7\",book=\"-1\"} 3\n"
               "# TYPE orders_refused_total counter\n# HELP orders_refused_total Refused\n"
@@ -200,7 +201,7 @@ TEST(Metrics, WhoWritesAWrongNameIsToldWhere) {
           "1000, b, gauge, help\n1000, c, gauge, help",
           "1000, b, gauge, help\n1001, b, counter, help"}) {
         try {
-            const CustomNames names(std::string("\n") + line, "names.csv");
+            const observe::CustomNames names(std::string("\n") + line, "names.csv");
             ADD_FAILURE() << line;
         } catch (const ConfigurationError& error) {
             EXPECT_THAT(error.what(), ::testing::MatchesRegex("names.csv:[23]: .+")) << line;
@@ -213,24 +214,25 @@ TEST(Metrics, TextOfOthersStaysText) {
     const std::string told = R"(a\"b\\c d��� [2J  <script>é)";
     EXPECT_THAT(text_of({counter(1'001, 1, evil)}),
                 HasSubstr("aeron_other_value{type_id=\"1001\",label=\"" + told + "\"} 1\n"));
-    EXPECT_EQ(clean_text("\xC0\xAF\xED\xA0\x80\xF4\x90\x80\x80"), "���������")
+    EXPECT_EQ(observe::clean_text("\xC0\xAF\xED\xA0\x80\xF4\x90\x80\x80"), "���������")
         << "too long, a surrogate, and beyond the last character";
 }
 
 TEST(Metrics, OfTwoCountersWithOneNameTheNewerStays) {
-    MetricSet metrics;
-    const Metric metric{"aeron_x", MetricType::gauge, "x"};
+    observe::MetricSet metrics;
+    const observe::Metric metric{"aeron_x", observe::MetricType::gauge, "x"};
     metrics.add(metric, {{"a", "\x01"}}, 1, 10);
     metrics.add(metric, {{"a", "\x02"}}, 2, 12);
     metrics.add(metric, {{"a", " "}}, 3, 11);
     EXPECT_EQ(metrics.duplicates(), 2U);
-    EXPECT_THAT(exposition(metrics, Format::text), HasSubstr("aeron_x{a=\" \"} 2\n"));
-    EXPECT_THAT(exposition(metrics, Format::text), Not(HasSubstr("} 1\n")));
+    EXPECT_THAT(observe::exposition(metrics, observe::Format::text),
+                HasSubstr("aeron_x{a=\" \"} 2\n"));
+    EXPECT_THAT(observe::exposition(metrics, observe::Format::text), Not(HasSubstr("} 1\n")));
 }
 
 TEST(Metrics, TheSystemTellsWhichSocketsDropped) {
-    SocketDrops drops;
-    add_socket_table(
+    observe::SocketDrops drops;
+    observe::add_socket_table(
         drops,
         "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  "
         "timeout "
@@ -250,7 +252,7 @@ TEST(Metrics, OpenMetricsHasItsOwnRules) {
     const std::string text =
         text_of({counter(0, -5, "Bytes sent", memory::i32_key(0)),
                  counter(0, 0, "Aeron software", memory::i32_key(34)), counter(1'001, 1, "x")},
-                Format::openmetrics);
+                observe::Format::openmetrics);
     EXPECT_THAT(text, AllOf(HasSubstr("# TYPE aeron_driver_sent_bytes counter\n"
                                       "# UNIT aeron_driver_sent_bytes bytes\n"),
                             HasSubstr("\naeron_driver_sent_bytes_total 0\n"),
@@ -260,29 +262,32 @@ TEST(Metrics, OpenMetricsHasItsOwnRules) {
 }
 
 TEST(Metrics, AScraperGetsTheFormatThatItLikesBest) {
-    EXPECT_EQ(preferred_format(""), Format::text);
-    EXPECT_EQ(preferred_format("*/*"), Format::text);
-    EXPECT_EQ(preferred_format("application/openmetrics-text;version=1.0.0,application/"
-                               "openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q="
-                               "0.5,*/*;q=0.1"),
-              Format::openmetrics);
-    EXPECT_EQ(preferred_format("application/openmetrics-text; version=0.0.1, text/plain;q=0.1"),
-              Format::text);
-    EXPECT_EQ(preferred_format("text/plain;q=0.9, application/openmetrics-text;q=0.2"),
-              Format::text);
-    EXPECT_EQ(preferred_format("application/openmetrics-text;q=0,;;,q=,"), Format::text);
+    EXPECT_EQ(observe::preferred_format(""), observe::Format::text);
+    EXPECT_EQ(observe::preferred_format("*/*"), observe::Format::text);
+    EXPECT_EQ(observe::preferred_format(
+                  "application/openmetrics-text;version=1.0.0,application/"
+                  "openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q="
+                  "0.5,*/*;q=0.1"),
+              observe::Format::openmetrics);
+    EXPECT_EQ(
+        observe::preferred_format("application/openmetrics-text; version=0.0.1, text/plain;q=0.1"),
+        observe::Format::text);
+    EXPECT_EQ(observe::preferred_format("text/plain;q=0.9, application/openmetrics-text;q=0.2"),
+              observe::Format::text);
+    EXPECT_EQ(observe::preferred_format("application/openmetrics-text;q=0,;;,q=,"),
+              observe::Format::text);
 }
 
 TEST(Metrics, AStrangersNameForThisMachineIsNotItsOwn) {
     const std::vector<std::string> names{"node-1", "metrics.example"};
     for (const char* host : {"127.0.0.1", "127.0.0.1:10040", "[::1]:10040", "10.1.2.3:80",
                              "localhost:1", "LocalHost", "NODE-1:10040", "metrics.example"}) {
-        EXPECT_TRUE(is_own_host(host, names)) << host;
+        EXPECT_TRUE(observe::is_own_host(host, names)) << host;
     }
     for (const char* host : {"", "evil.example", "localhost.evil.example", "127.0.0.1.evil.example",
                              "node-1.evil.example:80", "2130706433", "127.1", "[::1", "0x7f.1",
                              "evil.example:127.0.0.1"}) {
-        EXPECT_FALSE(is_own_host(host, names)) << host;
+        EXPECT_FALSE(observe::is_own_host(host, names)) << host;
     }
 }
 

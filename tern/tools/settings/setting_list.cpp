@@ -24,10 +24,10 @@
 #include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
+#include "tern/observe/metrics_service.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/driver_profile.hpp"
 #include "tern/tools/error_lines.hpp"
-#include "tern/tools/metrics/metrics_service.hpp"
 
 namespace tern::tools {
 namespace {
@@ -125,7 +125,7 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     };
     add("driver", [&](Properties& p) {
         (void)apply_driver_profile(p, kAnyCpus);
-        const metrics::OwnMetrics own_metrics(p);
+        const observe::OwnMetrics own_metrics(p);
         const node::DriverNetwork network(p);
         const node::OwnHosts hosts(p);
         (void)driver::driver_context_from(p, platform);  // has some that do nothing
@@ -133,7 +133,7 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     add("archive", [](const Properties& p) {
         (void)archive::ArchiveContext::from_properties(p);
         (void)fallback_logger(p);
-        const metrics::OwnMetrics own_metrics(p);
+        const observe::OwnMetrics own_metrics(p);
     });
     add("module", [](const Properties& p) {
         (void)cluster::ConsensusModuleContext::from_properties(p);

@@ -2,7 +2,7 @@
 
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/system_counters.hpp"
-#include "tern/tools/stat/log_positions.hpp"
+#include "tern/observe/log_positions.hpp"
 
 namespace tern::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tern/tools/stat/own_counters.hpp"
+#include "tern/observe/own_counters.hpp"
 
 #include <gtest/gtest.h>
 
@@ -21,9 +21,9 @@ TEST(OwnCountersTest, the_latest_of_the_component_counts_and_not_what_a_killed_o
     // A counter that was freed is given out again: the latest may come first.
     const std::vector<CounterSample> counters = {counter_of(7, 30, 3), counter_of(8, 40, 4),
                                                  counter_of(7, 10, 1)};
-    EXPECT_EQ(OwnCounters(counters, 7).find(kState)->value, 3);
-    EXPECT_EQ(OwnCounters(counters, 7).count(kState), 2);
-    EXPECT_EQ(OwnCounters(counters, 9).find(kState), nullptr);
+    EXPECT_EQ(observe::OwnCounters(counters, 7).find(kState)->value, 3);
+    EXPECT_EQ(observe::OwnCounters(counters, 7).count(kState), 2);
+    EXPECT_EQ(observe::OwnCounters(counters, 9).find(kState), nullptr);
 }
 
 }  // namespace

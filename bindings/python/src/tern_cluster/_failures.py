@@ -2,6 +2,7 @@
 
 import contextlib
 import re
+import select
 import sys
 import threading
 import traceback
@@ -64,7 +65,7 @@ def _is_local(error: BaseException | None, seen: set[int]) -> bool:
         return False
     seen.add(id(error))
     return (
-        isinstance(error, (MemoryError, OSError, RecursionError))
+        isinstance(error, (MemoryError, OSError))
         or not isinstance(error, Exception)
         or _is_local(error.__cause__, seen)
         or _is_local(error.__context__, seen)
@@ -77,10 +78,20 @@ def _on_exception(_: object, error: BaseException, frames: TracebackType | None)
         if _collector.exceptions is not None:
             _collector.exceptions.append(error)
         else:
-            sys.stderr.write("".join(map(_log_lines, traceback.format_exception(error))))
-            sys.stderr.flush()
+            _print_unless_stalled("".join(map(_log_lines, traceback.format_exception(error))))
     finally:
         _set_last_error(error)
+
+
+def _print_unless_stalled(text: str) -> None:
+    """A log collector that stalls must not stop the member, whose own log names the exception too."""
+    length = select.PIPE_BUF // 10  # A character may be written as an escape of ten bytes.
+    for begin in range(0, len(text), length):
+        with contextlib.suppress(OSError, ValueError, TypeError):  # stderr may not be a file.
+            if not select.select([], [sys.stderr], [], 0)[1]:
+                return
+        sys.stderr.write(text[begin : begin + length])
+        sys.stderr.flush()
 
 
 def _on_query_exception(_: object, error: BaseException, frames: TracebackType | None) -> None:

@@ -50,6 +50,11 @@ def call_request(command: Data, key: Data | None, sequence: int) -> Request | by
     return command_request(command, key, sequence)
 
 
+def result_request(command: Data, name: str, cursor: Cursor) -> Request:
+    fields = {"bytes": to_bytes(command, "command"), "consumer": to_bytes(name, "name")}
+    return Request(lib.TERN_REQUEST_COMMAND, cursor, **fields)
+
+
 def query_request(query: Data, **fields: bytes) -> Request:
     return Request(lib.TERN_REQUEST_QUERY, None, bytes=to_bytes(query, "request"), **fields)
 
@@ -157,3 +162,10 @@ class Reader(abc.ABC):
     def acknowledge(self, name: str, cursor: Cursor) -> None:
         """Records that the consumer no longer needs the events up to the cursor."""
         self._request(consumer_request(lib.TERN_REQUEST_ACKNOWLEDGE, name, cursor))
+
+    def call_and_acknowledge(self, command: Data, name: str, cursor: Cursor) -> bytes:
+        """Applies a command and acknowledges the cursor, both or neither, even if events are full.
+
+        A repetition is refused with ALREADY_ACKNOWLEDGED, so each event's result arrives once.
+        """
+        return self._request(result_request(command, name, cursor)).data

@@ -16,6 +16,7 @@ from ._requests import (
     consumer_request,
     events_request,
     query_request,
+    result_request,
     unfinished_error,
 )
 from .errors import ClosedError, NotAppliedError, OutcomeUnknownError, StateError
@@ -90,6 +91,10 @@ class AsyncClient:
     async def add_consumer(self, name: str) -> None:
         """The service keeps events until every consumer has acknowledged them."""
         await self._request(consumer_request(lib.TERN_REQUEST_ADD_CONSUMER, name))
+
+    async def call_and_acknowledge(self, command: Data, name: str, cursor: Cursor) -> bytes:
+        """Works like Client.call_and_acknowledge."""
+        return (await self._request(result_request(command, name, cursor))).data
 
     async def remove_consumer(self, name: str) -> None:
         await self._request(consumer_request(lib.TERN_REQUEST_REMOVE_CONSUMER, name))

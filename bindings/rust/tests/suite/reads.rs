@@ -125,6 +125,8 @@ fn a_client_reads_from_a_real_member() -> Result<()> {
         client.acknowledge("audit", event.cursor.to_string().parse()?)?;
     }
     assert_eq!(client.event_status()?.consumers["audit"].sequence, 3);
+    let repeated = client.call_and_acknowledge("d", "audit", state.cursor.unwrap());
+    assert_eq!(refusal(repeated), Some(Refusal::AlreadyAcknowledged));
     client.remove_consumer("audit")?;
     assert!(client.event_status()?.consumers.is_empty());
     let foreign = client.follow_events(Some(Cursor { sequence: 1, checksum: 1 }));

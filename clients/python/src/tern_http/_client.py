@@ -38,6 +38,11 @@ def _checked(value: str, pattern: re.Pattern[str], what: str) -> str:
     return value
 
 
+def _consumer(name: str) -> str:
+    rule = "a name of 1 to 64 letters, digits, '_', '-' and '.' that does not begin with '.'"
+    return _checked(name, _wire.CONSUMER, rule)
+
+
 class Client:
     """A client of one cluster. Threads can share it, and it keeps working after a fork.
 
@@ -137,6 +142,19 @@ class Client:
         """Records that a consumer no longer needs the events up to the cursor."""
         self._change_consumer("PUT", name, _checked(cursor, _wire.CURSOR, "a cursor"), timeout)
 
+    def call_and_acknowledge(
+        self, command: bytes | str, name: str, cursor: str, *, timeout: float | None = None
+    ) -> bytes:
+        """Applies a command and acknowledges the cursor, both or neither, even if events are full.
+
+        A repetition fails with "already_acknowledged", so each event's result arrives once.
+        """
+        cursor = _checked(cursor, _wire.CURSOR, "a cursor")
+        path = f"/v1/call?consumer={_consumer(name)}&cursor={cursor}"
+        request = Request("POST", path, _body(command, _wire.MAX_BODY), writes=True)
+        dispatcher = self._dispatcher()
+        return cast(bytes, dispatcher.run(dispatcher.single_calls, request, self._limit(timeout)))
+
     def remove_consumer(self, name: str, *, timeout: float | None = None) -> None:
         """Removes a consumer if it exists."""
         self._change_consumer("DELETE", name, "", timeout)
@@ -165,8 +183,7 @@ class Client:
         return dispatcher.run(dispatcher.singles, request, self._limit(timeout))
 
     def _change_consumer(self, method: str, name: str, body: str, timeout: float | None) -> None:
-        rule = "a name of 1 to 64 letters, digits, '_', '-' and '.' that does not begin with '.'"
-        path = f"/v1/consumers/{_checked(name, _wire.CONSUMER, rule)}"
+        path = f"/v1/consumers/{_consumer(name)}"
         self._run_alone(Request(method, path, body.encode(), writes=True), timeout)
 
     def _read_events(self, after: str | None, timeout: float | None) -> tuple[list[Event], str]:

@@ -99,6 +99,7 @@ class Dispatcher:
         self.calls = Queue(BATCH_LANES, _wire.MAX_BATCH_ITEMS, is_keyed=True)
         self.queries = Queue(BATCH_LANES, _wire.MAX_BATCH_ITEMS)
         self.singles = Queue(SINGLE_LANES, 1)
+        self.single_calls = Queue(SINGLE_LANES, 1, is_keyed=True)
         self._members = members
         self._headers = headers
         self._stamps = stamps

@@ -5,6 +5,7 @@
 #include "tern/cluster/consensus/outcomes/outcome_vote.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/cluster/consensus/reads/round_messages.hpp"
+#include "tern/cluster/consensus/scrub/range_messages.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -28,7 +29,8 @@ bool is_own_message(ConstBytes message, const PeerIdentity& peer) {
                                msg::RequestVote, msg::Vote, msg::NewLeadershipTerm,
                                msg::CatchupPosition, msg::TerminationAck, StatusQuery, StatusReply,
                                ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation,
-                               OutcomeVote>(message, header->template_id, peer.member_id);
+                               OutcomeVote, LogRangeRequest, LogRangeReply>(
+               message, header->template_id, peer.member_id);
 }
 
 }  // namespace tern::cluster

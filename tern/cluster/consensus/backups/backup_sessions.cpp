@@ -1,56 +1,14 @@
 #include "tern/cluster/consensus/backups/backup_sessions.hpp"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <utility>
 
-#include "tern/base/label_commit.hpp"
-#include "tern/base/version.hpp"
-#include "tern/client/peer_channels.hpp"
 #include "tern/cluster/checked_record.hpp"
-#include "tern/cluster/client/caller_notice.hpp"
-#include "tern/cluster/consensus/log_channels.hpp"
-#include "tern/cluster/consensus/peers/member_figures.hpp"
-#include "tern/cluster/service/callback_watch.hpp"
-#include "tern/memory/counter_keys.hpp"
-#include "tern/memory/counter_types.hpp"
-#include "tern/wire/cluster_client_messages.hpp"
-#include "tern/wire/error_codes.hpp"
 
 namespace tern::cluster {
 
 namespace msg = wire::cluster;
-using State = ClusterSession::State;
 
 namespace {
-
-/// What a request of this kind is called: in the label of its counter, and when it is refused.
-struct RequestName {
-    std::string_view label;
-    std::string_view refusal;
-};
-
-RequestName request_name(std::uint16_t template_id) {
-    if (template_id == msg::BackupQuery::kId) return {"BACKUP", "BackupQuery"};
-    if (template_id == msg::HeartbeatRequest::kId) return {"HEARTBEAT", "Heartbeat"};
-    if (template_id == MemberStatusRequest::kId) return {"STATUS", "MemberStatusRequest"};
-    if (template_id == OperatorRequest::kId) return {"OPERATOR", "OperatorRequest"};
-    if (template_id == ReaderConnect::kId) return {"READER", "ReaderConnect"};
-    return {"STANDBY_SNAPSHOT", "StandbySnapshot"};
-}
-
-bool is_served_in_any_state(std::uint16_t template_id) {
-    return template_id == MemberStatusRequest::kId || template_id == OperatorRequest::kId ||
-           template_id == ReaderConnect::kId;
-}
-
-/// These requests carry no version.
-std::int32_t version_of(const ReaderConnect& /*request*/) { return kClientProtocolVersion; }
-std::int32_t version_of(const OperatorRequest& /*request*/) { return kClientProtocolVersion; }
-std::int32_t version_of(const msg::HeartbeatRequest&) { return kClientProtocolVersion; }
-std::int32_t version_of(const MemberStatusRequest&) { return kClientProtocolVersion; }
-std::int32_t version_of(const auto& message) { return message.version; }
 
 /// Rows that recording.log could not be read again with are no snapshot.
 bool is_plausible(const msg::StandbySnapshotEntry& entry, std::int32_t service_count) {
@@ -65,373 +23,32 @@ bool is_plausible(const msg::StandbySnapshotEntry& entry, std::int32_t service_c
 
 }  // namespace
 
-struct BackupSessions::Request {
-    std::uint16_t template_id = 0;
-    ClusterSession session = {};
-    std::int64_t log_position = INT64_MAX;     // a query's
-    std::vector<RecordingLogEntry> rows = {};  // a standby's snapshot
-    std::vector<std::byte> message = {};       // an operator's request
-};
-
-/// What an authenticator may do to a request while it is asked about it.
-class BackupSessions::Proxy final : public archive::SessionProxy {
-  public:
-    Proxy(BackupSessions& sessions, Request& request, std::int64_t now_ns)
-        : sessions_(sessions), request_(request), now_ns_(now_ns) {}
-
-    [[nodiscard]] std::int64_t session_id() const override { return request_.session.id; }
-    bool challenge(ConstBytes encoded_challenge) override {
-        auto& session = request_.session;
-        auto* response = session.connected_response();
-        if (response == nullptr || !sessions_.egress_.challenge(*response, session.correlation_id,
-                                                                session.id, encoded_challenge)) {
-            return false;
+std::optional<std::vector<RecordingLogEntry>> BackupSessions::read_notice(
+    const msg::StandbySnapshot& notice) {
+    std::vector<RecordingLogEntry> entries;
+    for (const auto& entry : notice.snapshots) {
+        if (!is_plausible(entry, core_.ctx.service_count)) {
+            core_.errors.event("ignored a standby snapshot with an invalid recording.log entry");
+            return std::nullopt;
         }
-        session.state = State::challenged;
-        session.time_of_last_activity_ns = now_ns_;
-        return true;
+        entries.push_back({.recording_id = entry.recording_id,
+                           .leadership_term_id = entry.leadership_term_id,
+                           .term_base_log_position = entry.term_base_log_position,
+                           .log_position = entry.log_position,
+                           .timestamp = entry.timestamp,
+                           .service_id = entry.service_id,
+                           .type = RecordingLogEntry::Type::standby_snapshot,
+                           .archive_endpoint = std::string(entry.archive_endpoint)});
     }
-    bool authenticate(ConstBytes encoded_principal) override {
-        request_.session.set_principal(encoded_principal);
-        request_.session.state = State::authenticated;
-        return true;
-    }
-    void reject() override {
-        request_.session.reject_code = msg::EventCode::authentication_rejected;
-        request_.session.reject_detail = "session failed authentication";
-        request_.session.state = State::rejected;
-    }
-
-  private:
-    BackupSessions& sessions_;
-    Request& request_;
-    std::int64_t now_ns_;
-};
-
-BackupSessions::BackupSessions(ModuleCore& core, std::optional<Leader>& leader,
-                               Retention& retention, Readers& readers)
-    : core_(core), leader_(leader), retention_(retention), readers_(readers), notices_(core) {}
-
-BackupSessions::~BackupSessions() = default;
-
-// --- requests
-
-bool BackupSessions::on_message(ConstBytes message, const client::Header& header) {
-    const auto sbe = wire::MessageHeader::read(message);
-    if (!sbe || sbe->schema_id != msg::kSchema.id) return false;
-    switch (sbe->template_id) {
-        case msg::BackupQuery::kId:
-            return take<msg::BackupQuery>(message, header);
-        case msg::HeartbeatRequest::kId:
-            return take<msg::HeartbeatRequest>(message, header);
-        case msg::StandbySnapshot::kId:
-            return take<msg::StandbySnapshot>(message, header);
-        case MemberStatusRequest::kId:
-            return take<MemberStatusRequest>(message, header);
-        case ReaderConnect::kId:
-            return take<ReaderConnect>(message, header);
-        case OperatorRequest::kId:
-            return !leader_ || take<OperatorRequest>(message, header);
-        case msg::ChallengeResponse::kId:
-            on_challenge_response(message, header);
-            return true;
-        default:
-            return false;
-    }
+    return entries;
 }
 
-/// Always true: the message was for here, whatever became of it.
-template <typename Message>
-bool BackupSessions::take(ConstBytes message, const client::Header& header) {
-    const bool is_serving = !core_.is_electing() && (core_.state() == ModuleState::active ||
-                                                     core_.state() == ModuleState::suspended ||
-                                                     core_.state() == ModuleState::snapshot);
-    if (!is_serving && !is_served_in_any_state(Message::kId.id)) return true;
-    const auto name = request_name(Message::kId.id);
-    const auto decoded = wire::decode<Message>(message);
-    if (!decoded) {
-        core_.errors.event(
-            fmt::format("{} is malformed: {}", name.refusal, wire::to_string(decoded.error())));
-        return true;
-    }
-    const auto is_same = [&](const RequestPtr& other) {
-        return std::ranges::equal(other->message, message);
-    };
-    if (std::ranges::any_of(requests_, is_same)) return true;
-    // Readers have a limit of their own, so that they cannot crowd out backups and operators.
-    const bool is_reader = Message::kId == ReaderConnect::kId;
-    const auto is_alike = [&](const RequestPtr& other) {
-        return (other->template_id == ReaderConnect::kId) == is_reader;
-    };
-    if (std::cmp_greater_equal(std::ranges::count_if(requests_, is_alike), kMaxSessions)) {
-        if (is_reader) return true;  // It tries again.
-        core_.errors.event(
-            fmt::format("{} dropped: {} backup and standby requests are already pending",
-                        name.refusal, kMaxSessions));
-        return true;
-    }
-    auto request = std::make_unique<Request>();
-    request->template_id = Message::kId.id;
-    if (Message::kId == OperatorRequest::kId)
-        request->message.assign(message.begin(), message.end());
-    if constexpr (requires { decoded->log_position; }) {
-        if (decoded->log_position != wire::kNullInt64)
-            request->log_position = decoded->log_position;
-    }
-    if constexpr (requires { decoded->snapshots; }) {
-        for (const auto& entry : decoded->snapshots) {
-            if (!is_plausible(entry, core_.ctx.service_count)) {
-                core_.errors.event(
-                    "ignored a standby snapshot with an invalid recording.log entry");
-                return true;
-            }
-            request->rows.push_back({.recording_id = entry.recording_id,
-                                     .leadership_term_id = entry.leadership_term_id,
-                                     .term_base_log_position = entry.term_base_log_position,
-                                     .log_position = entry.log_position,
-                                     .timestamp = entry.timestamp,
-                                     .service_id = entry.service_id,
-                                     .type = RecordingLogEntry::Type::standby_snapshot,
-                                     .archive_endpoint = std::string(entry.archive_endpoint)});
-        }
-    }
-    const auto now = core_.now();
-    auto& session = request->session;
-    session.id = free_session_id();
-    session.correlation_id = decoded->correlation_id;
-    session.response_stream_id = decoded->response_stream_id;
-    const auto* image = header.context();
-    session.response_channel = client::bound_to_sender(
-        is_reader ? refine_response_channel(decoded->response_channel, core_.ctx.egress_channel,
-                                            core_.ctx.is_ipc_ingress_allowed)
-                  : std::string(decoded->response_channel),
-        image, core_.aeron->counters_reader());
-    session.time_of_last_activity_ns = now.monotonic_ns;
-    const auto caller = core_.callers.identify(image, decoded->encoded_credentials);
-    if (image != nullptr) session.ingress_image_correlation_id = image->correlation_id();
-    connect(*request);
-    const auto version = version_of(*decoded);
-    session.is_unsealed =
-        is_unsealed(image, client::has_certificates(core_.aeron->counters_reader()));
-    if (version_major(version) != version_major(kClientProtocolVersion)) {
-        reject(*request, msg::EventCode::error,
-               fmt::format("invalid client version {}, cluster={}", version_text(version),
-                           version_text(kClientProtocolVersion)));
-    } else if (session.is_unsealed &&
-               CallerNotice::behind(*decoded, message).offers_certificate != 0) {
-        session.reject_code = msg::EventCode::error;
-        session.reject_detail = kSealText;
-        session.state = State::rejected;
-    } else if (!caller) {
-        reject(*request, msg::EventCode::authentication_rejected, std::string(kUnknownUserText));
-    } else {
-        session.caller = *caller;
-        core_.sessions.begin_authentication(session, decoded->encoded_credentials, now.epoch_ms);
-    }
-    requests_.push_back(std::move(request));
-    return true;
-}
-
-/// Upstream's all have -1. Those that are here at a time differ, so that an authenticator, and an
-/// answer to its challenge, can tell them apart.
-std::int64_t BackupSessions::free_session_id() const {
-    std::int64_t id = -1;
-    while (std::ranges::any_of(requests_, [&](const auto& r) { return r->session.id == id; })) --id;
-    return id;
-}
-
-void BackupSessions::on_challenge_response(ConstBytes message, const client::Header& header) {
-    const auto response = wire::decode<msg::ChallengeResponse>(message);
-    if (!response) return;
-    const auto* image = header.context();
-    for (const auto& request : requests_) {
-        auto& session = request->session;
-        const bool is_asked =
-            session.state == State::challenged && session.id == response->cluster_session_id &&
-            (image == nullptr || session.ingress_image_correlation_id == image->correlation_id());
-        if (!is_asked) continue;
-        const auto now = core_.now();
-        session.correlation_id = response->correlation_id;
-        session.time_of_last_activity_ns = now.monotonic_ns;
-        core_.sessions.authenticator().on_challenge_response(
-            session.id, response->encoded_credentials, now.epoch_ms);
-        return;
-    }
-}
-
-// --- on the slow tick
-
-int BackupSessions::process(const ClusterNow& now, bool may_serve) {
-    auto work = notices_.poll(now.monotonic_ns);
-    std::erase_if(requests_, [&](const RequestPtr& request) {
-        bool is_over = true;
-        try {
-            is_over = advance(*request, now, may_serve);
-        } catch (const std::exception& failure) {  // harms nobody else
-            core_.errors.report(failure);
-        }
-        work += is_over ? 1 : 0;
-        return is_over;
-    });
-    return work;
-}
-
-void BackupSessions::connect(Request& request) {
-    auto& session = request.session;
-    auto& aeron = *core_.aeron;
-    session.response.begin(
-        aeron, aeron.async_add_publication(
-                   session_channel(session.response_channel, core_.ctx.has_lean_sessions),
-                   session.response_stream_id));
-    if (!session.counter.is_idle()) return;
-    const auto label = fmt::format("cluster-session: {}", request_name(request.template_id).label);
-    session.counter.begin(aeron,
-                          aeron.async_add_counter(
-                              memory::counter_type::kClusterSession,
-                              memory::cluster_session_key(core_.ctx.cluster_id, session.id).bytes(),
-                              cluster_counter_label(label, core_.ctx.cluster_id)));
-}
-
-/// Whether the requester can be answered. Throws when it never can.
-bool BackupSessions::poll_response(Request& request, std::int64_t now_ns) {
-    auto& session = request.session;
-    try {
-        if (session.response.is_pending() && session.response.poll() != nullptr) {
-            session.time_of_last_activity_ns = now_ns;
-            if (session.state == State::init) session.state = State::connecting;
-        }
-    } catch (const client::RegistrationException& refused) {
-        if (wire::error_code_of(refused.code()) !=
-            wire::ErrorCode::resource_temporarily_unavailable) {
-            throw;
-        }
-        connect(request);
-    }
-    if (session.counter.is_pending() && session.counter.poll() != nullptr) {
-        session.counter.get()->set(session.id);
-    }
-    return session.connected_response() != nullptr;
-}
-
-/// True when the request is over.
-bool BackupSessions::advance(Request& request, const ClusterNow& now, bool may_serve) {
-    auto& session = request.session;
-    const bool is_connected = poll_response(request, now.monotonic_ns);
-    const bool is_late =
-        now.monotonic_ns > session.time_of_last_activity_ns + core_.ctx.session_timeout_ns;
-    if (is_late && !session.response.is_pending()) return true;
-    if (!is_connected) return false;
-    if (session.state == State::rejected) return tell_rejection(request);
-    if (!may_serve && !is_served_in_any_state(request.template_id)) return false;
-    if (session.state == State::connecting) session.state = State::connected;
-    authenticate(request, now);
-    return session.state == State::authenticated && answer(request, now);
-}
-
-void BackupSessions::authenticate(Request& request, const ClusterNow& now) {
-    Proxy proxy(*this, request, now.monotonic_ns);
-    auto& authenticator = core_.sessions.authenticator();
-    if (request.session.state == State::connected) {
-        authenticator.on_connected_session(proxy, now.epoch_ms);
-    } else if (request.session.state == State::challenged) {
-        authenticator.on_challenged_session(proxy, now.epoch_ms);
-    }
-}
-
-void BackupSessions::reject(Request& request, msg::EventCode code, std::string detail) {
-    auto& session = request.session;
-    core_.errors.event(fmt::format("{} {}, clusterMemberId={}, id={}", msg::to_string(code), detail,
-                                   core_.ctx.member_id, session.id));
-    session.reject_code = code;
-    session.reject_detail = std::move(detail);
-    session.state = State::rejected;
-}
-
-bool BackupSessions::tell_rejection(Request& request) {
-    const auto& session = request.session;
-    return egress_.session_event(
-        *session.connected_response(),
-        {.cluster_session_id = session.id,
-         .correlation_id = session.correlation_id,
-         .leadership_term_id = core_.term().value(),
-         .leader_member_id = core_.leader_id(),
-         .code = session.reject_code,
-         .leader_heartbeat_timeout_ns = core_.ctx.leader_heartbeat_timeout_ns,
-         .detail = session.reject_detail});
-}
-
-bool BackupSessions::answer(Request& request, const ClusterNow& now) {
-    auto& session = request.session;
-    if (request.template_id == ReaderConnect::kId)
-        return readers_.admit(session, is_trusted(session.caller.role,
-                                                  session.is_unsealed ||
-                                                      core_.ctx.authenticator_supplier != nullptr));
-    const bool is_notice = request.template_id == msg::StandbySnapshot::kId;
-    if (is_notice && !notices_.is_accepting()) {
-        reject(request, msg::EventCode::error, "Not configured to accept StandbySnapshot");
-        return false;
-    }
-    if (!is_authorised(request)) {
-        auto detail =
-            fmt::format("Not authorised for {}", request_name(request.template_id).refusal);
-        if (session.caller.is_checked() || request.template_id == OperatorRequest::kId)
-            detail += fmt::format(": {} is not an operator", session.caller.describe());
-        reject(request, msg::EventCode::authentication_rejected, std::move(detail));
-        return false;
-    }
-    if (request.template_id == OperatorRequest::kId) return answer_operator(request);
-    if (is_notice) {
-        notices_.add(std::move(request.rows), now.monotonic_ns);
-        return true;
-    }
-    if (request.template_id == MemberStatusRequest::kId) {
-        return egress_.status_response(
-            *session.connected_response(),
-            {session.correlation_id, figures_of(core_), label_commit(),
-             encode_cluster_members(core_.members)},
-            {core_.fitness.own(),
-             find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id),
-             static_cast<std::uint8_t>(core_.counters.at(ModuleCounter::outcomes).get()),
-             core_.reports.is_logged() ? core_.reports.first().limits : LimitValues{}});
-    }
-    if (request.template_id == msg::BackupQuery::kId) return answer_query(request);
-    return egress_.heartbeat_response(*session.connected_response(),
-                                      {.correlation_id = session.correlation_id});
-}
-
-bool BackupSessions::is_authorised(const Request& request) const {
-    const auto role = request.session.caller.role;
-    if (request.template_id == OperatorRequest::kId) return may_operate(role);
-    const bool is_status = request.template_id == MemberStatusRequest::kId;
-    return role != PeerRole::client &&
-           core_.ctx.authorisation_service(
-               is_status ? msg::BackupQuery::kId.id : request.template_id, {},
-               request.session.encoded_principal);
-}
-
-/// The tool repeats its request, so a reply that cannot be sent now is dropped. A request to stop
-/// or suspend is kept until it is done, because such a leader does not read its ingress.
-bool BackupSessions::answer_operator(Request& request) {
-    if (!leader_ || core_.is_election_due()) return true;
-    const auto& session = request.session;
-    const auto sent = *wire::decode<OperatorRequest>(request.message);
-    const auto operation = static_cast<Operation>(sent.action);
-    const auto answer = leader_->dispatcher().on_request(
-        {operation, sent.member_id, std::string(sent.endpoints), sent.correlation_id},
-        session.caller.describe());
-    egress_.change_reply(*session.connected_response(),
-                         {session.correlation_id, std::to_underlying(answer.state), answer.text});
-    request.session.time_of_last_activity_ns = core_.now_ns();
-    return answer.state != ChangeState::waiting ||
-           !(stops_cluster(operation) || operation == Operation::suspend);
-}
-
-bool BackupSessions::answer_query(Request& request) {
+bool BackupSessions::answer_query(const ClusterSession& session, std::int64_t log_position) {
     const auto& log = core_.files.recording_log();
     const auto* term = log.find_last_term();
     if (term == nullptr) return false;
     std::vector<msg::SnapshotEntry> snapshots;
-    for (const auto& row : log.snapshots_before(request.log_position, core_.ctx.service_count)) {
+    for (const auto& row : log.snapshots_before(log_position, core_.ctx.service_count)) {
         snapshots.push_back({.recording_id = row.recording_id,
                              .leadership_term_id = row.leadership_term_id,
                              .term_base_log_position = row.term_base_log_position,
@@ -439,13 +56,15 @@ bool BackupSessions::answer_query(Request& request) {
                              .timestamp = row.timestamp,
                              .service_id = row.service_id});
     }
-    if (core_.standing.is_diverged()) snapshots.clear();
+    // A lone member has no peer from which the backup could get a better snapshot.
+    if (!core_.conditions.may(rules::Permission::supply) && !core_.is_single_member())
+        snapshots.clear();
     retention_.hold(snapshots.empty() ? 0 : snapshots.front().log_position);
     std::ranges::reverse(snapshots);  // upstream's order: the consensus module's is the last
     const auto members = encode_cluster_members(core_.members);
     const auto commit_position_id = core_.counters.at(ModuleCounter::commit_position).id();
-    return egress_.backup_response(*request.session.connected_response(),
-                                   {.correlation_id = request.session.correlation_id,
+    return egress_.backup_response(*session.connected_response(),
+                                   {.correlation_id = session.correlation_id,
                                     .log_recording_id = term->recording_id,
                                     .log_leadership_term_id = term->leadership_term_id,
                                     .log_term_base_log_position = term->term_base_log_position,
@@ -457,11 +76,6 @@ bool BackupSessions::answer_query(Request& request) {
                                     .snapshots = snapshots,
                                     .cluster_members = members},
                                    record_bytes(Stamp{core_.standing.state().identity}));
-}
-
-void BackupSessions::close() noexcept {
-    requests_.clear();
-    notices_.close();
 }
 
 }  // namespace tern::cluster

@@ -86,13 +86,14 @@ bool Election::may_nominate() const {
 /// A diverged member waits while another can win. If only it has the whole log, it leads until
 /// another has caught up (CON-21.2).
 bool Election::defers_to_sound_member() const {
-    if (!core_.standing.is_diverged() || core_.ctx.appointed_leader_id != -1 ||
+    if (!core_.conditions.own().has(rules::flaw::kDiverged) ||
+        core_.ctx.appointed_leader_id != -1 ||
         core_.now_ns() >= state_entry_ns_ + core_.ctx.startup_canvass_timeout_ns +
                               core_.ctx.leader_heartbeat_timeout_ns) {
         return false;
     }
     return std::ranges::any_of(core_.voters(), [&](const ClusterMember& other) {
-        return !core_.standing.is_diverged(other.id) && !other.abstains &&
+        return !core_.conditions.of(other.id).has(rules::flaw::kDiverged) && !other.abstains &&
                other.log_position != kNullPosition &&
                other.is_active(core_.now_ns(), core_.ctx.leader_heartbeat_timeout_ns) &&
                will_vote_for(core_.own_member(), other);
@@ -110,8 +111,8 @@ bool Election::is_first_choice() const {
         const int compared = compare_log(other.leadership_term_id, other.log_position,
                                          own.leadership_term_id, own.log_position);
         return compared > 0 ||
-               (compared == 0 && std::pair(severity(core_.fitness.of(other.id)), other.id) <
-                                     std::pair(severity(core_.fitness.own()), own.id));
+               (compared == 0 && std::pair(core_.conditions.of(other.id).rank(), other.id) <
+                                     std::pair(core_.conditions.own().rank(), own.id));
     });
 }
 

@@ -72,8 +72,12 @@ class Election {
     void on_recording_signal(const archive::RecordingSignal& signal);
     /// Where this member's log ends; empty while that is being determined or changed.
     [[nodiscard]] std::optional<rules::LogEnd> known_log_end() const {
-        const bool is_known = state_ != ElectionState::init && !truncation_;
+        const bool is_known = (state_ != ElectionState::init || has_withdrawn()) && !truncation_;
         return is_known ? std::optional(log_) : std::nullopt;
+    }
+    /// It uses the log no longer and not yet, so its owner may make it wait here.
+    [[nodiscard]] bool has_withdrawn() const {
+        return state_ == ElectionState::init && init_step_ == InitStep::stand;
     }
     /// Nullopt unless it waits for a part of the log.
     [[nodiscard]] std::optional<LogProgress> progress() const;
@@ -238,6 +242,7 @@ class Election {
             catchup_join_position;  // empty if the log reaches the leader's position
         rules::FollowStep step;
         std::unique_ptr<LogReplication> replication{};
+        std::optional<rules::Position> last_catchup_target{};
     };
     std::optional<Ballot> ballot_;
     std::optional<Leading> leading_;

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/base/retry_delay.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/cluster/consensus/rules/types.hpp"
@@ -16,7 +17,8 @@ namespace tern::cluster {
 class ElectionMemory {
   public:
     ElectionMemory(const ConsensusModuleContext& context, bool is_single_member)
-        : heartbeat_timeout_ns_(context.leader_heartbeat_timeout_ns),
+        : heartbeat_interval_ns_(context.leader_heartbeat_interval_ns),
+          heartbeat_timeout_ns_(context.leader_heartbeat_timeout_ns),
           election_timeout_ns_(context.election_timeout_ns),
           delay_(
               context.election_status_interval_ns,
@@ -43,6 +45,20 @@ class ElectionMemory {
         return !leader_heard_ns_ || now_ns >= *leader_heard_ns_ + heartbeat_timeout_ns_;
     }
 
+    /// After this much silence from its leader, a member believes another that has lost the leader.
+    /// The time doubles with each false alarm, or a member that cannot reach a busy leader would
+    /// keep the others from following it.
+    [[nodiscard]] std::int64_t tolerated_silence_ns(rules::Term term, std::int64_t now_ns) const {
+        return (kSilentIntervals * heartbeat_interval_ns_) << false_alarms(term, now_ns);
+    }
+    /// The member gives up on its leader for that reason. If it follows the same term again, the
+    /// alarm was false.
+    void on_leader_doubted(rules::Term term, std::int64_t now_ns) {
+        doubts_ = std::min(false_alarms(term, now_ns) + 1, kMaxFalseAlarms);
+        doubted_term_ = term;
+        doubted_ns_ = now_ns;
+    }
+
     /// Keeps this member from becoming a candidate until the others have had time to elect one.
     void stand_aside(std::int64_t now_ns) {
         no_nomination_before_ns_ = now_ns + kTimeoutsToStandAside * heartbeat_timeout_ns_;
@@ -65,11 +81,24 @@ class ElectionMemory {
     static constexpr std::int64_t kMaxSingleMemberDelayNs = 5 * kNanosPerSecond;
     static constexpr std::int64_t kTimeoutsToStandAside = 4;
 
+    static constexpr std::int64_t kSilentIntervals = 2;
+    static constexpr int kMaxFalseAlarms = 6;
+    static constexpr std::int64_t kFalseAlarmMemoryNs = 60 * kNanosPerSecond;
+
+    [[nodiscard]] int false_alarms(rules::Term term, std::int64_t now_ns) const {
+        const bool is_recent = term == doubted_term_ && now_ns - doubted_ns_ < kFalseAlarmMemoryNs;
+        return is_recent && !planted(Fault::false_alarm_repeated) ? doubts_ : 0;
+    }
+
+    std::int64_t heartbeat_interval_ns_;
     std::int64_t heartbeat_timeout_ns_;
     std::int64_t election_timeout_ns_;
     RetryDelay delay_;
     rules::Term voted_term_{-1};
     std::int32_t voted_id_ = -1;
+    rules::Term doubted_term_{-1};
+    std::int64_t doubted_ns_ = 0;
+    int doubts_ = 0;
     std::optional<std::int64_t> leader_heard_ns_;
     std::int64_t no_nomination_before_ns_ = INT64_MIN;
     std::int32_t successor_id_ = -1;

@@ -75,7 +75,7 @@ bool Election::is_leader_silent() const {
 void Election::check_leader_gone() {
     const auto now_ns = core_.now_ns();
     const auto silent_from_ns =
-        following_->heard_ns + (kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns);
+        following_->heard_ns + core_.elections.tolerated_silence_ns(term(), now_ns);
     if (now_ns <= silent_from_ns || replay_ || !core_.may_apply() ||
         parts_.termination.is_pending() || planted(Fault::dead_leader_awaited))
         return;
@@ -93,6 +93,7 @@ void Election::check_leader_gone() {
                     is_port_closed ? "its consensus port is closed" : "another election has begun");
     core_.notify(reason + ", so this member stops joining it");
     closed_leader_id_ = is_port_closed ? id : -1;
+    if (!is_port_closed) core_.elections.on_leader_doubted(term(), now_ns);
     begin_anew(reason);
 }
 
@@ -481,9 +482,13 @@ int Election::follower_catchup() {
         state_entry_ns_ = core_.now_ns();  // it gets on
     }
     check_deadline("progress of the catchup");
-    const bool is_there = core_.commit_position() >= target && !log.is_catching_up() && is_live &&
-                          core_.state() != ModuleState::snapshot;
-    if (!is_there) return work;
+    if (log.is_catching_up() || !is_live) return work;
+    // The live log has taken over. The target stays put, because a member whose disk is slower than
+    // the quorum's is always a little behind.
+    auto& last_target = following_->last_catchup_target;
+    if (!last_target || planted(Fault::catchup_chases_leader)) last_target = target;
+    if (core_.commit_position() < *last_target || core_.state() == ModuleState::snapshot)
+        return work;
     log_.position = applied_ = core_.commit_position();
     set_state(ElectionState::follower_log_init);
     return 1;

@@ -17,14 +17,6 @@ constexpr std::int64_t kCallerMemoryNs = 6 * kNanosPerSecond;
 
 }  // namespace
 
-Impairments Fitness::of(std::int32_t member_id) const {
-    Impairments result = standing_.is_diverged(member_id) ? impairment::kDiverged : 0;
-    if (member_id == replica_.ctx.member_id) result |= found_;
-    const auto* peer = standing_.peers().find(member_id);
-    if (peer != nullptr && peer->status) result |= peer->status->impairments;
-    return result;
-}
-
 const DiskSpace& Fitness::measure_space() noexcept {
     try {
         if (space_.is_known())
@@ -53,8 +45,8 @@ void Fitness::poll(const Facts& facts) {
     checked_position_ = position;
     if (ctx.snapshot_log_length > 0 || ctx.snapshot_interval_ns > 0)
         space_.snapshot_length = facts.snapshot_length;
+    check_driver_directory();
     check_reachability();
-
     Impairments found = 0;
     if (facts.failed_snapshots >= kFailedSnapshotsToImpair) found |= impairment::kSnapshotsFail;
     if (now_ns < slow_disk_until_ns_) found |= impairment::kSlowDisk;
@@ -69,6 +61,21 @@ void Fitness::poll(const Facts& facts) {
     if (!space_.is_exhausted() || replica_.role() == Role::leader) roomy_position_ = position;
     if (position - roomy_position_ > space_.threshold / kChecksPerMargin) {
         throw RestartNeeded("its disk is too full to record more of the log");
+    }
+}
+
+/// Open streams outlive their files, but no new one can be opened. A restart helps only a member
+/// that has its own driver, which the archive directory shows.
+void Fitness::check_driver_directory() {
+    const auto& ctx = replica_.ctx;
+    if (ctx.archive_directory.empty() || replica_.now_ns() < next_directory_check_ns_) return;
+    next_directory_check_ns_ = replica_.now_ns() + kNanosPerSecond;
+    for (const std::string_view name : {"cnc.dat", "publications", "images"}) {
+        const auto path = platform::join_path(ctx.aeron_directory, name);
+        if (!replica_.platform.storage.exists(path))
+            throw RestartNeeded(path +
+                                " has been deleted. Check systemd's RemoveIPC, and any job that "
+                                "cleans that file system");
     }
 }
 
@@ -123,7 +130,6 @@ void Fitness::check_reachability() {
 /// These are notices, because writing to the error log can wait for the disk.
 void Fitness::publish(Impairments found) {
     const auto before = std::exchange(found_, found);
-    replica_.counters.set(ModuleCounter::impairments, own());
     if (found == before) return;
     replica_.notify(found == 0 ? "this member is no longer impaired"
                                : "this member is impaired: " + describe_impairments(found));

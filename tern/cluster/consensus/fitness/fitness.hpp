@@ -24,13 +24,12 @@ class Fitness {
         std::int64_t failed_snapshots = 0;
         bool lacks_ingress = false;
     };
-    /// Repeats the check if that is due. Throws RestartNeeded if a follower must stop recording.
+    /// Repeats the check if that is due. Throws RestartNeeded if a follower must stop recording, or
+    /// if the driver has lost its directory.
     void poll(const Facts& facts);
     void close() noexcept { probes_.close(); }
 
-    /// The impairments of this member, or those that another has last reported.
-    [[nodiscard]] Impairments of(std::int32_t member_id) const;
-    [[nodiscard]] Impairments own() const { return of(replica_.ctx.member_id); }
+    [[nodiscard]] Impairments impairments() const { return found_; }
     [[nodiscard]] const DiskSpace& space() const { return space_; }
     const DiskSpace& measure_space() noexcept;
 
@@ -48,6 +47,7 @@ class Fitness {
   private:
     [[nodiscard]] bool has_certificate_expired();
     [[nodiscard]] bool has_wrong_clock() const;
+    void check_driver_directory();
     void check_reachability();
     void publish(Impairments found);
 
@@ -57,6 +57,7 @@ class Fitness {
     DiskSpace space_{.threshold = replica_.ctx.low_storage_threshold};
     Impairments found_ = 0;
     std::int64_t next_check_ns_ = INT64_MIN;
+    std::int64_t next_directory_check_ns_ = INT64_MIN;
     std::int64_t checked_position_ = 0;
     std::int64_t roomy_position_ = 0;  // the commit position when the disk was last not exhausted
     std::int64_t slow_disk_until_ns_ = INT64_MIN;

@@ -7,7 +7,7 @@
 
 #include <cstdint>
 
-#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/condition/member_conditions.hpp"
 
 namespace tern::cluster {
 
@@ -15,7 +15,8 @@ class RecordingCleanup {
   public:
     static constexpr int kMaxAttempts = 10;
 
-    explicit RecordingCleanup(ModuleCore& core) : core_(core) {}
+    RecordingCleanup(ReplicaState& replica, MemberStanding& standing)
+        : replica_(replica), standing_(standing) {}
 
     /// Returns true when nothing is left to delete.
     bool poll();
@@ -24,7 +25,8 @@ class RecordingCleanup {
   private:
     void drop_first();
 
-    ModuleCore& core_;
+    ReplicaState& replica_;
+    MemberStanding& standing_;
     std::int64_t request_id_ = -1;
     std::int64_t retry_ns_ = INT64_MIN;
     int attempts_ = 0;

@@ -10,20 +10,21 @@
 
 namespace tern::cluster {
 
-SnapshotCopy::SnapshotCopy(ModuleCore& core, const Peer& source)
-    : core_(core),
-      member_(*find_member(core.members, source.id)),
+SnapshotCopy::SnapshotCopy(ReplicaState& replica, MemberStanding& standing, const Peer& source)
+    : replica_(replica),
+      standing_(standing),
+      member_(*find_member(replica.members, source.id)),
       originals_(source.status->snapshot),
-      next_report_ns_(core.now_ns() + kNanosPerSecond) {
+      next_report_ns_(replica.now_ns() + kNanosPerSecond) {
     const auto services = std::ssize(originals_) - 1;
-    if (services != core_.ctx.service_count) {
+    if (services != replica_.ctx.service_count) {
         throw fatal_error(fmt::format(
             "member {} has {} services, but aeron.cluster.service.count is {} here. Give every "
             "member the same services",
-            member_.id, services, core_.ctx.service_count));
+            member_.id, services, replica_.ctx.service_count));
     }
-    core_.notify(fmt::format("copying the snapshot at position {} from member {}", log_position(),
-                             member_.id));
+    replica_.notify(fmt::format("copying the snapshot at position {} from member {}",
+                                log_position(), member_.id));
 }
 
 void SnapshotCopy::on_signal(const archive::RecordingSignal& signal) {
@@ -35,7 +36,7 @@ bool SnapshotCopy::poll() {
     if (!replication_) begin_next_recording();
     report_progress();
     const bool has_ended = replication_->poll();
-    core_.standing.add_disposable_recording(replication_->recording_id());
+    standing_.add_disposable_recording(replication_->recording_id());
     if (!has_ended) return false;
     auto entry = originals_[entries_.size()];
     if (!replication_->is_complete()) {
@@ -51,11 +52,11 @@ bool SnapshotCopy::poll() {
 }
 
 void SnapshotCopy::begin_next_recording() {
-    const auto& ctx = core_.ctx;
+    const auto& ctx = replica_.ctx;
     const auto channels =
         member_replication_channels(ctx.replication_channel, member_.endpoints.archive_response);
     replication_.emplace(
-        *core_.archive, *core_.aeron, core_.platform,
+        *replica_.archive, *replica_.aeron, replica_.platform,
         ReplicationSource{
             .recording_id = originals_[entries_.size()].recording_id,
             .control_channel = wire::ChannelUri::parse(ctx.leader_archive_control_channel)
@@ -68,10 +69,10 @@ void SnapshotCopy::begin_next_recording() {
 }
 
 void SnapshotCopy::report_progress() {
-    if (core_.now_ns() < next_report_ns_) return;
-    next_report_ns_ = core_.now_ns() + kNanosPerSecond;
+    if (replica_.now_ns() < next_report_ns_) return;
+    next_report_ns_ = replica_.now_ns() + kNanosPerSecond;
     const auto bytes = copied_bytes_ + std::max<std::int64_t>(replication_->position(), 0);
-    core_.notify(
+    replica_.notify(
         fmt::format("copying the snapshot from member {}: recording {} of {}, {} MiB so far",
                     member_.id, entries_.size() + 1, originals_.size(), bytes >> 20));
 }

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/condition/member_conditions.hpp"
 #include "tern/cluster/recording_replication.hpp"
 
 namespace tern::cluster {
@@ -16,7 +16,7 @@ namespace tern::cluster {
 class SnapshotCopy {
   public:
     /// `source` has a snapshot.
-    SnapshotCopy(ModuleCore& core, const Peer& source);
+    SnapshotCopy(ReplicaState& replica, MemberStanding& standing, const Peer& source);
 
     void on_signal(const archive::RecordingSignal& signal);
     /// Returns true when every recording is complete.
@@ -29,7 +29,8 @@ class SnapshotCopy {
     void begin_next_recording();
     void report_progress();
 
-    ModuleCore& core_;
+    ReplicaState& replica_;
+    MemberStanding& standing_;
     ClusterMember member_;
     std::vector<RecordingLogEntry> originals_;
     std::vector<RecordingLogEntry> entries_;

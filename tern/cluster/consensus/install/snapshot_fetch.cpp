@@ -10,14 +10,14 @@
 
 namespace tern::cluster {
 
-void SnapshotFetch::poll() {
+void SnapshotFetch::poll(std::optional<rules::LogEnd> committed) {
+    committed_ = committed;
     if (std::exchange(is_repair_, needs_repair()) != needs_repair()) copy_.reset();
-    if (core_.delegated_position() == kNullPosition && !is_repair_) return;
+    if (replica_.delegated_position() == kNullPosition && !is_repair_) return;
     // A repair replaces the snapshot at this member's own position too, and any that follows it.
     const auto own_position =
-        is_repair_
-            ? std::max(core_.latest_snapshot_position(), core_.standing.repair_position()) - 1
-            : core_.latest_snapshot_position();
+        is_repair_ ? std::max(replica_.latest_snapshot_position(), standing_.repair_position()) - 1
+                   : replica_.latest_snapshot_position();
     if (copy_ && !is_repair_ && copy_->log_position() <= own_position) copy_.reset();
     try {
         if (!copy_) choose_source(own_position);
@@ -28,56 +28,56 @@ void SnapshotFetch::poll() {
         copy_.reset();
         if (failure.severity() == Severity::fatal) throw;
         ++failures_;
-        retry_ns_ = core_.now_ns() + core_.ctx.leader_heartbeat_timeout_ns;
-        core_.errors.event(
+        retry_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_timeout_ns;
+        replica_.errors.event(
             fmt::format("could not copy the snapshot: {}. Trying again", failure.what()));
     }
 }
 
 /// A listed snapshot must lie in a part of this member's log that no leader can truncate.
 bool SnapshotFetch::is_committed(std::int64_t position) const {
-    const auto committed = core_.committed_log();
-    return committed && position <= committed->position.value();
+    return committed_ && position <= committed_->position.value();
 }
 
 /// A member that is catching up may never reach a peer's newest snapshot before the next one
 /// replaces it, so it copies one in advance.
 void SnapshotFetch::choose_source(std::int64_t own_position) {
-    if ((core_.delegated_position() <= own_position && !is_repair_) || core_.now_ns() < retry_ns_ ||
-        planted(Fault::delegated_snapshot_not_copied)) {
+    if ((replica_.delegated_position() <= own_position && !is_repair_) ||
+        replica_.now_ns() < retry_ns_ || planted(Fault::delegated_snapshot_not_copied)) {
         return;
     }
-    const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
+    const auto fresh_ns = replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns;
     // Snapshots need not be canonical for this repair, because the log vouches for the source.
-    const bool repairs_outcomes = is_repair_ && core_.standing.repair_position() > 0;
-    const auto* const sound_peer = core_.standing.peers().first([&](const PeerStatus& peer) {
-        return peer.asked_ns >= fresh_ns && peer.has_sound_state();
+    const bool repairs_outcomes = is_repair_ && standing_.repair_position() > 0;
+    const auto* const sound_peer = standing_.peers().first([&](const PeerStatus& peer) {
+        return peer.asked_ns >= fresh_ns && condition_of(peer).may(rules::Permission::vouch);
     });
     const bool needs_agreement =
-        !repairs_outcomes && (is_repair_ || (core_.is_delegation_compared() &&
+        !repairs_outcomes && (is_repair_ || (replica_.is_delegation_compared() &&
                                              !planted(Fault::unconfirmed_snapshot_copied)));
     const auto is_useful = [&](const PeerStatus& source) {
         const auto position = snapshot_end(source).position;
-        return source.asked_ns >= fresh_ns && !source.has(status_flags::kDamaged) &&
+        return source.asked_ns >= fresh_ns && condition_of(source).may(rules::Permission::supply) &&
                position.value() > own_position &&
-               (is_committed(position.value()) || core_.is_electing()) &&
+               (is_committed(position.value()) || replica_.is_electing()) &&
                (!needs_agreement || is_agreed(source)) &&
-               (!repairs_outcomes || sound_peer == nullptr || source.has_sound_state());
+               (!repairs_outcomes || sound_peer == nullptr ||
+                condition_of(source).may(rules::Permission::vouch));
     };
-    const auto sources =
-        snapshot_sources(core_.standing.peers(), core_.standing.state().identity, is_useful);
-    if (!sources.empty()) copy_.emplace(core_, sources[failures_ % sources.size()]);
+    const auto sources = snapshot_sources(standing_.peers(), standing_.state().identity, is_useful);
+    if (!sources.empty()) copy_.emplace(replica_, standing_, sources[failures_ % sources.size()]);
 }
 
 /// A leader hands over first. A member that is catching up may yet find further differences.
 bool SnapshotFetch::needs_repair() const {
-    if (core_.role() != Role::follower) return false;
-    if (core_.standing.repair_position() > 0) return !core_.is_electing();
-    return core_.standing.state().is_diverged && core_.versions.are_snapshots_canonical();
+    if (replica_.role() != Role::follower) return false;
+    if (standing_.repair_position() > 0) return !replica_.is_electing();
+    return conditions_.own().has(rules::flaw::kDiverged) &&
+           replica_.versions.are_snapshots_canonical();
 }
 
 bool SnapshotFetch::is_agreed(const PeerStatus& source) const {
-    const auto& peers = core_.standing.peers();
+    const auto& peers = standing_.peers();
     const auto agrees = [&](const PeerStatus& peer) {
         return peer.identity == source.identity && peer.digest.value == source.digest.value &&
                peer.digest.position == snapshot_end(source).position.value();
@@ -89,24 +89,24 @@ bool SnapshotFetch::is_agreed(const PeerStatus& source) const {
 /// evidence, and recording.log.replaced lists them.
 void SnapshotFetch::restart_from_copy() {
     auto entries = copy_->entries();
-    for (const auto& entry : core_.files.recording_log().entries() | std::views::reverse) {
+    for (const auto& entry : replica_.files.recording_log().entries() | std::views::reverse) {
         if (entry.is_valid_term()) entries.push_back(entry);
     }
     try {
-        core_.files.replace_recording_log(entries);
-        core_.standing.on_installed(copy_->log_position());
+        replica_.files.replace_recording_log(entries);
+        standing_.on_installed(copy_->log_position());
     } catch (const platform::StorageError& failure) {  // The file may be the old or the new one.
         throw fatal_error(failure.what());
     }
     throw RestartNeeded(
-        core_.standing.repair_position() > 0
+        standing_.repair_position() > 0
             ? "its outcomes have diverged, and it has copied the snapshot of another member"
             : "its state has diverged, and it has copied the snapshot on which a quorum agrees");
 }
 
 /// The module's entry comes last, because it completes the set.
 void SnapshotFetch::list_copy() {
-    auto& log = core_.files.recording_log();
+    auto& log = replica_.files.recording_log();
     const auto& entries = copy_->entries();
     for (auto entry = entries.rbegin(); entry != entries.rend(); ++entry) {
         log.append_snapshot(entry->recording_id, entry->leadership_term_id,
@@ -114,7 +114,7 @@ void SnapshotFetch::list_copy() {
                             entry->service_id);
     }
     log.force();
-    core_.on_snapshot_listed(std::nullopt);
+    replica_.on_snapshot_listed(std::nullopt);
     copy_.reset();
     failures_ = 0;
 }

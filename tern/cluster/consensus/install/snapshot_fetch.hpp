@@ -14,10 +14,13 @@ namespace tern::cluster {
 
 class SnapshotFetch {
   public:
-    explicit SnapshotFetch(ModuleCore& core) : core_(core) {}
+    SnapshotFetch(ReplicaState& replica, MemberStanding& standing,
+                  const MemberConditions& conditions)
+        : replica_(replica), standing_(standing), conditions_(conditions) {}
 
-    /// Only outside elections, and while the member has no snapshot of its own to list.
-    void poll();
+    /// Only outside elections, and while the member has no snapshot of its own to list. `committed`
+    /// is the part of the log that no leader can truncate.
+    void poll(std::optional<rules::LogEnd> committed);
     void on_signal(const archive::RecordingSignal& signal) {
         if (copy_) copy_->on_signal(signal);
     }
@@ -34,7 +37,10 @@ class SnapshotFetch {
     [[nodiscard]] bool is_agreed(const PeerStatus& source) const;
     [[noreturn]] void restart_from_copy();
 
-    ModuleCore& core_;
+    ReplicaState& replica_;
+    MemberStanding& standing_;
+    const MemberConditions& conditions_;
+    std::optional<rules::LogEnd> committed_;
     std::optional<SnapshotCopy> copy_;
     bool is_repair_ = false;  // The copy is to replace this member's diverged state (CON-21.2).
     std::size_t failures_ = 0;

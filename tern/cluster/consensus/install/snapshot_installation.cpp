@@ -14,19 +14,24 @@ void add_once(std::vector<std::int64_t>& ids, std::int64_t id) {
 
 }  // namespace
 
-void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entries) {
-    auto ids = core.standing.state().disposable_recordings;
-    for (const auto id : core.files.listed_recordings()) add_once(ids, id);
-    add_once(ids, core.standing.committed_recording_id());
-    core.standing.set_disposable_recordings(std::move(ids));
-    core.standing.forget_log();
-    core.files.replace_recording_log(entries);
-    core.set_log_recording_id(-1);
-    core.standing.on_installed(entries.empty() ? 0 : entries.front().log_position);
+void replace_data(ReplicaState& replica, MemberStanding& standing,
+                  const std::vector<RecordingLogEntry>& entries) {
+    auto ids = standing.state().disposable_recordings;
+    for (const auto id : replica.files.listed_recordings()) add_once(ids, id);
+    add_once(ids, standing.committed_recording_id());
+    standing.set_disposable_recordings(std::move(ids));
+    standing.forget_log();
+    replica.files.replace_recording_log(entries);
+    replica.set_log_recording_id(-1);
+    standing.on_installed(entries.empty() ? 0 : entries.front().log_position);
 }
 
-SnapshotInstallation::SnapshotInstallation(ModuleCore& core, const Peer& source)
-    : core_(core), source_(*source.status), copy_(core, source) {}
+SnapshotInstallation::SnapshotInstallation(ReplicaState& replica, MemberStanding& standing,
+                                           const Peer& source)
+    : replica_(replica),
+      standing_(standing),
+      source_(*source.status),
+      copy_(replica, standing, source) {}
 
 SnapshotInstallation::~SnapshotInstallation() {
     if (log_recording_) log_recording_->forget();
@@ -38,13 +43,13 @@ bool SnapshotInstallation::poll() {
     // A snapshot at position 0 has seeded the cluster, whose log then starts like a new one.
     if (const auto& snapshot = source_.snapshot.front(); snapshot.log_position > 0) {
         if (!start_log()) return false;
-        core_.standing.add_disposable_recording(log_recording_->recording_id());
+        standing_.add_disposable_recording(log_recording_->recording_id());
         entries.push_back({.recording_id = log_recording_->recording_id(),
                            .leadership_term_id = snapshot.leadership_term_id,
                            .term_base_log_position = snapshot.term_base_log_position,
                            .timestamp = snapshot.timestamp});
     }
-    replace_data(core_, entries);
+    replace_data(replica_, standing_, entries);
     return true;
 }
 
@@ -57,20 +62,21 @@ bool SnapshotInstallation::start_log() {
                                      source_.log.term_buffer_length);
         channel.put_int(wire::uri_key::kMtu, source_.log.mtu_length);
         channel.put_bool(wire::uri_key::kSparse, true);
-        log_publication_.begin(*core_.aeron, core_.aeron->async_add_exclusive_publication(
-                                                 channel.to_string(), core_.ctx.log_stream_id));
-        log_deadline_ns_ = core_.now_ns() + core_.ctx.archive.message_timeout_ns;
+        log_publication_.begin(*replica_.aeron,
+                               replica_.aeron->async_add_exclusive_publication(
+                                   channel.to_string(), replica_.ctx.log_stream_id));
+        log_deadline_ns_ = replica_.now_ns() + replica_.ctx.archive.message_timeout_ns;
     }
-    if (core_.now_ns() >= log_deadline_ns_) {
+    if (replica_.now_ns() >= log_deadline_ns_) {
         throw TimeoutError("the archive did not start a new recording of the log");
     }
     const auto* publication = log_publication_.poll();
     if (publication == nullptr) return false;
     if (!log_recording_) {
         const auto channel = wire::add_session_id("aeron:ipc?alias=log", publication->session_id());
-        log_recording_.emplace(*core_.aeron, *core_.archive);
-        log_recording_->begin({.channel = with_cluster_alias(channel, core_.ctx.cluster_id),
-                               .stream_id = core_.ctx.log_stream_id,
+        log_recording_.emplace(*replica_.aeron, *replica_.archive);
+        log_recording_->begin({.channel = with_cluster_alias(channel, replica_.ctx.cluster_id),
+                               .stream_id = replica_.ctx.log_stream_id,
                                .session_id = publication->session_id(),
                                .position = snapshot.log_position});
     }

@@ -11,13 +11,14 @@
 
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/consensus/install/snapshot_copy.hpp"
+#include "tern/cluster/consensus/replication/log_recording.hpp"
 
 namespace tern::cluster {
 
 class SnapshotInstallation {
   public:
     /// `source` has a snapshot.
-    SnapshotInstallation(ModuleCore& core, const Peer& source);
+    SnapshotInstallation(ReplicaState& replica, MemberStanding& standing, const Peer& source);
     ~SnapshotInstallation();
     SnapshotInstallation(const SnapshotInstallation&) = delete;
     SnapshotInstallation& operator=(const SnapshotInstallation&) = delete;
@@ -29,7 +30,8 @@ class SnapshotInstallation {
   private:
     [[nodiscard]] bool start_log();
 
-    ModuleCore& core_;
+    ReplicaState& replica_;
+    MemberStanding& standing_;
     PeerStatus source_;
     SnapshotCopy copy_;
     client::AsyncResource<client::ExclusivePublication> log_publication_;
@@ -38,6 +40,7 @@ class SnapshotInstallation {
 };
 
 /// Replaces recording.log. The recordings that it listed are deleted once the member has caught up.
-void replace_data(ModuleCore& core, const std::vector<RecordingLogEntry>& entries);
+void replace_data(ReplicaState& replica, MemberStanding& standing,
+                  const std::vector<RecordingLogEntry>& entries);
 
 }  // namespace tern::cluster

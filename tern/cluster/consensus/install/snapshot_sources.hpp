@@ -3,9 +3,11 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <tuple>
 #include <vector>
 
+#include "tern/cluster/consensus/condition/peer_condition.hpp"
 #include "tern/cluster/consensus/peers/peer_table.hpp"
 
 namespace tern::cluster {
@@ -34,6 +36,11 @@ namespace tern::cluster {
             sources.push_back(peer);
         }
     }
+    // A damaged member may be waiting for this one to return, so it serves as the last resort.
+    const auto may_supply = [](const Peer& peer) {
+        return condition_of(*peer.status).may(rules::Permission::supply);
+    };
+    if (std::ranges::any_of(sources, may_supply)) std::erase_if(sources, std::not_fn(may_supply));
     std::ranges::stable_sort(sources, std::ranges::greater(), [](const Peer& peer) {
         return std::tuple(snapshot_end(*peer.status),
                           peer.status->testimony.office != rules::Office::leader);

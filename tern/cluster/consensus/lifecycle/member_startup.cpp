@@ -26,6 +26,8 @@ MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubb
     if (core_.standing.state().pending == PendingInstall::everything) {
         log_end_ = kEmptyLog;
         step_ = Step::await_admission;
+    } else if (!core_.standing.lost_terms().empty()) {
+        ask_for_copy(core_.standing.lost_terms(), "Put the original file back, or");
     } else {
         begin_plan();
     }
@@ -44,6 +46,10 @@ bool MemberStartup::poll() {
             throw;
         }
         on_missing(missing);
+    } catch (const UnlistedLog& unlisted) {
+        if (core_.is_single_member()) throw;
+        is_log_unlisted_ = is_log_missing_ = true;
+        ask_for_copy(unlisted.what(), "");
     }
     if (step_ == Step::await_copy) await_copy();
     return step_ == Step::load && recovery_->poll();
@@ -58,11 +64,17 @@ void MemberStartup::begin_plan() {
     step_ = Step::plan;
 }
 
-/// The member stops answering the others, who must not take it for a source.
 void MemberStartup::on_missing(const MissingRecording& missing) {
     is_log_missing_ = step_ == Step::plan;
-    missing_ = fmt::format("the archive lacks the {} that recording.log lists ({})",
-                           is_log_missing_ ? "log" : "snapshot", missing.what());
+    ask_for_copy(fmt::format("the archive lacks the {} that recording.log lists ({})",
+                             is_log_missing_ ? "log" : "snapshot", missing.what()),
+                 "Check aeron.archive.dir, and");
+}
+
+/// The member stops answering the others, who must not take it for a source.
+void MemberStartup::ask_for_copy(std::string missing, std::string advice) {
+    missing_ = std::move(missing);
+    advice_ = std::move(advice);
     scrubber_.pause();
     log_end_.reset();
     step_ = Step::await_copy;
@@ -75,25 +87,33 @@ void MemberStartup::await_copy() {
     auto& standing = core_.standing;
     const auto& peers = standing.peers();
     const auto copies = peers.count([&](const PeerStatus& peer) {
-        return peer.identity == standing.state().identity && peer.testimony.has_data &&
+        const bool is_own_cluster = peer.identity == standing.state().identity ||
+                                    (is_log_unlisted_ && !standing.state().identity.is_set());
+        return is_own_cluster && peer.testimony.has_data &&
                peer.testimony.standing != rules::Standing::lost;
     });
     const bool has_copies =
         copies > 0 && copies >= std::min(peers.quorum(), peers.other_voter_count());
-    if (has_copies || !standing.is_voter()) {
+    // A member without a cluster directory is no voter, but must not help to found a new cluster.
+    if (has_copies || (!standing.is_voter() && !is_log_unlisted_)) {
         standing.set_pending(PendingInstall::everything);
         if (is_log_missing_) {  // The archive may be somebody else's, so nothing in it is deleted.
             standing.set_disposable_recordings({});
             standing.forget_log();
             core_.files.replace_recording_log({});
         }
+        if (is_log_unlisted_)
+            throw DamagedData(
+                "recording.log is missing. The old recordings stay in the archive, and can be "
+                "deleted with `tern archive-tool`");
         throw DamagedData(missing_);
     }
     if (core_.now_ns() < begin_ns_ + core_.ctx.startup_canvass_timeout_ns) return;
-    throw fatal_error(missing_ +
-                      ", and too few other members have a copy. Nothing was changed. Check "
-                      "aeron.archive.dir, and "
-                      "start the other members");
+    if (is_log_unlisted_) throw fatal_error(missing_);
+    throw fatal_error(
+        fmt::format("{}, and too few other members have a copy. Nothing was changed. {} start the "
+                    "other members",
+                    missing_, advice_));
 }
 
 void MemberStartup::read_plan() {
@@ -127,7 +147,7 @@ void MemberStartup::make_room() {
         step_ = Step::load;
         return;
     }
-    if (core_.standing.is_voter()) retention_.poll();
+    if (core_.conditions.may(rules::Permission::purge)) retention_.poll();
     if (core_.now_ns() < next_explanation_ns_) return;
     explain(
         fmt::format("this member is waiting until {} has more than {} bytes of free space "
@@ -173,9 +193,9 @@ void MemberStartup::choose_source() {
                                           [&](const auto& source) { return is_useful(source); });
     if (!sources.empty()) {
         if (cleanup_.poll() && core_.fitness.space().can_record())
-            installation_.emplace(core_, sources[failures_ % sources.size()]);
+            installation_.emplace(core_, standing, sources[failures_ % sources.size()]);
     } else if (pending == PendingInstall::everything) {
-        replace_data(core_, {});  // The whole log will come from the leader.
+        replace_data(core_, standing, {});  // The whole log will come from the leader.
         plan_again();
     } else if (pending == PendingInstall::none ||
                core_.now_ns() >= begin_ns_ + core_.ctx.leader_heartbeat_timeout_ns) {

@@ -18,6 +18,7 @@
 #include "tern/base/retry_delay.hpp"
 #include "tern/cluster/consensus/install/recording_cleanup.hpp"
 #include "tern/cluster/consensus/install/snapshot_installation.hpp"
+#include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/recovery.hpp"
 #include "tern/cluster/consensus/retention/retention.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
@@ -51,6 +52,7 @@ class MemberStartup {
     void begin_plan();
     void read_plan();
     void on_missing(const MissingRecording& missing);
+    void ask_for_copy(std::string missing, std::string advice);
     void await_copy();
     void await_admission();
     void install();
@@ -76,8 +78,10 @@ class MemberStartup {
     std::int64_t begin_ns_;
     std::int64_t next_explanation_ns_;
     std::string explanation_;
-    std::string missing_;  // what the archive lacks, in the step await_copy
+    std::string missing_;  // what the member lacks, in the step await_copy
+    std::string advice_;
     bool is_log_missing_ = false;
+    bool is_log_unlisted_ = false;  // The archive has a log, and recording.log is missing.
 };
 
 }  // namespace tern::cluster

@@ -106,6 +106,8 @@ int ModuleConnection::await_resources() {
     core_.counters.set(ModuleCounter::successor, -1);
     core_.counters.set(ModuleCounter::service_version, kNoServiceVersion);
     core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
+    core_.counters.set(ModuleCounter::newest_version, kNoServiceVersion);
+    core_.counters.set(ModuleCounter::outage, core_.serving.outage());
     core_.files.signal_ready();
     if (!core_.is_single_member() && core_.ctx.file_sync_level == 0) {
         core_.notify(
@@ -166,14 +168,15 @@ int ModuleConnection::connect_archive() {
 int ModuleConnection::drive() {
     if (core_.aeron == nullptr) return 0;
     int work = core_.aeron->do_work();
-    if (core_.aeron->is_closed()) throw AgentTermination("unexpected Aeron close", false);
+    if (core_.aeron->is_closed()) throw AgentTermination::curable("unexpected Aeron close");
     if (core_.archive != nullptr) {
         work += core_.archive->do_work();
         if (core_.archive->is_failed()) {
             const auto reason = phase_ == Phase::connect_archive
                                     ? "failed to connect to the local archive: "
                                     : "local archive is not connected: ";
-            core_.terminate_unexpectedly(reason + core_.archive->error());
+            core_.terminate_unexpectedly(reason + core_.archive->error(),
+                                         /*is_curable=*/phase_ != Phase::connect_archive);
         }
     }
     if (failure_) core_.terminate_unexpectedly(*failure_);

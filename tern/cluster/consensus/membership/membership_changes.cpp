@@ -76,7 +76,7 @@ MemberCondition MembershipChanges::condition_of(const ClusterMember& member) con
         planted(Fault::configuration_counts_in_any_term);
     return {.member = member,
             .is_in_contact = is_in_contact,
-            .is_up_to_date = core_.keeps_up(member),
+            .is_up_to_date = core_.conditions.keeps_up(member),
             .has_just_replied = asked_ns_ && status->asked_ns >= *asked_ns_,
             .has_same_list = status->has_same_list,
             .is_raised = status->configuration.is_set(),

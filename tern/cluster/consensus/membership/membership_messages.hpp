@@ -6,13 +6,14 @@
 #include <string_view>
 
 #include "tern/cluster/configuration.hpp"
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
 namespace tern::cluster {
 
 /// Sent to a member that may have an older configuration. The stamp has the configuration's id.
 struct ConfigurationMessage {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30002};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kConfigurationMessage};
 
     std::int32_t member_id = -1;
     std::int32_t next_member_id = 0;
@@ -34,7 +35,7 @@ enum class ChangeState : std::uint8_t { waiting, done, refused };
 /// From a tool to its member, and from there to the leader. It names the desired result, so the
 /// tool repeats it until that is reached, whoever leads by then.
 struct ChangeRequest {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30003};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kChangeRequest};
 
     std::int64_t correlation_id = -1;
     std::int32_t relay_id = -1;  ///< the member that passes the reply on to the tool
@@ -52,7 +53,7 @@ struct ChangeRequest {
 };
 
 struct ChangeReply {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30004};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kChangeReply};
 
     std::int64_t correlation_id = -1;
     std::uint8_t state = 0;

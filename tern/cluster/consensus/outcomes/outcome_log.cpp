@@ -36,6 +36,10 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
     // A probe begins no format, because the service may be about to turn it down.
     if (!is_logged() && CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe) return true;
     if (!is_logged()) return !find_obstacle().empty() || begin_format(timestamp);
+    return append_elapsed(now_ns, timestamp);
+}
+
+bool OutcomeLog::append_elapsed(std::int64_t now_ns, std::int64_t timestamp) {
     const std::int64_t elapsed_ns = std::max<std::int64_t>(0, now_ns - term_.elapsed_at_ns);
     if (!append(OutcomeEntry::Kind::elapsed, {.value = elapsed_ns}, timestamp)) return false;
     term_.elapsed_at_ns += elapsed_ns;
@@ -109,6 +113,11 @@ int OutcomeLog::poll(bool is_stopping) {
                    ? 1
                    : 0;
     if (!reports.is_logged()) return 0;
+    // Keys and clients expire as the log's time passes, and refused callers may have given up.
+    const auto now_ns = replica_.now_ns();
+    if ((reports.full_tables() & (full_table::kKeys | full_table::kClients)) != 0 && !is_stopping &&
+        replica_.may_append() && now_ns - term_.elapsed_at_ns >= kLongestPauseNs)
+        static_cast<void>(append_elapsed(now_ns, replica_.cluster_time()));
     if (!reports.has_program_limits() && !term_.has_logged_program_limits &&
         have_all_voters_same_limits() && log_program_limits(replica_.cluster_time()))
         replica_.notify("every voter's program has the new limits, which are now in force");

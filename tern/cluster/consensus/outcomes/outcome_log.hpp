@@ -71,6 +71,7 @@ class OutcomeLog {
     };
 
     [[nodiscard]] bool log_elapsed(ConstBytes message, std::int64_t now_ns, std::int64_t timestamp);
+    [[nodiscard]] bool append_elapsed(std::int64_t now_ns, std::int64_t timestamp);
     /// Says why format 2 cannot begin. It is empty if it can.
     [[nodiscard]] std::string_view find_obstacle() const;
     [[nodiscard]] bool begin_format(std::int64_t timestamp);

@@ -96,6 +96,12 @@ bool OutcomeReports::has_events() const {
                                [](const Service& each) { return !each.program->events.empty(); });
 }
 
+std::uint8_t OutcomeReports::full_tables() const {
+    unsigned tables = 0;
+    for (const Service& service : services_) tables |= service.progress.full_tables;
+    return static_cast<std::uint8_t>(tables);
+}
+
 bool OutcomeReports::is_used() const {
     return std::ranges::any_of(services_,
                                [](const Service& each) { return each.progress.is_used != 0; });

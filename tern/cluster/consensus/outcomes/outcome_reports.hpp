@@ -32,6 +32,8 @@ class OutcomeReports {
     [[nodiscard]] ConstBytes program_limits() const noexcept { return as_bytes(program_limits_); }
     [[nodiscard]] bool has_events() const;
     [[nodiscard]] bool is_used() const;
+    /// The tables that refuse calls in any service. It does not require complete reports.
+    [[nodiscard]] std::uint8_t full_tables() const;
     /// The limits for calls are the same in all services.
     [[nodiscard]] const OutcomeProgress& first() const { return services_.front().progress; }
     /// Whether the log has taken over the limits of this member's programs.

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tern/cluster/service/outcome_ledger.hpp"
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_consensus_messages.hpp"
 
 namespace tern::cluster {
@@ -16,7 +17,7 @@ namespace tern::cluster {
 inline constexpr std::int64_t kNoFailure = INT64_MAX;
 
 struct OutcomeVote {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30032};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kOutcomeVote};
 
     std::int64_t decided_end = 0;
     std::int64_t pending_end = 0;    ///< 0 unless all its services have reached the window's end

@@ -1,4 +1,5 @@
 #include "tern/cluster/consensus/outcomes/outcome_watch.hpp"
+#include "tern/cluster/consensus/condition/peer_condition.hpp"
 
 #include <fmt/format.h>
 
@@ -68,9 +69,10 @@ bool OutcomeWatch::can_step_aside() const {
     for (const Peer& peer : standing_.peers().all()) {
         if (!is_fresh(peer)) continue;
         const PeerStatus& status = *peer.status;
-        has_source = has_source || status.has_sound_state();
+        const auto condition = condition_of(status);
+        has_source = has_source || condition.may(rules::Permission::vouch);
         const bool is_or_will_be_sound =
-            !status.is_diverged ||
+            !condition.has(rules::flaw::kDiverged) ||
             (status.other_outcomes == OtherOutcomes::details && peer.id > replica_.ctx.member_id);
         if (!peer.is_learner && status.testimony.standing == rules::Standing::voter &&
             is_or_will_be_sound)

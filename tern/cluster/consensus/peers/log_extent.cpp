@@ -15,6 +15,13 @@ std::int64_t LogExtent::first_term_id() const {
     return first == entries.end() ? -1 : first->leadership_term_id;
 }
 
+std::int64_t LogExtent::listed_start() const {
+    const auto entries = replica_.files.recording_log().entries();
+    const auto first = std::ranges::find_if(entries, &RecordingLogEntry::is_valid_term);
+    return first == entries.end() ? extent_.start_position
+                                  : std::max(extent_.start_position, first->term_base_log_position);
+}
+
 /// A failed request is not reported: whoever needs the recording meets the same failure.
 void LogExtent::poll() {
     if (request_id_ != -1) {

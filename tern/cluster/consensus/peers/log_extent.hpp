@@ -22,9 +22,12 @@ class LogExtent {
     [[nodiscard]] const LogRecordingExtent& get() const { return extent_; }
     /// The earliest term in recording.log, or -1.
     [[nodiscard]] std::int64_t first_term_id() const;
+    /// From where on this member can supply the log. An operator may have removed the first terms
+    /// from recording.log.
+    [[nodiscard]] std::int64_t listed_start() const;
     /// Whether this log has lost its beginning, and with it the end of that term.
     [[nodiscard]] bool begins_after(rules::Term term) const {
-        return extent_.start_position > 0 && term.value() < first_term_id();
+        return listed_start() > 0 && term.value() < first_term_id();
     }
 
     /// When the recording was started, given that it reaches `position`. The archive changes that
@@ -38,10 +41,12 @@ class LogExtent {
     /// The name of the segment file that holds this position, or nothing if that is not known yet.
     [[nodiscard]] std::string segment_name(rules::Position position) const {
         if (!start_time_ms(position) || segment_length_ <= 0) return {};
-        const archive::SegmentGeometry geometry{extent_.start_position, extent_.term_buffer_length,
-                                                segment_length_};
         return archive::segment_file_name(extent_.recording_id,
-                                          geometry.segment_base(position.value()));
+                                          geometry().segment_base(position.value()));
+    }
+    /// It is valid once segment_name() knows a name.
+    [[nodiscard]] archive::SegmentGeometry geometry() const {
+        return {extent_.start_position, extent_.term_buffer_length, segment_length_};
     }
     void on_log_joined() {
         start_time_ms_.reset();

@@ -42,4 +42,16 @@ MemberFigures figures_of(const ModuleCore& core) {
     return figures;
 }
 
+ConditionNotice condition_notice(const ModuleCore& core, std::string_view slow_callback) {
+    return {.impairments = core.conditions.own().impairments,
+            .slow_callback = slow_callback,
+            .outcomes = static_cast<std::uint8_t>(core.counters.at(ModuleCounter::outcomes).get()),
+            .limits = core.reports.is_logged() ? core.reports.first().limits : LimitValues{},
+            .has_verdict = 1,
+            .outage = core.serving.outage(),
+            .can_take_over = static_cast<std::uint8_t>(core.serving.can_take_over()),
+            .newest_version =
+                static_cast<std::int32_t>(core.counters.at(ModuleCounter::newest_version).get())};
+}
+
 }  // namespace tern::cluster

@@ -7,5 +7,8 @@
 namespace tern::cluster {
 
 [[nodiscard]] MemberFigures figures_of(const ModuleCore& core);
+/// The result refers to `slow_callback`.
+[[nodiscard]] ConditionNotice condition_notice(const ModuleCore& core,
+                                               std::string_view slow_callback);
 
 }  // namespace tern::cluster

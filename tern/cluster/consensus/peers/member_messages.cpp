@@ -66,6 +66,10 @@ void MemberMessages::on_message(ConstBytes message) {
             return decode_and_handle<ReadProbe>(message);
         case ReadConfirmation::kId:
             return decode_and_handle<ReadConfirmation>(message);
+        case LogRangeRequest::kId:
+            return decode_and_handle<LogRangeRequest>(message);
+        case LogRangeReply::kId:
+            return decode_and_handle<LogRangeReply>(message);
         case OutcomeVote::kId:
             return decode_and_handle<OutcomeVote>(message);
         case msg::TerminationAck::kId:
@@ -103,11 +107,13 @@ void MemberMessages::handle(const msg::CanvassPosition& message) {
 /// once.
 void MemberMessages::join_search(const ClusterMember& searching) {
     const auto silence_ns = follower_->leader_silence_ns();
-    const bool is_silent = silence_ns > kSilentIntervals * core_.ctx.leader_heartbeat_interval_ns;
+    const bool is_silent =
+        silence_ns > core_.elections.tolerated_silence_ns(core_.term(), core_.now_ns());
     const bool is_at_work = core_.may_apply() && !termination_.is_pending();
     if (is_at_work) follower_->check_leader_gone();
     if (!is_at_work || !is_silent || searching.id == core_.leader_id() || searching.is_learner)
         return;
+    core_.elections.on_leader_doubted(core_.term(), core_.now_ns());
     core_.enter_election(fmt::format(
         "the leader is silent, and member {} has also started an election", searching.id));
 }

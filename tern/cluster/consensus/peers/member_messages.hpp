@@ -15,6 +15,7 @@
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/reads/read_rounds.hpp"
 #include "tern/cluster/consensus/replication/catchup_replays.hpp"
+#include "tern/cluster/consensus/scrub/log_repair.hpp"
 
 namespace tern::cluster {
 
@@ -23,13 +24,14 @@ class MemberMessages {
     /// `election` and `follower` are empty while the member is not in that role.
     MemberMessages(ModuleCore& core, CatchupReplays& catchups, TerminationDuty& termination,
                    const std::unique_ptr<Election>& election, std::optional<Follower>& follower,
-                   ReadRounds& rounds)
+                   ReadRounds& rounds, LogRepair& log_repair)
         : core_(core),
           catchups_(catchups),
           termination_(termination),
           election_(election),
           follower_(follower),
-          rounds_(rounds) {}
+          rounds_(rounds),
+          log_repair_(log_repair) {}
     MemberMessages(const MemberMessages&) = delete;
     MemberMessages& operator=(const MemberMessages&) = delete;
 
@@ -52,6 +54,8 @@ class MemberMessages {
         rounds_.on_probe(message, configuration);
     }
     void handle(const ReadConfirmation& message) { rounds_.on_confirmation(message); }
+    void handle(const LogRangeRequest& message) { log_repair_.on_request(message); }
+    void handle(const LogRangeReply& message) { log_repair_.on_reply(message); }
     void handle(const OutcomeVote& message) {
         if (message.member_id != core_.ctx.member_id) core_.outcomes.on_vote(message);
     }
@@ -64,6 +68,7 @@ class MemberMessages {
     const std::unique_ptr<Election>& election_;
     std::optional<Follower>& follower_;
     ReadRounds& rounds_;
+    LogRepair& log_repair_;
 };
 
 }  // namespace tern::cluster

@@ -47,6 +47,10 @@ MemberStanding::MemberStanding(ReplicaState& replica)
         platform::join_path(replica_.files.directory(), kBootstrapFileName));
     if (replica_.is_single_member()) return;
     open_file();
+    if (!lost_terms_.empty()) {
+        if (configuration().id.is_set()) use_configuration();
+        return;
+    }
     if (const auto* last = replica_.files.recording_log().find_last_term();
         last != nullptr && is_voter()) {
         last_term_base_ = rules::Position(last->term_base_log_position);
@@ -68,6 +72,7 @@ void MemberStanding::open_file() {
     file_.emplace(replica_.platform.storage, replica_.files.directory());
     auto start = assess_files(*file_, replica_.files, replica_.ctx, replica_.platform.storage);
     state_ = std::move(start.state);
+    lost_terms_ = std::move(start.lost_terms);
     if (!start.damage.empty()) {
         replica_.errors.event(
             start.damage + ". It will replace its data with a copy from the other members",
@@ -152,12 +157,6 @@ bool MemberStanding::is_cluster_mixed() const {
 bool MemberStanding::is_unrecognised() const {
     return is_voter() && !state_.identity.is_set() && !offered_identity(view(), peers_) &&
            peers_.count([](const auto& status) { return status.identity.is_set(); }) > 0;
-}
-
-bool MemberStanding::is_diverged(std::int32_t member_id) const {
-    if (member_id == replica_.ctx.member_id) return is_diverged();
-    const auto* peer = peers_.find(member_id);
-    return peer != nullptr && peer->status && peer->status->is_diverged;
 }
 
 std::uint8_t MemberStanding::status_flags_for(std::int64_t nonce) const {
@@ -497,7 +496,7 @@ void MemberStanding::forget_log() {
 }
 
 void MemberStanding::close() {
-    if (state_.boot_id.empty() ||
+    if (state_.boot_id.empty() || !lost_terms_.empty() ||
         !sync_member_files(replica_.files.directory(), replica_.ctx.archive_directory,
                            replica_.platform))
         return;

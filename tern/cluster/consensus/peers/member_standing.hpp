@@ -35,6 +35,9 @@ class MemberStanding {
     /// Increases with every change that the peers should learn about at once.
     [[nodiscard]] std::int32_t revision() const { return revision_; }
     [[nodiscard]] bool has_data() const;
+    /// What recording.log lacks, if this start has found it shortened. Nothing is given up for that
+    /// yet.
+    [[nodiscard]] const std::string& lost_terms() const { return lost_terms_; }
     /// Whether it has forgotten nothing. The configuration may still list it as a learner.
     [[nodiscard]] bool is_voter() const { return state_.standing == rules::Standing::voter; }
     /// Whether it may start its services and look for a leader.
@@ -50,9 +53,6 @@ class MemberStanding {
     [[nodiscard]] bool is_cluster_mixed() const;
     /// The other members belong to a cluster that does not know this member's log.
     [[nodiscard]] bool is_unrecognised() const;
-    /// Whether a quorum has outvoted the snapshot or the outcomes of this member, or of that one.
-    [[nodiscard]] bool is_diverged() const { return state_.is_diverged || repair_position_ > 0; }
-    [[nodiscard]] bool is_diverged(std::int32_t member_id) const;
     [[nodiscard]] OtherOutcomes other_outcomes() const { return other_outcomes_; }
     /// Because of its outcomes, it needs a peer's snapshot at or after this position. Otherwise 0.
     [[nodiscard]] std::int64_t repair_position() const { return repair_position_; }
@@ -132,6 +132,7 @@ class MemberStanding {
     ReplicaState& replica_;
     std::optional<MemberStateFile> file_;  // empty in a single-member cluster
     MemberState state_;
+    std::string lost_terms_;
     PeerTable peers_;
     std::optional<rules::Admission> admission_;
     std::vector<std::int64_t> founder_nonces_;

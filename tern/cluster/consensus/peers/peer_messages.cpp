@@ -95,7 +95,8 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
         .impairments = reply.impairments,
         .probe_result = static_cast<ProbeResult>(reply.probe_result),
         .log_format = reply.log_format,
-        .other_outcomes = static_cast<OtherOutcomes>(reply.other_outcomes)};
+        .other_outcomes = static_cast<OtherOutcomes>(reply.other_outcomes),
+        .outage = reply.outage};
     const ServiceVersions versions{reply.oldest_version, reply.newest_version};
     if (versions.is_valid()) status.versions = versions;
     for (const auto& entry : reply.snapshot) {

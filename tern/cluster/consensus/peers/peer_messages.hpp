@@ -9,8 +9,10 @@
 #include "tern/cluster/consensus/rules/history.hpp"
 #include "tern/cluster/impairments.hpp"
 #include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/outage.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/cluster/service_versions.hpp"
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 
 namespace tern::cluster {
@@ -61,7 +63,7 @@ struct MarkFields {
 };
 
 struct StatusQuery {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30000};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kStatusQuery};
 
     std::int64_t nonce = 0;    ///< chosen at random when the sender starts
     std::int64_t sent_ns = 0;  ///< on the sender's monotonic clock
@@ -124,7 +126,7 @@ enum class ProbeResult : std::uint8_t { unknown, reached, failed };
 enum class OtherOutcomes : std::uint8_t { none, details, decisions };
 
 struct StatusReply {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30001};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kStatusReply};
 
     std::int64_t query_nonce = 0;
     std::int64_t query_sent_ns = 0;
@@ -153,6 +155,7 @@ struct StatusReply {
     std::uint8_t log_format = 0;  ///< the newest that the sender lets the leader begin
     std::uint8_t other_outcomes = 0;
     std::int64_t epoch_ms = 0;                             ///< the sender's wall clock
+    Outage outage = kServing;                              ///< the sender's verdict on the cluster
     wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -183,6 +186,7 @@ struct StatusReply {
         visit("logFormat", m.log_format, kOptionalField);
         visit("otherOutcomes", m.other_outcomes, kOptionalField);
         visit("epochMs", m.epoch_ms, kOptionalField);
+        visit("outage", m.outage, kOptionalField);
         visit.group("snapshot", m.snapshot);
     }
 };
@@ -219,11 +223,9 @@ struct PeerStatus {
     std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived
     std::int32_t log_format = 0;
     OtherOutcomes other_outcomes = OtherOutcomes::none;
+    Outage outage = kServing;
     bool has_other_time = false;  ///< Its wall clock and this member's are far apart.
 
-    [[nodiscard]] bool has_sound_state() const {
-        return !is_diverged && other_outcomes == OtherOutcomes::none;
-    }
     [[nodiscard]] bool has(std::uint8_t flag) const { return (flags & flag) != 0; }
 };
 

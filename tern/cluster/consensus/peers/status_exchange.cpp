@@ -99,13 +99,15 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                             const OwnLog& own) {
     const auto& extent = core_.log_extent.get();
     std::vector<wire::cluster::SnapshotEntry> snapshot;
-    const bool is_diverged = core_.standing.is_diverged();
-    const bool is_wanted = query.is_looking != 0 || core_.standing.is_diverged(member.id) ||
-                           core_.ctx.is_snapshot_on_follower ||
-                           core_.delegated_position() != kNullPosition;
+    const auto condition = core_.conditions.own();
+    const bool is_wanted =
+        query.is_looking != 0 || core_.conditions.of(member.id).has(rules::flaw::kDiverged) ||
+        core_.ctx.is_snapshot_on_follower || core_.delegated_position() != kNullPosition;
     // A snapshot may hold the effects of an exception that only this member has had.
     const auto failure = core_.reports.vote().first_failure();
-    if (is_wanted && !is_diverged && core_.latest_snapshot_position() < failure) {
+    // A damaged snapshot may be a member's only source, and the archive verifies what it sends.
+    if (is_wanted && !condition.has(rules::flaw::kDiverged) &&
+        core_.latest_snapshot_position() < failure) {
         for (const auto& entry :
              core_.files.recording_log().latest_snapshots(core_.ctx.service_count)) {
             if (entry.log_position > 0 && extent.recording_id == -1) break;
@@ -119,7 +121,7 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     }
     const auto digest = integrity_.own_digest();
     const auto flags = core_.standing.status_flags_for(query.nonce) |
-                       (integrity_.has_damage() ? status_flags::kDamaged : 0);
+                       (condition.has(rules::flaw::kDamaged) ? status_flags::kDamaged : 0);
     const auto probe = query.wants_probe != 0 ? core_.fitness.probe(member) : ProbeResult::unknown;
     const auto versions =
         core_.versions.supported().value_or(ServiceVersions{kNoServiceVersion, kNoServiceVersion});
@@ -134,7 +136,7 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .log_term_id = own.end.term.value(),
                            .log_position = own.end.position.value(),
                            .first_term_id = core_.log_extent.first_term_id(),
-                           .log_start_position = extent.start_position,
+                           .log_start_position = core_.log_extent.listed_start(),
                            .digest_position = digest.position,
                            .digest = static_cast<std::int64_t>(digest.value),
                            .members_digest = members_digest_,
@@ -149,11 +151,12 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .newest_version = versions.newest,
                            .traits = traits_for(query),
                            .latest = MarkFields::of(core_.history.latest()),
-                           .impairments = core_.fitness.own(),
+                           .impairments = condition.impairments,
                            .probe_result = std::to_underlying(probe),
                            .log_format = static_cast<std::uint8_t>(log_format),
                            .other_outcomes = std::to_underlying(core_.standing.other_outcomes()),
                            .epoch_ms = core_.platform.clock.epoch_ms(),
+                           .outage = core_.serving.outage(),
                            .snapshot = snapshot});
 }
 
@@ -163,7 +166,7 @@ std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
         traits |= status_traits::kRecordsDuringSnapshot;
     if (core_.versions.have_all_calls() || !core_.versions.supported())
         traits |= status_traits::kExtendedCalls;
-    if (core_.standing.is_diverged()) traits |= status_traits::kDiverged;
+    if (core_.conditions.own().has(rules::flaw::kDiverged)) traits |= status_traits::kDiverged;
     if (rules::contradicts(core_.history.marks(), query.latest.mark()))
         traits |= status_traits::kForked;
     if (core_.fitness.has_callers()) traits |= status_traits::kHasCallers;

@@ -26,6 +26,18 @@ std::string read_boot_id(platform::Storage& storage) {
     return {text.data(), length};
 }
 
+/// Operators of Aeron shorten recording.log to the terms from a snapshot on.
+bool lacks_only_old_terms(const RecordingLog& log, StoredTerms found) {
+    const auto first_id = found.last_id - found.count + 1;
+    for (auto id = first_id; id <= found.last_id; ++id) {
+        if (log.find_term(id) == nullptr) return false;
+    }
+    return std::ranges::any_of(log.entries(), [&](const RecordingLogEntry& entry) {
+        return entry.is_valid_snapshot() && entry.service_id == kConsensusModuleServiceId &&
+               entry.leadership_term_id >= first_id;
+    });
+}
+
 /// An operator who seeds a cluster from a snapshot leaves only entries at position 0.
 bool has_lost_terms(const RecordingLog& log, StoredTerms expected, bool is_new_log_allowed) {
     const auto found = terms_in(log);
@@ -33,7 +45,8 @@ bool has_lost_terms(const RecordingLog& log, StoredTerms expected, bool is_new_l
         return entry.is_valid_term() || entry.log_position > 0;
     });
     return (has_log || (log.entries().empty() && !is_new_log_allowed)) &&
-           (found.count < expected.count || found.last_id < expected.last_id) &&
+           ((found.count < expected.count && !lacks_only_old_terms(log, found)) ||
+            found.last_id < expected.last_id) &&
            !planted(Fault::lost_terms_unnoticed);
 }
 
@@ -70,6 +83,10 @@ StartState assess_files(const MemberStateFile& file, ModuleFiles& files,
         result.damage = fmt::format(
             "recording.log in {} lists only {} of the {} terms that this member has stored",
             files.directory(), terms_in(log).count, file.terms().count);
+        // Every member's file may have been shortened, and can be put back.
+        if (state.standing == Standing::voter && state.pending == PendingInstall::none &&
+            state.identity.is_set())
+            return {.state = *file.state(), .lost_terms = result.damage};
     }
     if (!result.damage.empty()) state.pending = PendingInstall::everything;
     const bool is_empty = log.entries().empty() && state.pending == PendingInstall::none;

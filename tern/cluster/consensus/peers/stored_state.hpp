@@ -13,7 +13,9 @@ namespace tern::cluster {
 struct StartState {
     MemberState state;
     std::string damage{};  ///< Why all data must be replaced, if this start has found a reason.
-    std::string doubt{};   ///< Why the member needs admission, if this start has found a reason.
+    /// What recording.log lacks, if that is all that is wrong. The state is then as it was stored.
+    std::string lost_terms{};
+    std::string doubt{};  ///< Why the member needs admission, if this start has found a reason.
 };
 
 /// Compares the files with each other, and with the machine.

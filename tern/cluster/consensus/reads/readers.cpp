@@ -8,10 +8,15 @@ namespace {
 
 /// The container subscribes by session, so clusters that share a driver can share this stream id.
 constexpr std::int32_t kReadStreamId = 30014;
-constexpr std::string_view kDivergedReaderText =
-    "this member's state differs from that of the others";
+
 constexpr std::string_view kNoEventReaderText =
     "this caller may not read events: add its name to tern.cluster.event.readers on every member";
+
+std::string_view why_no_reads(rules::Condition condition) {
+    return condition.has(rules::flaw::kSaving)
+               ? "this member is taking a snapshot"
+               : "this member's state differs from that of the others";
+}
 
 }  // namespace
 
@@ -28,7 +33,8 @@ QueryResult Readers::admission() const {
             .error =
                 "queries need a later release of Tern than one member runs: finish the upgrade"};
     }
-    if (standing_.is_diverged()) return unavailable(kDivergedReaderText);
+    if (!conditions_.may(rules::Permission::read))
+        return unavailable(why_no_reads(conditions_.own()));
     if (std::ssize(readers_) >= replica_.ctx.max_concurrent_sessions)
         return unavailable("this member has as many readers as aeron.cluster.max.sessions allows");
     if (waiting_.total_length() >= 2 * kMaxWaitingBytes) return unavailable("this member is busy");
@@ -167,7 +173,7 @@ int Readers::poll() {
 
 void Readers::slow_tick() {
     if (readers_.empty()) return;
-    if (standing_.is_diverged()) close_all(kDivergedReaderText);
+    if (!conditions_.may(rules::Permission::read)) close_all(why_no_reads(conditions_.own()));
     if (replica_.now_ns() < next_check_ns_) return;
     next_check_ns_ = replica_.now_ns() + kReaderTimeoutNs;
     for (auto next = readers_.begin(); next != readers_.end();) {

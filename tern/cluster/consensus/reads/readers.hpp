@@ -9,6 +9,7 @@
 #include "tern/cluster/client/message_queue.hpp"
 #include "tern/cluster/consensus/access/event_rights.hpp"
 #include "tern/cluster/consensus/cluster_session.hpp"
+#include "tern/cluster/consensus/condition/member_conditions.hpp"
 #include "tern/cluster/consensus/reads/read_rounds.hpp"
 #include "tern/cluster/service/read_stream.hpp"
 
@@ -19,9 +20,13 @@ class Readers {
     /// While this much is waiting, readers meet back pressure.
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{4} << 20;
 
-    Readers(ReplicaState& replica, const MemberStanding& standing, ReadRounds& rounds,
-            const EventRights& rights)
-        : replica_(replica), standing_(standing), rounds_(rounds), rights_(rights) {}
+    Readers(ReplicaState& replica, const MemberStanding& standing,
+            const MemberConditions& conditions, ReadRounds& rounds, const EventRights& rights)
+        : replica_(replica),
+          standing_(standing),
+          conditions_(conditions),
+          rounds_(rounds),
+          rights_(rights) {}
 
     /// Opens or refuses the connection of an authenticated client. Returns false if that has to be
     /// tried again.
@@ -55,6 +60,7 @@ class Readers {
 
     ReplicaState& replica_;
     const MemberStanding& standing_;
+    const MemberConditions& conditions_;
     ReadRounds& rounds_;
     const EventRights& rights_;
     std::map<std::int64_t, Reader> readers_;

@@ -1,12 +1,13 @@
 // The messages of a round of reads, on the consensus stream (QRY-3).
 #pragma once
 
+#include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_messages.hpp"
 
 namespace tern::cluster {
 
 struct ReadProbe {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30016};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReadProbe};
     std::uint64_t round = 0;  ///< Each start of a member counts on from a random number.
     std::int64_t leadership_term_id = -1;
     std::int32_t member_id = -1;
@@ -19,7 +20,7 @@ struct ReadProbe {
 };
 
 struct ReadConfirmation {
-    static constexpr wire::Template kId{wire::cluster::kSchema, 30017};
+    static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReadConfirmation};
     std::uint64_t round = 0;
     std::int64_t read_index = -1;  ///< Only the leader sends one.
     std::int32_t member_id = -1;

@@ -24,7 +24,7 @@ void CatchupReplays::on_catchup_position(ClusterMember& follower,
     if (log == nullptr || core_.log_recording_id() == -1) return;
     stop(follower.id);  // of a request of an earlier term, which came late
     follower.progress.on_catchup_request();
-    follower.published_at_last_report = INT64_MAX;
+    follower.catchup_mark = INT64_MAX;
     const auto channel =
         catchup_replay_channel(core_.ctx.follower_catchup_channel, request.catchup_endpoint,
                                log->session_id(), follower.id);
@@ -74,11 +74,9 @@ int CatchupReplays::poll() {
 }
 
 /// Less than this is repaired by the live log, whose publication still has it.
-bool CatchupReplays::is_near(const ClusterMember& follower, std::int64_t position) const {
+bool CatchupReplays::is_near(std::int64_t position) const {
     const auto& log = *core_.leader_log->publication();
-    if (planted(Fault::catchup_ends_early)) return true;
-    return position >= follower.published_at_last_report &&
-           log.position() - position <= near_live_window(log.term_buffer_length());
+    return log.position() - position <= near_live_window(log.term_buffer_length());
 }
 
 void CatchupReplays::on_append_position(ClusterMember& follower,
@@ -86,9 +84,13 @@ void CatchupReplays::on_append_position(ClusterMember& follower,
     const bool has_replay = has(follower.id);
     if (!has_replay && (report.flags & append_flags::kCatchup) == 0) return;
     if (!core_.leader_log || core_.leader_log->publication() == nullptr) return;
-    const bool is_there = is_near(follower, report.log_position);
-    follower.published_at_last_report = core_.leader_log->publication()->position();
-    if (!is_there) return;
+    // The follower must also reach what was published when it came near, and began to listen to the
+    // live log. That mark stays put, or a follower with a slow disk would never reach it.
+    auto& mark = follower.catchup_mark;
+    const bool is_there = is_near(report.log_position) && report.log_position >= mark;
+    if (mark == INT64_MAX || !is_near(report.log_position))
+        mark = core_.leader_log->publication()->position();
+    if (!is_there && !planted(Fault::catchup_ends_early)) return;
     stop(follower.id);
     if (planted(Fault::catchup_ends_unheard)) return;
     core_.send(follower, msg::StopCatchup{.leadership_term_id = report.leadership_term_id,

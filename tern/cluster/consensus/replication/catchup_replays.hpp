@@ -47,7 +47,7 @@ class CatchupReplays {
     [[nodiscard]] bool is_busy(const std::string& endpoint) const;
     void begin(Replay& replay);
     void stop(const Replay& replay);
-    [[nodiscard]] bool is_near(const ClusterMember& follower, std::int64_t position) const;
+    [[nodiscard]] bool is_near(std::int64_t position) const;
 
     ModuleCore& core_;
     std::function<void(std::int64_t)> on_refused_;

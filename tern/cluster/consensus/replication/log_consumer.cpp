@@ -2,23 +2,12 @@
 
 #include <algorithm>
 
-#include "tern/memory/counter_keys.hpp"
-#include "tern/memory/counter_types.hpp"
-
 namespace tern::cluster {
 
 void LogConsumer::begin(client::Image& image) {
     image_ = &image;
     read_position_ = requests_position_ = kNullPosition;
-    reader_counters_.clear();
-    const auto& counters = replica_.aeron->counters_reader();
-    counters.for_each([&](std::int32_t id) {
-        if (counters.type_id(id) != memory::counter_type::kSubscriberPosition) return;
-        const auto key = memory::parse_stream_key(counters.key(id));
-        if (key && key->session_id == image.session_id() && key->stream_id == image.stream_id()) {
-            reader_counters_.push_back(id);
-        }
-    });
+    readers_.find(replica_.aeron->counters_reader(), image.session_id(), image.stream_id());
 }
 
 int LogConsumer::poll() {
@@ -34,11 +23,7 @@ int LogConsumer::poll() {
 /// stream has been drained since.
 void LogConsumer::track_services() {
     if (replica_.is_control_drained()) requests_position_ = read_position_;
-    const auto& counters = replica_.aeron->counters_reader();
-    read_position_ = image_->position();
-    for (const auto id : reader_counters_) {
-        read_position_ = std::min(read_position_, counters.value(id));
-    }
+    read_position_ = readers_.slowest(replica_.aeron->counters_reader(), image_->position());
 }
 
 }  // namespace tern::cluster

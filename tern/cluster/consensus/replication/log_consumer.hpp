@@ -10,6 +10,7 @@
 
 #include "tern/cluster/consensus/log_reader.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
+#include "tern/cluster/consensus/replication/log_readers.hpp"
 
 namespace tern::cluster {
 
@@ -35,7 +36,7 @@ class LogConsumer {
     LogReader& reader_;
     const CommitSource& source_;
     client::Image* image_ = nullptr;
-    std::vector<std::int32_t> reader_counters_;   // positions of all who read this log here
+    LogReaders readers_;
     std::int64_t read_position_ = kNullPosition;  // what all had read when it was last looked
     /// The module has received every request that the services made up to this position.
     std::int64_t requests_position_ = kNullPosition;

@@ -16,7 +16,14 @@ namespace tern::cluster {
 
 class AutomaticSnapshots {
   public:
-    AutomaticSnapshots(ModuleCore& core, const SnapshotFetch& fetch) : core_(core), fetch_(fetch) {}
+    AutomaticSnapshots(ReplicaState& replica, const MemberStanding& standing,
+                       const MemberConditions& conditions, const DiskSpace& space,
+                       const SnapshotFetch& fetch)
+        : replica_(replica),
+          standing_(standing),
+          conditions_(conditions),
+          space_(space),
+          fetch_(fetch) {}
 
     void poll(const ClusterNow& now);
 
@@ -39,14 +46,17 @@ class AutomaticSnapshots {
     [[nodiscard]] std::optional<std::int32_t> choose_taker() const;
     void delegate(std::int32_t taker_id, const ClusterNow& now);
 
-    ModuleCore& core_;
+    ReplicaState& replica_;
+    const MemberStanding& standing_;
+    const MemberConditions& conditions_;
+    const DiskSpace& space_;
     const SnapshotFetch& fetch_;
-    SnapshotSchedule schedule_{core_.ctx.snapshot_log_length, core_.ctx.snapshot_interval_ns};
-    rules::Position seen_action_ = core_.snapshot_action().position;
+    SnapshotSchedule schedule_{replica_.ctx.snapshot_log_length, replica_.ctx.snapshot_interval_ns};
+    rules::Position seen_action_ = replica_.snapshot_action().position;
     std::optional<Delegation> delegation_;
-    std::size_t failures_ = 0;               // of delegations, in a row
-    std::int64_t idle_ns_ = core_.now_ns();  // when no member was last seen busy
-    std::int64_t busy_ns_ = 0;               // when one last was
+    std::size_t failures_ = 0;                  // of delegations, in a row
+    std::int64_t idle_ns_ = replica_.now_ns();  // when no member was last seen busy
+    std::int64_t busy_ns_ = 0;                  // when one last was
     std::optional<std::int64_t> progress_ns_;
     std::optional<std::int64_t> due_since_ns_;
 };

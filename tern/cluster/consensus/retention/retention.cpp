@@ -19,9 +19,9 @@ constexpr std::int64_t kHoldTimeouts = 5;
 }  // namespace
 
 int Retention::poll() {
-    if (core_.ctx.retained_snapshots <= 0) return 0;
+    if (replica_.ctx.retained_snapshots <= 0) return 0;
     if (!round_) {
-        if (core_.now_ns() >= next_round_ns_) begin_round();
+        if (replica_.now_ns() >= next_round_ns_) begin_round();
         return 0;
     }
     const int work = round_->is_over() ? 0 : round_->poll();
@@ -30,11 +30,11 @@ int Retention::poll() {
     if (!refusal_.empty()) hold(deleted_up_to_);  // Whoever reads a snapshot needs its log next.
     if (work > 0 && refusal_.empty()) {
         deleted_up_to_ = round_->keep_from();
-        core_.log_extent.refresh();
+        extent_.refresh();
         if (const auto deleted = round_->summary(); !deleted.empty()) {
-            core_.notify(fmt::format(
-                "deleted {}{}", deleted,
-                core_.fitness.space().is_short() ? " early, because disk space is short" : ""));
+            replica_.notify(
+                fmt::format("deleted {}{}", deleted,
+                            space_.is_short() ? " early, because disk space is short" : ""));
         }
     }
     round_.reset();
@@ -43,41 +43,43 @@ int Retention::poll() {
 
 void Retention::hold(std::int64_t position) {
     held_position_ = position;
-    held_until_ns_ = core_.now_ns() + kHoldTimeouts * core_.ctx.leader_heartbeat_timeout_ns;
+    held_until_ns_ = replica_.now_ns() + kHoldTimeouts * replica_.ctx.leader_heartbeat_timeout_ns;
 }
 
 void Retention::begin_round() {
-    next_round_ns_ = core_.now_ns() + core_.ctx.leader_heartbeat_interval_ns;
-    const auto positions = snapshot_positions(core_.files.recording_log(), core_.ctx.service_count);
+    TERN_ASSERT(conditions_.may(rules::Permission::purge), "only an intact voter deletes data");
+    next_round_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_interval_ns;
+    const auto positions =
+        snapshot_positions(replica_.files.recording_log(), replica_.ctx.service_count);
     report_state(positions);
-    const auto& space = core_.fitness.space();
-    const bool is_short = space.is_short() && !planted(Fault::nothing_deleted_early);
+    const bool is_short = space_.is_short() && !planted(Fault::nothing_deleted_early);
     const auto verified =
         planted(Fault::unverified_snapshot_relied_on) ? INT64_MAX : scrubber_.digest().position;
     auto keep_from = oldest_to_keep(
-        positions, {.count = static_cast<std::size_t>(core_.ctx.retained_snapshots),
+        positions, {.count = static_cast<std::size_t>(replica_.ctx.retained_snapshots),
                     .verified_position = verified,
                     .slowest_peer_position = slowest_peer_position(),
-                    .has_room = space.is_known() && !planted(Fault::joining_member_outrun)});
+                    .has_room = space_.is_known() && !planted(Fault::joining_member_outrun)});
     if (is_short)
         keep_from = std::max(keep_from, next_to_keep(positions, deleted_up_to_, verified));
     if (!keep_from || *keep_from <= deleted_up_to_ || !may_purge()) return;
     if (!planted(Fault::scrub_blocks_deletion)) scrubber_.skip_before(*keep_from);
-    const auto keep_log_from =
-        planted(Fault::log_purged_beyond_snapshot) ? core_.commit_position().value() : *keep_from;
-    round_.emplace(*core_.archive, core_.files.recording_log(),
-                   DeletionRound::Spec{core_.log_recording_id(), *keep_from, keep_log_from,
+    const auto keep_log_from = planted(Fault::log_purged_beyond_snapshot)
+                                   ? replica_.commit_position().value()
+                                   : *keep_from;
+    round_.emplace(*replica_.archive, replica_.files.recording_log(),
+                   DeletionRound::Spec{replica_.log_recording_id(), *keep_from, keep_log_from,
                                        obsolete_recordings, is_short});
 }
 
 std::int64_t Retention::slowest_peer_position() const {
-    const auto now_ns = core_.now_ns();
+    const auto now_ns = replica_.now_ns();
     std::int64_t slowest = now_ns < held_until_ns_ ? held_position_ : INT64_MAX;
-    for (const auto& peer : core_.standing.peers().all()) {
+    for (const auto& peer : standing_.peers().all()) {
         if (!peer.status || (peer.status->impairments & impairment::kDiskFull) != 0) continue;
         const auto timeouts =
             peer.status->testimony.office == rules::Office::none ? kHoldTimeouts : 1;
-        if (now_ns - peer.status->asked_ns > timeouts * core_.ctx.leader_heartbeat_timeout_ns)
+        if (now_ns - peer.status->asked_ns > timeouts * replica_.ctx.leader_heartbeat_timeout_ns)
             continue;
         slowest = std::min(slowest, peer.status->testimony.log.position.value());
     }
@@ -86,19 +88,19 @@ std::int64_t Retention::slowest_peer_position() const {
 
 /// A member that runs Aeron cannot install a snapshot, and needs the whole log if it loses its own.
 bool Retention::may_purge() const {
-    return core_.is_single_member() ||
-           (core_.standing.state().is_sealed && !core_.standing.is_cluster_mixed());
+    return replica_.is_single_member() ||
+           (standing_.state().is_sealed && !standing_.is_cluster_mixed());
 }
 
 void Retention::report_state(const std::vector<std::int64_t>& positions) {
-    const auto& ctx = core_.ctx;
+    const auto& ctx = replica_.ctx;
     const auto since =
-        core_.commit_position().value() - (positions.empty() ? 0 : positions.front());
+        replica_.commit_position().value() - (positions.empty() ? 0 : positions.front());
     const bool is_overdue =
         ctx.snapshot_log_length > 0 && since / kOverdueSnapshotFactor > ctx.snapshot_log_length;
     const bool has_too_many = std::ssize(positions) > 2 * std::int64_t{ctx.retained_snapshots} + 1;
     const bool is_growing = is_overdue || has_too_many || !refusal_.empty();
-    core_.counters.set(
+    replica_.counters.set(
         ModuleCounter::retention,
         std::to_underlying(is_growing ? RetentionState::growing : RetentionState::bounded));
     if (std::exchange(is_growing_, is_growing) || !is_growing) return;
@@ -113,7 +115,7 @@ void Retention::report_state(const std::vector<std::int64_t>& positions) {
                 "a member or a backup that is behind needs it. It is kept while the disk has room";
         }
     }
-    core_.notify("old data cannot be deleted yet, because " + reason);
+    replica_.notify("old data cannot be deleted yet, because " + reason);
 }
 
 }  // namespace tern::cluster

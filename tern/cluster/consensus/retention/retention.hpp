@@ -9,7 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/consensus/condition/member_conditions.hpp"
+#include "tern/cluster/consensus/peers/log_extent.hpp"
 #include "tern/cluster/consensus/retention/deletion_round.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
 
@@ -17,7 +18,15 @@ namespace tern::cluster {
 
 class Retention {
   public:
-    Retention(ModuleCore& core, Scrubber& scrubber) : core_(core), scrubber_(scrubber) {}
+    Retention(ReplicaState& replica, const MemberStanding& standing,
+              const MemberConditions& conditions, const DiskSpace& space, LogExtent& extent,
+              Scrubber& scrubber)
+        : replica_(replica),
+          standing_(standing),
+          conditions_(conditions),
+          space_(space),
+          extent_(extent),
+          scrubber_(scrubber) {}
     Retention(const Retention&) = delete;
     Retention& operator=(const Retention&) = delete;
 
@@ -33,7 +42,11 @@ class Retention {
     [[nodiscard]] bool may_purge() const;
     void report_state(const std::vector<std::int64_t>& positions);
 
-    ModuleCore& core_;
+    ReplicaState& replica_;
+    const MemberStanding& standing_;
+    const MemberConditions& conditions_;
+    const DiskSpace& space_;
+    LogExtent& extent_;
     Scrubber& scrubber_;
     std::int64_t held_position_ = 0;
     std::int64_t held_until_ns_ = INT64_MIN;

@@ -39,13 +39,14 @@ class SnapshotSchedule {
     /// A snapshot has ended, whoever asked for it and whether or not it was stored.
     void on_snapshot(Point at, std::int64_t duration_ns, std::int64_t now_ns) {
         attempt_ = at;
-        not_before_ns_ = now_ns + kServiceTimePerPause * std::min(duration_ns, kLongestPauseNs);
+        not_before_ns_ =
+            now_ns + kServiceTimePerPause * std::min(duration_ns, kLongestCountedPauseNs);
     }
 
   private:
     /// Clients wait during a snapshot, so snapshots get at most a tenth of the time.
     static constexpr std::int64_t kServiceTimePerPause = 9;
-    static constexpr std::int64_t kLongestPauseNs = 600 * kNanosPerSecond;
+    static constexpr std::int64_t kLongestCountedPauseNs = 600 * kNanosPerSecond;
 
     std::int64_t log_length_;
     std::int64_t interval_ns_;

@@ -14,9 +14,6 @@
 
 namespace tern::cluster {
 
-/// After this many missed heartbeats, a member believes others that have lost its leader.
-inline constexpr std::int64_t kSilentIntervals = 2;
-
 class Follower final : public CommitSource {
   public:
     /// The services and the archive have joined core.follower_log.

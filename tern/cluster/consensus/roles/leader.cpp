@@ -170,11 +170,12 @@ void Leader::check_quorum(std::int64_t now_ns) {
 }
 
 bool Leader::has_fitter_quorum(std::int64_t now_ns, const auto& is_ahead) const {
+    auto stalled = core_.conditions.own();
+    stalled.impairments |= impairment::kSlowDisk;
     const auto count = std::ranges::count_if(core_.voters(), [&](const ClusterMember& member) {
         return member.id != core_.ctx.member_id && is_ahead(member) &&
                member.is_active(now_ns, core_.ctx.suspicion_timeout_ns) &&
-               severity(core_.fitness.of(member.id)) <
-                   severity(core_.fitness.own() | impairment::kSlowDisk);
+               core_.conditions.of(member.id).rank() < stalled.rank();
     });
     return std::cmp_greater_equal(count, core_.standing.peers().quorum());
 }
@@ -222,7 +223,7 @@ void Leader::check_disk(std::int64_t now_ns) {
 /// Commands first wait, because a deletion or a fitter leader may soon make room for them.
 void Leader::check_space(std::int64_t now_ns) {
     const auto has_room = [&](const ClusterMember& member) {
-        return (core_.fitness.of(member.id) & impairment::kDiskFull) == 0;
+        return (core_.conditions.of(member.id).impairments & impairment::kDiskFull) == 0;
     };
     if ((has_room(core_.own_member()) &&
          std::cmp_greater_equal(std::ranges::count_if(core_.voters(), has_room),
@@ -259,15 +260,6 @@ LeaderFacts Leader::facts() const {
             .snapshot_position = latest.empty() ? -1 : latest.front().log_position};
 }
 
-bool Leader::set_toggle(ControlToggle toggle) {
-    const auto replaces = [&](ControlToggle current) {
-        return core_.counters.at(ModuleCounter::control_toggle)
-            .compare_and_set(std::to_underlying(current), std::to_underlying(toggle));
-    };
-    return replaces(ControlToggle::neutral) ||
-           (toggle == ControlToggle::resume && replaces(ControlToggle::suspend));
-}
-
 ChangeAnswer Leader::change_membership(const ControlRequest& request) {
     return changes_.on_request({.member_id = request.number,
                                 .change = std::to_underlying(request.operation),
@@ -281,6 +273,7 @@ int Leader::check_control_toggle() {
         core_.set_control_toggle(ControlToggle::neutral);
         throw Error(fmt::format("invalid toggle value: {}", value));
     }
+    if (core_.is_toggled_by_tool(*toggle)) dispatcher_.on_toggle(*toggle);
     if (*toggle == ControlToggle::resume && core_.state() == ModuleState::active) {
         core_.set_control_toggle(ControlToggle::neutral);  // it would block every later request
     }

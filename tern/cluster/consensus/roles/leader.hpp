@@ -29,7 +29,7 @@ class Leader final : private LeaderControls {
           termination_(termination),
           stall_(core.ctx.member_id, core.ctx.leader_heartbeat_timeout_ns,
                  core.ctx.leader_heartbeat_timeout_ns),
-          snapshots_(core, fetch) {
+          snapshots_(core, core.standing, core.conditions, core.fitness.space(), fetch) {
         core_.outcomes.begin_term();
     }
 
@@ -40,11 +40,13 @@ class Leader final : private LeaderControls {
     [[nodiscard]] bool prepare_to_stop();
     /// The member that this leader is about to hand over to, or -1.
     [[nodiscard]] std::int32_t successor_id() const { return transfer_.announced_id(); }
+    /// Commands wait or are refused, because too few disks have space.
+    [[nodiscard]] bool lacks_space() const { return full_since_ns_.has_value(); }
     [[nodiscard]] ControlDispatcher& dispatcher() { return dispatcher_; }
 
   private:
     [[nodiscard]] LeaderFacts facts() const override;
-    bool set_toggle(ControlToggle toggle) override;
+    bool set_toggle(ControlToggle toggle) override { return core_.request_toggle(toggle); }
     ChangeAnswer change_membership(const ControlRequest& request) override;
     ChangeAnswer transfer(std::int32_t member_id) override {
         return transfer_.on_request(member_id);
@@ -76,10 +78,10 @@ class Leader final : private LeaderControls {
     TerminationDuty& termination_;
     StallDetector stall_;
     AutomaticSnapshots snapshots_;
-    LeadershipTransfer transfer_{core_};
-    VersionRaise raise_{core_, transfer_};
-    MembershipChanges changes_{core_};
     ControlDispatcher dispatcher_{*this};
+    LeadershipTransfer transfer_{core_, dispatcher_};
+    VersionRaise raise_{core_, transfer_, dispatcher_};
+    MembershipChanges changes_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
     bool is_stopping_ = false;
     std::optional<std::int64_t> settling_since_ns_;

@@ -4,13 +4,18 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <climits>
 
 namespace tern::cluster {
 
 void LeadershipTransfer::poll() {
     if (step_ == Step::idle) {
         const auto id = core_.counters.at(ModuleCounter::successor).get();
-        if (id != -1) begin(id);
+        if (id != -1) {
+            if (!std::exchange(is_request_logged_, false))
+                dispatcher_.on_counter(Operation::transfer, id);
+            begin(id);
+        }
         if (step_ == Step::idle) yield_if_impaired();
         if (step_ == Step::idle) return;
     }
@@ -51,12 +56,13 @@ ChangeAnswer LeadershipTransfer::on_request(std::int32_t member_id) {
     if (core_.state() == ModuleState::suspended)
         return {ChangeState::refused,
                 "the cluster is suspended. Run `tern cluster-tool DIR resume`"};
-    if (core_.standing.is_diverged(target->id))
+    if (core_.conditions.of(member_id).has(rules::flaw::kDiverged))
         return {ChangeState::refused,
                 fmt::format("the state of member {} has diverged", member_id)};
-    if (!core_.keeps_up(*target))
+    if (!core_.conditions.keeps_up(*target))
         return {ChangeState::waiting, fmt::format("member {} is down or behind", member_id)};
-    (void)core_.counters.at(ModuleCounter::successor).compare_and_set(-1, member_id);
+    if (core_.counters.at(ModuleCounter::successor).compare_and_set(-1, member_id))
+        is_request_logged_ = true;
     return {ChangeState::waiting, "the transfer is in progress"};
 }
 
@@ -67,50 +73,52 @@ void LeadershipTransfer::begin(std::int64_t id) {
     if (core_.ctx.appointed_leader_id != -1) {
         return give_up("aeron.cluster.appointed.leader.id is set");
     }
-    if (core_.standing.is_diverged(target_id_)) return give_up("its state has diverged");
+    if (core_.conditions.of(target_id_).has(rules::flaw::kDiverged))
+        return give_up("its state has diverged");
     enter(Step::await_target);
 }
 
 /// A slow disk has its own rule, which applies only while the disk stalls.
-Impairments LeadershipTransfer::reasons_to_yield() const {
-    if (core_.ctx.appointed_leader_id != -1 || planted(Fault::impaired_leader_stays)) return 0;
-    return static_cast<Impairments>(core_.fitness.own() & ~impairment::kSlowDisk);
+rules::Condition LeadershipTransfer::reasons_to_yield() const {
+    if (core_.ctx.appointed_leader_id != -1 || planted(Fault::impaired_leader_stays)) return {};
+    auto reasons = core_.conditions.own();
+    reasons.impairments &= static_cast<Impairments>(~impairment::kSlowDisk);
+    return reasons;
 }
 
 bool LeadershipTransfer::holds_commands() const {
-    return core_.standing.is_diverged() && reasons_to_yield() != 0 &&
-           ((impairments_ & impairment::kDiverged) == 0 ||
-            core_.now_ns() - impaired_ns_ < 2 * core_.ctx.election_timeout_ns);
+    // The commands wait from before the first attempt to yield.
+    if (!reasons_to_yield().has(rules::flaw::kDiverged)) return false;
+    return !reasons_.has(rules::flaw::kDiverged) ||
+           core_.now_ns() - impaired_ns_ < 2 * core_.ctx.election_timeout_ns;
 }
 
 /// Each transfer leads to a strictly fitter member, so transfers cannot go round in a circle.
 void LeadershipTransfer::yield_if_impaired() {
     const auto now_ns = core_.now_ns();
     const auto timeout_ns = core_.ctx.leader_heartbeat_timeout_ns;
-    if (const auto reasons = reasons_to_yield(); std::exchange(impairments_, reasons) != reasons)
-        impaired_ns_ = now_ns;
-    // The other members get time to find that they share the fault.
+    const auto reasons = reasons_to_yield();
+    if (std::exchange(reasons_, reasons).rank() != reasons.rank()) impaired_ns_ = now_ns;
+    // The other members get time to find that they share the fault, and damage to be repaired.
     const bool is_early =
-        (impairments_ & impairment::kDiverged) == 0 && now_ns - impaired_ns_ < timeout_ns;
-    if (impairments_ == 0 || is_early || now_ns < next_yield_ns_ ||
+        !reasons.has(rules::flaw::kDiverged) && now_ns - impaired_ns_ < timeout_ns;
+    if (reasons.rank() == 0 || is_early || now_ns < next_yield_ns_ ||
         core_.state() != ModuleState::active)
         return;
 
-    std::pair<std::uint8_t, std::int32_t> fittest(
-        planted(Fault::shared_fault_causes_elections)
-            ? UINT8_MAX
-            : std::min(severity(impairments_), severity(impairment::kDiverged)),
-        -1);
+    std::pair<unsigned, std::int32_t> fittest(
+        planted(Fault::shared_fault_causes_elections) ? UINT_MAX : reasons.rank(), -1);
     for (const auto& member : core_.voters()) {
-        if (member.id == core_.ctx.member_id || !core_.keeps_up(member) ||
-            !member.is_active(now_ns, 2 * core_.ctx.leader_heartbeat_interval_ns))
-            continue;
-        fittest = std::min(fittest, {severity(core_.fitness.of(member.id)), member.id});
+        if (member.id == core_.ctx.member_id) continue;
+        const auto condition = core_.conditions.of(member.id);
+        if (condition.may(rules::Permission::lead) && core_.conditions.keeps_up(member) &&
+            member.is_active(now_ns, 2 * core_.ctx.leader_heartbeat_interval_ns))
+            fittest = std::min(fittest, {condition.rank(), member.id});
     }
     if (fittest.second != -1) {
         next_yield_ns_ = now_ns + 2 * timeout_ns;
         begin(fittest.second);
-    } else if ((impairments_ & impairment::kUnreachable) != 0 &&
+    } else if ((reasons.impairments & impairment::kUnreachable) != 0 &&
                core_.standing.is_cluster_mixed()) {
         core_.stand_aside();  // A member that runs Aeron cannot be named as the successor.
         core_.enter_election("no client can reach this leader");
@@ -124,7 +132,7 @@ void LeadershipTransfer::begin_new_term() {
 
 bool LeadershipTransfer::is_ready(const ClusterMember& target) const {
     const auto& status = core_.standing.peers().find(target_id_)->status;
-    return core_.state() == ModuleState::active && core_.keeps_up(target) &&
+    return core_.state() == ModuleState::active && core_.conditions.keeps_up(target) &&
            status->asked_ns >= step_begin_ns_;
 }
 

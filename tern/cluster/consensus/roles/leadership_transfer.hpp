@@ -12,6 +12,7 @@
 #include <string>
 
 #include "tern/cluster/consensus/module_core.hpp"
+#include "tern/cluster/control/dispatcher.hpp"
 #include "tern/cluster/control/request.hpp"
 
 namespace tern::cluster {
@@ -19,7 +20,10 @@ namespace tern::cluster {
 class LeadershipTransfer {
   public:
     /// A request that was made before this leadership began is dropped.
-    explicit LeadershipTransfer(ModuleCore& core) : core_(core) { reset(); }
+    LeadershipTransfer(ModuleCore& core, ControlDispatcher& dispatcher)
+        : core_(core), dispatcher_(dispatcher) {
+        reset();
+    }
     ~LeadershipTransfer() { reset(); }
     LeadershipTransfer(const LeadershipTransfer&) = delete;
     LeadershipTransfer& operator=(const LeadershipTransfer&) = delete;
@@ -40,7 +44,7 @@ class LeadershipTransfer {
     enum class Step : std::uint8_t { idle, await_target, hand_over };
 
     void begin(std::int64_t id);
-    [[nodiscard]] Impairments reasons_to_yield() const;
+    [[nodiscard]] rules::Condition reasons_to_yield() const;
     void yield_if_impaired();
     [[nodiscard]] bool is_ready(const ClusterMember& target) const;
     [[nodiscard]] bool can_close_log(const ClusterMember& target) const;
@@ -49,10 +53,12 @@ class LeadershipTransfer {
     void reset();
 
     ModuleCore& core_;
+    ControlDispatcher& dispatcher_;
+    bool is_request_logged_ = false;
     Step step_ = Step::idle;
     std::int32_t target_id_ = -1;
     std::int64_t step_begin_ns_ = 0;
-    Impairments impairments_ = 0;
+    rules::Condition reasons_;
     std::int64_t impaired_ns_ = 0;  // when they last changed
     std::int64_t next_yield_ns_ = INT64_MIN;
 };

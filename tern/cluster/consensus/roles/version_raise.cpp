@@ -14,6 +14,8 @@ void VersionRaise::poll() {
     if (step_ == Step::idle) {
         version_ = core_.counters.at(ModuleCounter::requested_version).get();
         if (version_ == kNoServiceVersion) return;
+        if (!std::exchange(is_request_logged_, false))
+            dispatcher_.on_counter(Operation::raise_version, version_);
         if (version_ <= core_.versions.in_force()) return reset();
         begin_ns_ = core_.now_ns();
         step_ = Step::await_members;
@@ -34,6 +36,7 @@ ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
         if (core_.counters.at(ModuleCounter::requested_version)
                 .compare_and_set(kNoServiceVersion, request.number)) {
             request_id_ = request.id;
+            is_request_logged_ = true;
             refusal_.clear();
         }
     }

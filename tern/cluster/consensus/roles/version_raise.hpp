@@ -15,8 +15,8 @@ namespace tern::cluster {
 
 class VersionRaise {
   public:
-    VersionRaise(ModuleCore& core, LeadershipTransfer& transfer)
-        : core_(core), transfer_(transfer) {}
+    VersionRaise(ModuleCore& core, LeadershipTransfer& transfer, ControlDispatcher& dispatcher)
+        : core_(core), transfer_(transfer), dispatcher_(dispatcher) {}
 
     /// Call it only while no handover is in progress.
     void poll();
@@ -31,6 +31,8 @@ class VersionRaise {
 
     ModuleCore& core_;
     LeadershipTransfer& transfer_;
+    ControlDispatcher& dispatcher_;
+    bool is_request_logged_ = false;
     Step step_ = Step::await_outcome;  // This term may be the result of a request.
     std::int64_t version_ = kNoServiceVersion;
     std::int64_t begin_ns_ = 0;

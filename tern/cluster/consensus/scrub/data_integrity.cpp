@@ -19,46 +19,92 @@ constexpr std::int64_t kFileCheckIntervalNs = kNanosPerSecond;
 
 }  // namespace
 
-int DataIntegrity::poll() {
+int DataIntegrity::poll(bool may_scrub) {
+    if (damage_) return poll_log_repair();
     // Alone, a member can repair nothing. It reads data back only before it deletes older data.
-    if (damage_ || (core_.is_single_member() && core_.ctx.retained_snapshots <= 0)) return 0;
-    if (termination_.is_pending()) {
+    if (replica_.is_single_member() && replica_.ctx.retained_snapshots <= 0) return 0;
+    if (!may_scrub) {
         scrubber_.pause();
         return 0;
     }
     try {
         return scrubber_.poll();
     } catch (const DamagedData& damage) {
-        on_damage(damage.what());
+        on_damage(damage.what(), scrubber_.log_position());
         return 1;
     }
 }
 
-void DataIntegrity::slow_tick() {
-    if (core_.is_single_member()) return;
+void DataIntegrity::slow_tick(bool is_stopping) {
+    if (replica_.is_single_member()) return;
     // A replay for a follower that is catching up can meet damage, too.
-    if (const auto& error = core_.archive->damaged_replay();
-        error && !damage_ && archive::proves_damage(error->message)) {
-        on_damage(error->message);
-    }
-    if (!damage_ && core_.now_ns() >= next_file_check_ns_) check_files();
-    if (damage_) repair();
+    const auto& error = replica_.archive->damaged_replay();
+    if (error && std::exchange(known_replay_id_, error->correlation_id) != error->correlation_id &&
+        !damage_ && archive::proves_damage(error->message))
+        on_damage(error->message, scrubber_.log_position().value_or(0));
+    if (!damage_ && replica_.now_ns() >= next_file_check_ns_) check_files();
+    if (damage_ && !log_repair_.is_active() && !is_stopping && can_be_spared()) give_up_data();
     compare();
 }
 
+bool DataIntegrity::can_repair_log() const {
+    return standing_.peers().count([](const PeerStatus&) { return true; }) > 0 &&
+           !replica_.ctx.archive_directory.empty() && replica_.log_recording_id() != -1 &&
+           !planted(Fault::damage_not_repaired) && !planted(Fault::damaged_range_not_repaired);
+}
+
+bool DataIntegrity::repair_for_election(const std::string& description, std::int64_t end) {
+    if ((damage_ && damage_->is_final) || !can_repair_log()) return false;
+    const auto from = replica_.commit_position().value();
+    if (!damage_) on_damage(description);
+    damage_->description = description;
+    damage_->blocks_election = true;
+    log_repair_.begin(from, end);
+    return true;
+}
+
+/// A repair that has failed is tried again, because the peer with the intact copy may have been
+/// down.
+int DataIntegrity::poll_log_repair() {
+    if (!log_repair_.is_active()) {
+        if (!damage_->log_position || replica_.now_ns() < damage_->next_attempt_ns ||
+            !can_repair_log())
+            return 0;
+        // An election can truncate the log, but not what is committed.
+        log_repair_.begin(*damage_->log_position, replica_.commit_position().value());
+    }
+    const auto result = log_repair_.poll();
+    if (result == LogRepair::Result::pending) return log_repair_.is_reading() ? 1 : 0;
+    if (result == LogRepair::Result::repaired) {
+        damage_.reset();
+        conditions_.set_damaged(false);
+        return 1;
+    }
+    if (damage_->blocks_election) give_up_data();
+    if (result == LogRepair::Result::no_damage) damage_->log_position.reset();
+    damage_->next_attempt_ns = replica_.now_ns() + replica_.ctx.leader_heartbeat_timeout_ns;
+    return 1;
+}
+
+void DataIntegrity::give_up_data() {
+    damage_->is_final = true;
+    throw DamagedData(damage_->description);
+}
+
 void DataIntegrity::check_log_end(std::int64_t end) {
-    const auto& archive = core_.ctx.archive_directory;
-    if (damage_ || archive.empty() || core_.log_recording_id() == -1 || end == checked_end_) return;
-    auto& storage = core_.platform.storage;
+    const auto& archive = replica_.ctx.archive_directory;
+    if (damage_ || archive.empty() || replica_.log_recording_id() == -1 || end == checked_end_)
+        return;
+    auto& storage = replica_.platform.storage;
     try {
-        const auto recording = find_recording(storage, archive, core_.log_recording_id());
+        const auto recording = find_recording(storage, archive, replica_.log_recording_id());
         static_cast<void>(StoredMessageReader(storage, recording, end).next(end));
         // While the failed copy still extends the recording, a damaged last frame is out of sight.
         if (recording.end >= end) checked_end_ = end;
     } catch (const DamagedRecording& damage) {
         on_damage(damage.what());
     } catch (const Error& failure) {
-        core_.errors.report(failure);
+        replica_.errors.report(failure);
     }
 }
 
@@ -66,125 +112,122 @@ void DataIntegrity::check_log_end(std::int64_t end) {
 std::string DataIntegrity::find_missing_file() const {
     std::vector<std::string> paths;
     for (const auto name : {kRecordingLogFileName, kNodeStateFileName, kMemberStateFileName})
-        paths.push_back(platform::join_path(core_.files.directory(), name));
-    if (const auto& archive = core_.ctx.archive_directory; !archive.empty()) {
+        paths.push_back(platform::join_path(replica_.files.directory(), name));
+    if (const auto& archive = replica_.ctx.archive_directory; !archive.empty()) {
         paths.push_back(platform::join_path(archive, archive::kCatalogFileName));
-        const auto segment = core_.log_extent.segment_name(core_.commit_position());
-        if (!segment.empty() && !core_.is_electing())
+        const auto segment = extent_.segment_name(replica_.commit_position());
+        if (!segment.empty() && !replica_.is_electing())
             paths.push_back(platform::join_path(archive, segment));
     }
     const auto missing = std::ranges::find_if(
-        paths, [&](const auto& path) { return !core_.platform.storage.exists(path); });
+        paths, [&](const auto& path) { return !replica_.platform.storage.exists(path); });
     return missing == paths.end() ? "" : *missing;
 }
 
 /// A file must be missing twice, because the archive may be about to create it.
 void DataIntegrity::check_files() {
-    next_file_check_ns_ = core_.now_ns() + kFileCheckIntervalNs;
+    next_file_check_ns_ = replica_.now_ns() + kFileCheckIntervalNs;
     const auto before = std::exchange(missing_file_, find_missing_file());
-    if (!before.empty() && before == missing_file_ && !planted(Fault::missing_data_not_repaired))
-        on_damage(missing_file_ + " is missing");
+    if (planted(Fault::missing_data_not_repaired)) return;
+    if (missing_file_.empty()) return check_old_segments();
+    if (before == missing_file_) on_damage(missing_file_ + " is missing");
 }
 
-void DataIntegrity::on_damage(const std::string& description) {
+/// Looks for a few of the log's older segments at a time. A purge may have deleted one just now.
+void DataIntegrity::check_old_segments() {
+    constexpr int kSegmentsPerCheck = 16;
+    const auto& archive = replica_.ctx.archive_directory;
+    const auto end = replica_.commit_position();
+    if (archive.empty() || extent_.segment_name(end).empty()) return;
+    auto& storage = replica_.platform.storage;
+    const auto geometry = extent_.geometry();
+    for (int i = 0; i < kSegmentsPerCheck; ++i) {
+        const auto base = geometry.segment_base(std::max(next_segment_, geometry.start_position));
+        next_segment_ =
+            base + geometry.segment_length <= end.value() ? base + geometry.segment_length : 0;
+        if (next_segment_ == 0) return;
+        const auto position = std::max(base, geometry.start_position);
+        const auto name = archive::segment_file_name(replica_.log_recording_id(), base);
+        const auto path = platform::join_path(archive, name);
+        if (!storage.exists(path) &&
+            find_recording_up_to(storage, archive, replica_.log_recording_id(), end.value())
+                    .start() <= position)
+            return on_damage(path + " is missing", position);
+    }
+}
+
+void DataIntegrity::on_damage(const std::string& description,
+                              std::optional<std::int64_t> log_position) {
     scrubber_.pause();
-    damage_ = {description, core_.now_ns()};
-    core_.errors.event(
+    damage_ = {description, replica_.now_ns(), log_position};
+    conditions_.set_damaged(true);
+    replica_.errors.event(
         fmt::format(
             "this member's data is damaged: {}. {}", description,
-            core_.is_single_member()
+            replica_.is_single_member()
                 ? "It deletes no older data until it is restarted. Take a new snapshot first"
-                : "The member will replace it as soon as a quorum of the other members is "
-                  "serving"),
+                : "The member will copy that part from another member, or else replace all its "
+                  "data as soon as a quorum of the others is serving"),
         Severity::error);
 }
 
-void DataIntegrity::repair() {
+bool DataIntegrity::can_be_spared() const {
     const auto since_ns =
-        damage_->found_ns + kHeartbeatsBeforeRepair * core_.ctx.leader_heartbeat_interval_ns;
+        damage_->found_ns + kHeartbeatsBeforeRepair * replica_.ctx.leader_heartbeat_interval_ns;
     const auto fresh_ns =
-        std::max(since_ns, core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns);
-    const auto& peers = core_.standing.peers();
-    const auto is_voter = [&](const Peer& peer) {
-        return !peer.is_learner && peer.status && peer.status->asked_ns >= fresh_ns &&
-               peer.status->identity == core_.standing.state().identity &&
-               peer.status->testimony.standing == rules::Standing::voter;
-    };
-    // Of several damaged members, the one with the lowest id goes first.
+        std::max(since_ns, replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns);
     const auto can_serve = [&](const Peer& peer) {
-        return is_voter(peer) && peer.status->testimony.office != rules::Office::none &&
-               (!peer.status->has(status_flags::kDamaged) || peer.id > core_.ctx.member_id);
+        using namespace rules::flaw;
+        if (peer.is_learner || !peer.status || peer.status->asked_ns < fresh_ns ||
+            peer.status->identity != standing_.state().identity)
+            return false;
+        const auto condition = conditions_.of(peer.id);
+        // Of several damaged members, the one with the lowest id goes first.
+        return peer.status->testimony.office != rules::Office::none &&
+               !condition.has(kRecovering | kLost) &&
+               (!condition.has(kDamaged) || peer.id > replica_.ctx.member_id);
     };
-    if (termination_.is_pending()) return;
-    if (std::cmp_greater_equal(std::ranges::count_if(peers.all(), can_serve), peers.quorum())) {
-        throw DamagedData(damage_->description);
-    }
-    if (core_.role() != Role::leader || core_.is_electing() ||
-        core_.now_ns() < damage_->next_transfer_ns)
-        return;
-    // A follower may be waiting for the damaged part of the log, which another leader can supply.
-    // Only a transfer ensures that this member does not win again with the longest log.
-    for (const Peer& peer : peers.all()) {
-        if (!can_serve(peer) || !can_take_over(peer)) continue;
-        damage_->next_transfer_ns = core_.now_ns() + (2 * core_.ctx.leader_heartbeat_timeout_ns);
-        (void)core_.counters.at(ModuleCounter::successor).compare_and_set(-1, peer.id);
-        return;
-    }
-    if (std::ranges::any_of(peers.all(), can_serve) &&
-        !std::exchange(damage_->has_stepped_down, true)) {
-        core_.stand_aside();
-        core_.enter_election("the leader steps down, because its data is damaged");
-    }
-}
-
-/// A less fit member would hand the leadership back.
-bool DataIntegrity::can_take_over(const Peer& peer) const {
-    const auto* member = find_member(core_.members, peer.id);
-    return member != nullptr && core_.keeps_up(*member) &&
-           severity(core_.fitness.of(peer.id)) <= severity(core_.fitness.own()) &&
-           core_.state() == ModuleState::active && core_.ctx.appointed_leader_id == -1 &&
-           !planted(Fault::impaired_leader_stays);
+    return std::cmp_greater_equal(std::ranges::count_if(standing_.peers().all(), can_serve),
+                                  standing_.peers().quorum());
 }
 
 /// Two members with the same other outcomes must not outvote the one that has the recorded ones. An
 /// exception may turn out to be such an outcome, until it has a verdict.
 SnapshotDigest DataIntegrity::own_digest() {
-    if (core_.standing.repair_position() > 0) return {};
+    if (standing_.repair_position() > 0) return {};
     const auto digest = scrubber_.digest();
     const bool is_installed =
-        digest.position > 0 && digest.position == core_.standing.state().installed_position;
-    if (!is_installed && !core_.may_be_copy(digest.position)) own_digest_ = digest;
-    return own_digest_.position < core_.reports.vote().first_failure() ? own_digest_
-                                                                       : SnapshotDigest{};
+        digest.position > 0 && digest.position == standing_.state().installed_position;
+    if (!is_installed && !replica_.may_be_copy(digest.position)) own_digest_ = digest;
+    return own_digest_.position < replica_.reports.vote().first_failure() ? own_digest_
+                                                                          : SnapshotDigest{};
 }
 
 void DataIntegrity::judge(bool is_outvoted) {
-    if (is_outvoted == core_.standing.state().is_diverged ||
-        planted(Fault::diverged_member_trusted))
-        return;
-    is_outvoted ? core_.standing.set_diverged(true)
-                : core_.standing.set_agreeing(own_digest_.position);
-    if (!is_outvoted) return core_.notify("this member's snapshot agrees with a quorum again");
-    core_.notify(fmt::format(
+    if (is_outvoted == conditions_.is_outvoted() || planted(Fault::diverged_member_trusted)) return;
+    is_outvoted ? standing_.set_diverged(true) : standing_.set_agreeing(own_digest_.position);
+    if (!is_outvoted) return replica_.notify("this member's snapshot agrees with a quorum again");
+    replica_.notify(fmt::format(
         "a quorum has outvoted this member's snapshot, so it offers no snapshot, and leads only if "
         "no other member can. {}",
-        core_.versions.are_snapshots_canonical()
+        replica_.versions.are_snapshots_canonical()
             ? "It will restart from the quorum's snapshot"
             : "To repair it, correct its service, and start it with its directories moved away"));
 }
 
 void DataIntegrity::compare() {
-    const auto next = compare_snapshots(core_.ctx.member_id, own_digest(),
-                                        core_.standing.state().identity, core_.standing.peers());
+    const auto next = compare_snapshots(replica_.ctx.member_id, own_digest(),
+                                        standing_.state().identity, standing_.peers());
     const bool is_news =
         next && next != comparison_ && !planted(Fault::snapshot_difference_ignored);
     if (is_news && next->is_outvoted) judge(*next->is_outvoted);
     if (is_news) comparison_ = *next;
-    core_.counters.set(ModuleCounter::compared_position, comparison_.position);
-    core_.counters.set(ModuleCounter::differing_member, comparison_.member_id);
-    core_.counters.set(ModuleCounter::snapshot_comparison, std::to_underlying(comparison_.result));
+    replica_.counters.set(ModuleCounter::compared_position, comparison_.position);
+    replica_.counters.set(ModuleCounter::differing_member, comparison_.member_id);
+    replica_.counters.set(ModuleCounter::snapshot_comparison,
+                          std::to_underlying(comparison_.result));
     if (!is_news || comparison_.result != ComparisonResult::different) return;
-    core_.errors.event(
+    replica_.errors.event(
         fmt::format("{}. Check that every member runs the same version of a deterministic service, "
                     "and that it writes its snapshots in a fixed order",
                     describe_difference(comparison_.member_id, comparison_.position)),

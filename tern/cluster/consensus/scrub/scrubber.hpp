@@ -33,6 +33,12 @@ class Scrubber {
     void set_urgent(bool is_urgent) { is_urgent_ = is_urgent; }
 
     [[nodiscard]] bool has_just_read() const { return scan_ && last_bytes_ > 0; }
+    /// Where the log is being read. It is empty while anything else is.
+    [[nodiscard]] std::optional<std::int64_t> log_position() const {
+        const bool is_in_log =
+            scan_ && snapshot_.empty() && pass_.front().recording_id == replica_.log_recording_id();
+        return is_in_log ? std::optional(scan_->position()) : std::nullopt;
+    }
     /// The length of the newest snapshot that has been read back.
     [[nodiscard]] std::int64_t snapshot_length() const { return snapshot_length_; }
     /// The digest of the newest snapshot that has been read back.

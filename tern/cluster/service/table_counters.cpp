@@ -1,0 +1,40 @@
+#include "tern/cluster/service/table_counters.hpp"
+
+#include <fmt/format.h>
+
+#include "tern/cluster/service/service_tables.hpp"
+#include "tern/memory/counter_keys.hpp"
+
+namespace tern::cluster {
+
+void TableCounters::update(client::Aeron& aeron, ServiceTables* tables, const EventTable* events) {
+    auto previous = std::exchange(counters_, {});
+    const auto set = [&](std::int32_t type_id, const std::string& label, std::uint64_t value) {
+        counters_.insert(previous.extract(label));
+        auto& counter = counters_[label];
+        if (counter.is_idle()) {
+            counter.begin(aeron, aeron.async_add_counter(
+                                     type_id, memory::service_key(cluster_id_, service_id_).bytes(),
+                                     fmt::format("{} - clusterId={} serviceId={}", label,
+                                                 cluster_id_, service_id_)));
+        }
+        if (auto* const added = counter.poll()) added->set(static_cast<std::int64_t>(value));
+    };
+    if (tables != nullptr) {
+        set(kKeyCountTypeId, "Idempotency keys", tables->keys().size());
+        set(kKeyBytesTypeId, "Bytes of idempotency keys", tables->keys().bytes());
+        set(kClientCountTypeId, "Exactly-once clients", tables->replies().client_count());
+        set(kReplyBytesTypeId, "Bytes of stored replies", tables->replies().stored_bytes());
+    }
+    if (events == nullptr) return;
+    const EventStatus status = events->status();
+    set(kEventBytesTypeId, "Bytes of retained events", events->bytes());
+    set(kEventBacklogTypeId, "Unacknowledged events in percent of the limit",
+        100 * status.bytes / status.max_bytes);
+    for (const auto& [name, cursor] : status.consumers) {
+        set(kEventLagTypeId, "Event consumer lag: consumer=" + name,
+            status.newest.sequence - cursor.sequence);
+    }
+}
+
+}  // namespace tern::cluster
