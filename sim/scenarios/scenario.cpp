@@ -18,6 +18,7 @@
 #include "sim/scenarios/loss.hpp"
 #include "sim/scenarios/members.hpp"
 #include "sim/scenarios/minority.hpp"
+#include "sim/scenarios/outages.hpp"
 #include "sim/scenarios/persistent.hpp"
 #include "sim/scenarios/replication.hpp"
 #include "sim/scenarios/shutdown_cycle.hpp"
@@ -68,6 +69,9 @@ constexpr std::array kScenarios{
     Scenario{"minority",
              "a minority keeps its faults for good, and the cluster must serve promptly", "cluster",
              play_minority},
+    Scenario{"outages",
+             "outages and damaged logs, in which the cluster's verdict must follow its clients",
+             "cluster", play_outages},
     Scenario{"replication",
              "an archive replicates another archive's recordings, including live ones", "archive",
              play_replication},

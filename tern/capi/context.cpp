@@ -103,6 +103,13 @@ std::int32_t tern_events_full(tern_context context, std::int32_t* is_full) {
         [&] { required(is_full, "is_full") = service_of(context).events_full() ? 1 : 0; });
 }
 
+std::int32_t tern_set_metric(tern_context context, const char* name, std::size_t length,
+                             std::int64_t value) {
+    return guarded([&] {
+        service_of(context).set_metric(tern::as_text(input_bytes(name, length, "name")), value);
+    });
+}
+
 std::int32_t tern_reply(tern_context context, const void* reply, std::size_t length) {
     return guarded([&] {
         *callback_of(context, Callback::Kind::query, "tern_reply()").output =

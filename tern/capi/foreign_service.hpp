@@ -56,6 +56,7 @@ class ForeignService final : public cluster::StateMachine {
     /// It is not queued, so that events_full() and a failed entry behave as in C++.
     void emit_now(ConstBytes event);
     using StateMachine::events_full;
+    using StateMachine::set_metric;
     [[nodiscard]] tern_cluster_info cluster_info();
     [[nodiscard]] std::span<const std::int64_t> session_ids();
     [[nodiscard]] cluster::ClientSession* find_session(std::int64_t id);

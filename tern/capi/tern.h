@@ -220,6 +220,9 @@ int32_t tern_close_session(tern_context context, int64_t session);
 int32_t tern_emit(tern_context context, const void* event, size_t length);
 /// Whether the consumers are so far behind that calls are refused.
 int32_t tern_events_full(tern_context context, int32_t* is_full);
+/// Exports a number as a metric. It is allowed in every callback, and is not part of the state. A
+/// name has 1 to 64 letters, digits, '_', '-' and '.'.
+int32_t tern_set_metric(tern_context context, const char* name, size_t length, int64_t value);
 /// Sets the reply to a query. It is allowed only in `on_query`.
 int32_t tern_reply(tern_context context, const void* reply, size_t length);
 

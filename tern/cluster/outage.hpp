@@ -1,6 +1,6 @@
 #pragma once
-// Why a cluster does not serve its clients (CON-29). The leader judges by this one table, and every
-// report shows its verdict. A new cause needs only a new row. Pure.
+// Why a cluster does not serve its clients (CON-28.6). The leader judges by this one table, and
+// every report shows its verdict. A new cause needs only a new row. Pure.
 
 #include <algorithm>
 #include <array>

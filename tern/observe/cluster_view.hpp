@@ -1,5 +1,5 @@
 #pragma once
-// Whether a cluster serves, why not, and how many failures it can tolerate (OBS-11). `tern status`,
+// Whether a cluster serves, why not, and how many failures it can tolerate (OBS-12). `tern status`,
 // `tern health`, the console, the metrics and /v1/status all show this verdict. Pure.
 
 #include <cstdint>

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "tern/base/version.hpp"
+#include "tern/cluster/service/service_metrics.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/observe/counter_names.hpp"
@@ -33,6 +34,9 @@ constexpr Metric kSessions{"aeron_cluster_sessions", MetricType::gauge,
                            "Clients of the cluster (counter type 241)"};
 constexpr Metric kUncommitted{"aeron_cluster_uncommitted_bytes", MetricType::gauge,
                               "Bytes in the leader's log beyond its commit position"};
+constexpr Metric kLatency{
+    "aeron_cluster_command_latency_seconds", MetricType::histogram,
+    "Time from the leader's receipt of a command until its service has applied it"};
 constexpr Metric kOther{"aeron_other_value", MetricType::unknown,
                         "Counters that have no name of their own, such as those of applications"};
 constexpr Metric kPublisherWindow{
@@ -87,6 +91,7 @@ class CounterMetrics {
                 metrics_.add(kUncommitted, {{"cluster_id", decimal(cluster_id)}}, log->backlog());
             }
         }
+        for (const auto& [service, latency] : latencies_) add_histogram(service, latency);
         add_streams();
     }
 
@@ -96,6 +101,9 @@ class CounterMetrics {
         if (counter.type_id == kSystem) return add_system(counter);
         if (has_no_metric(counter.type_id)) return true;
         if (counter.type_id == kClusterSession) return add_session(counter);
+        if (counter.type_id == cluster::kLatencyBucketTypeId ||
+            counter.type_id == cluster::kLatencySumTypeId)
+            return add_latency(counter);
         if (counter.type_id == kClientHeartbeat) add_client_info(counter);
         if (counter.type_id == kConsensusModuleState) sessions_[int_at<std::int32_t>(counter, 0)];
         for (const CounterMetric& metric : metrics_of_type(counter.type_id)) {
@@ -131,6 +139,39 @@ class CounterMetrics {
         const bool is_open = int_at<std::int64_t>(counter, sizeof(std::int32_t)) >= 0;
         sessions_[int_at<std::int32_t>(counter, 0)] += is_open ? 1 : 0;
         return true;
+    }
+
+    bool add_latency(const tools::CounterSample& counter) {
+        auto& latency = latencies_[{int_at<std::int32_t>(counter, 0),
+                                    int_at<std::int32_t>(counter, sizeof(std::int32_t))}];
+        const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(counter.value, 0));
+        const auto bucket = number<std::size_t>(word_after(counter.label, "bucket="));
+        if (counter.type_id == cluster::kLatencySumTypeId) {
+            latency.sum_us = value;
+        } else if (bucket && *bucket < latency.buckets.size()) {
+            latency.buckets.at(*bucket) = value;
+        }
+        return true;
+    }
+
+    void add_histogram(std::pair<std::int32_t, std::int32_t> service,
+                       const cluster::CommandLatency& latency) {
+        const auto& bounds = cluster::CommandLatency::kBoundsMs;
+        const Labels labels{{"cluster_id", decimal(service.first)},
+                            {"service_id", decimal(service.second)}};
+        std::uint64_t count = 0;
+        for (std::size_t i = 0; i < latency.buckets.size(); ++i) {
+            count += latency.buckets.at(i);
+            Labels bounded = labels;
+            bounded.push_back(
+                {"le", i < bounds.size()
+                           ? fmt::format("{:#}", static_cast<double>(bounds.at(i)) / 1000)
+                           : "+Inf"});
+            metrics_.add(kLatency, std::move(bounded), static_cast<std::int64_t>(count), 0,
+                         "_bucket");
+        }
+        metrics_.add(kLatency, labels, static_cast<std::int64_t>(count), 0, "_count");
+        metrics_.add(kLatency, labels, static_cast<double>(latency.sum_us) / 1e6, 0, "_sum");
     }
 
     void add_client_info(const tools::CounterSample& counter) {
@@ -215,6 +256,11 @@ class CounterMetrics {
                 return live_stream_labels(counter);
             case LabelSource::cluster:
                 return Labels{{"cluster_id", decimal(int_at<std::int32_t>(counter, 0))}};
+            case LabelSource::service_metric: {
+                auto labels = labels_of(LabelSource::service, counter);
+                labels->push_back({"name", std::string(word_after(counter.label, "name="))});
+                return labels;
+            }
             case LabelSource::consumer: {
                 auto labels = labels_of(LabelSource::service, counter);
                 labels->push_back(
@@ -372,6 +418,8 @@ class CounterMetrics {
     const tools::CounterSample* software_ = nullptr;
     const tools::CounterSample* protocol_ = nullptr;
     std::map<std::int32_t, std::int64_t> sessions_;  // by cluster id
+    std::map<std::pair<std::int32_t, std::int32_t>, cluster::CommandLatency>
+        latencies_;  // by service
     std::unordered_map<std::int64_t, Ends> ends_;
 };
 

@@ -11,7 +11,7 @@
 
 #include "tern/cluster/impairments.hpp"
 #include "tern/cluster/outage.hpp"
-#include "tern/cluster/service/table_counters.hpp"
+#include "tern/cluster/service/service_counters.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/observe/log_positions.hpp"
 
@@ -520,6 +520,10 @@ constexpr auto kRows = std::to_array<CounterMetric>({
      {"aeron_cluster_backup_snapshots", MetricType::counter,
       "Snapshots that the backup has fetched"},
      LabelSource::cluster},
+    {cluster::kServiceMetricTypeId,
+     {"aeron_cluster_service_metric", MetricType::gauge,
+      "A number that the service has set under this name"},
+     LabelSource::service_metric},
     {cluster::kEventLagTypeId,
      {"aeron_cluster_consumer_lag_events", MetricType::gauge,
       "Events that a consumer has not acknowledged"},

@@ -14,18 +14,19 @@ namespace tern::observe {
 /// Where the labels of a metric come from (OBS-5.2): the counter's key, unless said otherwise.
 enum class LabelSource : std::uint8_t {
     none,
-    stream,         ///< channel, stream_id, session_id
-    subscriber,     ///< the same, registration_id and client_id
-    channel,        ///< channel
-    client,         ///< client_id
-    resolver,       ///< name, from the label
-    archive,        ///< archive_id
-    archive_agent,  ///< archive_id, and agent from the label
-    recording,      ///< archive_id, recording_id, channel, stream_id, session_id
-    live_stream,    ///< channel and stream_id at the end of the label
-    cluster,        ///< cluster_id
-    service,        ///< cluster_id, service_id
-    consumer,       ///< the same, and consumer from the label
+    stream,          ///< channel, stream_id, session_id
+    subscriber,      ///< the same, registration_id and client_id
+    channel,         ///< channel
+    client,          ///< client_id
+    resolver,        ///< name, from the label
+    archive,         ///< archive_id
+    archive_agent,   ///< archive_id, and agent from the label
+    recording,       ///< archive_id, recording_id, channel, stream_id, session_id
+    live_stream,     ///< channel and stream_id at the end of the label
+    cluster,         ///< cluster_id
+    service,         ///< cluster_id, service_id
+    consumer,        ///< the same, and consumer from the label
+    service_metric,  ///< cluster_id, service_id, and name from the label
 };
 
 enum class Reading : std::uint8_t {

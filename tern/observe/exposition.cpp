@@ -20,6 +20,8 @@ std::string_view type_name(MetricType type, Format format) {
             return "gauge";
         case MetricType::info:
             return is_text ? "gauge" : "info";
+        case MetricType::histogram:
+            return "histogram";
         case MetricType::unknown:
             break;
     }
@@ -64,7 +66,7 @@ void append_head(std::string& text, const Metric& metric, Format format) {
 }
 
 void append_series(std::string& text, const Metric& metric, const Series& series) {
-    text.append(metric.name).append(suffix_of(metric.type));
+    text.append(metric.name).append(suffix_of(metric.type)).append(series.suffix);
     char separator = '{';
     for (const Label& label : series.labels) {
         text.append(1, separator).append(label.name).append("=\"");

@@ -43,8 +43,8 @@ std::string clean_text(std::string_view bytes) {
     return text;
 }
 
-void MetricSet::add(const Metric& metric, Labels labels, Number value,
-                    std::int64_t registration_id) {
+void MetricSet::add(const Metric& metric, Labels labels, Number value, std::int64_t registration_id,
+                    std::string_view suffix) {
     if (!common_.name.empty()) labels.insert(labels.begin(), common_);
     for (Label& label : labels) label.value = clean_text(label.value);
     if (metric.type == MetricType::counter) value = not_negative(value);
@@ -53,9 +53,10 @@ void MetricSet::add(const Metric& metric, Labels labels, Number value,
     if (place.second) families_.push_back({metric, {}});
     std::vector<Series>& family = families_[place.first->second].series;
 
-    const auto [found, is_new] = series_.try_emplace(key_of(metric.name, labels), family.size());
+    const auto [found, is_new] =
+        series_.try_emplace(key_of(metric.name, labels).append(suffix), family.size());
     if (is_new) {
-        family.push_back({std::move(labels), value, registration_id});
+        family.push_back({std::move(labels), value, registration_id, suffix});
         return;
     }
     ++duplicates_;

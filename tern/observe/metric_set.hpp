@@ -18,7 +18,7 @@
 
 namespace tern::observe {
 
-enum class MetricType : std::uint8_t { counter, gauge, info, unknown };
+enum class MetricType : std::uint8_t { counter, gauge, info, unknown, histogram };
 
 struct Metric {
     std::string_view name;  ///< without the _total of counters and the _info of infos
@@ -38,6 +38,7 @@ struct Series {
     Labels labels;
     Number value;
     std::int64_t registration_id;  ///< of the counter that it is from; tells which is newer
+    std::string_view suffix{};     ///< in a histogram: _bucket, _sum or _count
 };
 
 struct Family {
@@ -49,7 +50,8 @@ class MetricSet {
   public:
     /// Where there are already these labels, the higher registration id stays; the other counts
     /// among the duplicates().
-    void add(const Metric& metric, Labels labels, Number value, std::int64_t registration_id = 0);
+    void add(const Metric& metric, Labels labels, Number value, std::int64_t registration_id = 0,
+             std::string_view suffix = {});
     /// From here on, every series gets it as well; an empty name ends that.
     void set_common_label(Label label) { common_ = std::move(label); }
 

@@ -1,6 +1,8 @@
 // A segment of a member's log, read straight from its file. The first byte says whether the
 // recording is stopped and has checksums, and the second where reading starts.
 
+#include "tern/cluster/consensus/scrub/log_patch.hpp"
+#include "tern/cluster/consensus/scrub/range_messages.hpp"
 #include "tern/cluster/log/log_entry.hpp"
 #include "tern/cluster/log/stored_recording.hpp"
 #include "tests/fuzz/scratch_file.hpp"
@@ -46,6 +48,15 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
             const cluster::LogEntry entry = cluster::decode_log_entry(message->bytes);
             fuzz::require(!entry.payload || fuzz::is_inside(*entry.payload, message->bytes));
         }
+    });
+    // The input is also a peer's copy of the first frames for a log that has lost them.
+    const auto reply = wire::decode<cluster::LogRangeReply>(fuzz::input(data, size));
+    file.write({});
+    fuzz::allow_errors([&] {
+        cluster::LogPatch patch(storage,
+                                cluster::find_recording_up_to(storage, kDirectory, 0, kLength), 0);
+        const auto written = patch.write(reply ? reply->frames : fuzz::input(data + 2, size - 2));
+        fuzz::require(written <= patch.position() && patch.position() <= kLength);
     });
     return 0;
 }

@@ -20,8 +20,9 @@ import unittest
 
 from events_test import EventsTest
 from http_rig import BATCH, OPENAPI, Caller, Server, until
+from verdict_test import VerdictTest
 
-__all__ = ["EventsTest", "HttpTest"]
+__all__ = ["EventsTest", "HttpTest", "VerdictTest"]
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 POST = b"POST /v1/call HTTP/1.1\r\nHost: localhost\r\n"

@@ -2,7 +2,10 @@
 
 #include <fmt/format.h>
 
+#include <chrono>
+#include <filesystem>
 #include <string>
+#include <thread>
 
 #include "tern/base/error.hpp"
 #include "tern/cluster/client/events.hpp"
@@ -21,8 +24,11 @@ class CallerEcho final : public tern::cluster::StateMachine {
   private:
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes command) override {
         if (tern::as_text(command) == "throw") throw tern::Error("as requested");
+        while (tern::as_text(command) == "hold" && std::filesystem::exists("hold"))
+            std::this_thread::sleep_for(std::chrono::milliseconds(10));
         emit(tern::as_text(command).substr(0, tern::cluster::kMaxEventLength));
         answer(sender, fmt::format("{}:{}", tern::as_text(sender->encoded_principal()), ++count_));
+        set_metric("commands", count_);
     }
     /// A query that is not empty gives the length of its reply.
     void on_query(std::string_view caller, tern::ConstBytes query,

@@ -264,6 +264,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "tern_simulation_get_query": "TERN_1.2",
         "tern_harness_verify_outcomes": "TERN_1.3",
         "tern_member_start_main": "TERN_1.3",
+        "tern_set_metric": "TERN_1.3",
     }
     assert exported == {f"{name}@@{added.get(name, 'TERN_1')}" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))

@@ -58,6 +58,17 @@ def test_the_limits_of_keys_and_events_apply():
         harness.verify_events()
 
 
+def test_a_metric_can_be_set_in_a_query_but_needs_a_valid_name():
+    def on_query(self, _, name):
+        self.cluster.set_metric(name.decode(), -1)
+        return "set"
+
+    with tern.Harness(journal_with(on_query=on_query)) as harness:
+        assert harness.query("open_orders") == b"set"
+        with pytest.raises(tern.QueryFailedError, match="a metric's name"):
+            harness.query("open orders")
+
+
 def test_a_consumer_reports_each_result_once_although_the_events_are_full():
     service = journal_with(event_options=tern.EventOptions(max_bytes=50, consumers=["audit"]))
     with tern.Harness(service) as harness:

@@ -91,6 +91,16 @@ impl Context {
         is_full != 0
     }
 
+    /// Exports a number as a metric, which is not part of the state. It panics unless the name has
+    /// 1 to 64 letters, digits, `_`, `-` and `.`.
+    #[track_caller]
+    pub fn set_metric(&self, name: &str, value: i64) {
+        // SAFETY: The library validates the context and copies the name.
+        let status =
+            unsafe { sys::tern_set_metric(self.raw, name.as_ptr().cast(), name.len(), value) };
+        ffi::check(status).expect("cannot set the metric");
+    }
+
     /// Calls `on_timer` once, at or after `deadline`, which is a value of [`time`](Self::time). It
     /// moves an existing timer with that id. The id must not be `i64::MAX`.
     pub fn schedule_timer(&mut self, timer: i64, deadline: Duration) {

@@ -238,6 +238,14 @@ extern "C" {
     pub fn tern_events_full(context: tern_context, is_full: *mut i32) -> i32;
 }
 extern "C" {
+    pub fn tern_set_metric(
+        context: tern_context,
+        name: *const ::std::os::raw::c_char,
+        length: usize,
+        value: i64,
+    ) -> i32;
+}
+extern "C" {
     pub fn tern_reply(
         context: tern_context,
         reply: *const ::std::os::raw::c_void,

@@ -9,6 +9,7 @@
 
 #include "tern/archive/frame_layout.hpp"
 #include "tern/archive/recording_writer.hpp"
+#include "tern/cluster/consensus/scrub/log_patch.hpp"
 #include "tern/cluster/log/log_entry.hpp"
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/session_message.hpp"
@@ -280,6 +281,58 @@ TEST_F(StoredLogTest, APurgeIsNotTakenForDamage) {
     ahead.update(ahead.log().reopened());
     EXPECT_EQ(drain(ahead), written(kSegmentLength + 1));
     EXPECT_EQ(read(), written(kSegmentLength + 1));
+}
+
+class LogPatchTest : public StoredLogTest {
+  protected:
+    void SetUp() override {
+        create();
+        fill();
+        stop();
+        StoredMessageReader reader(storage_, log(), 0);
+        for (std::int64_t at = 0; at < end_;
+             at += archive::aligned_frame_length(reader.read_frame(at).header.frame_length))
+            read_log_frames(reader, at, end_, 2 * kMtu, copies_[at]);
+    }
+
+    [[nodiscard]] StoredRecording log() const {
+        return find_recording_up_to(storage_, archive_, 0, end_);
+    }
+
+    /// Returns the number of bytes that were replaced.
+    std::int64_t repair() {
+        std::int64_t length = 0;
+        for (LogPatch patch(storage_, log(), 0); !patch.is_at_end();) {
+            if (patch.find_damage(kMtu)) length += patch.write(copies_.at(patch.position()));
+        }
+        return length;
+    }
+
+    std::map<std::int64_t, std::vector<std::byte>> copies_;  // what a peer sends for a position
+};
+
+TEST_F(LogPatchTest, ReplacesOnlyTheFramesOfABadSector) {
+    for (std::int64_t sector = 0; sector + 512 <= end_; sector += 7 * 512) {
+        overwrite(sector, std::string(512, '\0'));
+        ASSERT_LE(repair(), 2 * kMtu + 512) << sector;
+    }
+    EXPECT_EQ(read(), written_);
+}
+
+TEST_F(LogPatchTest, RestoresAMissingAndAShortSegment) {
+    storage_.remove(segment(0));
+    storage_.open(segment(kSegmentLength), platform::Access::read_write)->truncate(100);
+    EXPECT_GT(repair(), kSegmentLength);
+    EXPECT_EQ(read(), written_);
+}
+
+TEST_F(LogPatchTest, WritesNeitherAnIncompleteFrameNorOneFromElsewhere) {
+    overwrite(100, "garbage");
+    LogPatch patch(storage_, log(), 0);
+    ASSERT_TRUE(patch.find_damage(kMtu));
+    EXPECT_EQ(patch.write(ConstBytes(copies_.at(0)).first(kMtu - 1)), 0);
+    EXPECT_THROW(patch.write(copies_.at(kMtu)), Error);
+    EXPECT_TRUE(patch.find_damage(kMtu));
 }
 
 TEST(TypedNumber, IsDecimalAndMayBeGrouped) {

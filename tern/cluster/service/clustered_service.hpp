@@ -118,6 +118,7 @@ class Cluster {
 };
 
 class EventTable;
+class ServiceMetrics;
 class ServiceTables;
 
 /// What a service offers besides plain messages. StateMachine fills it in.
@@ -127,6 +128,7 @@ struct ServiceInterfaces {
     /// Returns null while the service's version has no events.
     std::function<const EventTable*()> events{};
     ServiceTables* tables = nullptr;  ///< for Tern's own use
+    const ServiceMetrics* metrics = nullptr;
 };
 
 /// Sends a message to a client, or queues it if the client is behind. A negative result needs no

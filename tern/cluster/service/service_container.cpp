@@ -535,7 +535,7 @@ void ServiceContainer::Impl::close() noexcept {
     queries_.reset();
     interfaces_ = {};
     outcomes_ = &unused_outcomes_;
-    table_counters_.close();
+    service_counters_.close();
     if (context_.make_service) {
         const CallbackWatch::Scope watched(watch_, "its destructor", log_position_);
         context_.service.reset();

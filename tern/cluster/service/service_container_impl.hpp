@@ -15,9 +15,9 @@
 #include "tern/cluster/service/query_server.hpp"
 #include "tern/cluster/service/response_backlog.hpp"
 #include "tern/cluster/service/service_container.hpp"
+#include "tern/cluster/service/service_counters.hpp"
 #include "tern/cluster/service/service_snapshot.hpp"
 #include "tern/cluster/service/service_tables.hpp"
-#include "tern/cluster/service/table_counters.hpp"
 #include "tern/memory/cluster_mark_file.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/distinct_error_log.hpp"
@@ -271,8 +271,11 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // Queries and events.
     ServiceInterfaces interfaces_;
     std::optional<QueryServer> queries_;
-    TableCounters table_counters_{context_.cluster_id, context_.service_id};
-    std::int64_t table_counters_due_ns_ = INT64_MIN;
+    ServiceCounters service_counters_{context_.cluster_id, context_.service_id};
+    std::int64_t service_counters_due_ns_ = INT64_MIN;
+    CommandLatency latency_;
+    std::uint64_t commands_in_turn_ = 0;
+    std::int64_t first_timestamp_in_turn_ = 0;
 
     // Outcomes. A service without calls has a ledger that is never turned on.
     OutcomeLedger unused_outcomes_;

@@ -161,6 +161,14 @@ int ServiceContainer::Impl::poll_log() {
                                                    context_.log_fragment_limit);
     });
     is_report_due_ = is_report_due_ || fragments > 0;
+    // The clock is read once, so all commands of a turn count with the latency of the oldest.
+    if (const auto commands = std::exchange(commands_in_turn_, 0);
+        commands > 0 && role_ == Role::leader && interfaces_.has_calls) {
+        const auto unit_ns = nanos_per(time_unit_);
+        const auto now = platform_.clock.epoch_ns() / unit_ns;
+        const auto age = now - std::clamp<std::int64_t>(first_timestamp_in_turn_, 0, now);
+        latency_.add(age * unit_ns / 1000, commands);
+    }
     if (fragments == 0 && (log_image_->position() >= max_log_position_ ||
                            log_image_->is_end_of_stream() || log_image_->is_closed())) {
         leave_log();
@@ -228,6 +236,7 @@ void ServiceContainer::Impl::on_session_message(const message::SessionMessageHea
                                                 ConstBytes bytes, const client::Header& header) {
     log_position_ = header.position();
     cluster_time_ = from.timestamp;
+    if (commands_in_turn_++ == 0) first_timestamp_in_turn_ = from.timestamp;
     if (last_speaker_ == nullptr || last_speaker_->id() != from.cluster_session_id) {
         const auto found = sessions_.find(from.cluster_session_id);
         last_speaker_ = found == sessions_.end() ? nullptr : found->second.get();

@@ -19,16 +19,13 @@ void ServiceContainer::Impl::declare_interfaces() {
 }
 
 void ServiceContainer::Impl::tick_reads() {
-    constexpr std::int64_t kTableCountersIntervalNs = 250 * kNanosPerMilli;
+    constexpr std::int64_t kServiceCountersIntervalNs = 250 * kNanosPerMilli;
     if (const auto stream = std::exchange(requests_.read_stream, std::nullopt))
         queries_.emplace(*aeron_, platform_.clock, interfaces_, watch_, *stream,
                          context_.written_publications.get());
-    if ((interfaces_.tables == nullptr && !interfaces_.events) ||
-        last_tick_ns_ < table_counters_due_ns_)
-        return;
-    table_counters_due_ns_ = last_tick_ns_ + kTableCountersIntervalNs;
-    table_counters_.update(*aeron_, interfaces_.tables,
-                           interfaces_.events ? interfaces_.events() : nullptr);
+    if (last_tick_ns_ < service_counters_due_ns_) return;
+    service_counters_due_ns_ = last_tick_ns_ + kServiceCountersIntervalNs;
+    service_counters_.update(*aeron_, interfaces_, latency_);
 }
 
 }  // namespace tern::cluster

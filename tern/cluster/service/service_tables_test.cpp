@@ -96,6 +96,20 @@ TEST(EventTable, RecoversWhenItsConsumerReturnsOrIsRemoved) {
     }
 }
 
+TEST(EventTable, AdmitsEachResultOnceUpToHalfAsMuchAgainAsItsLimit) {
+    EventTable table({{.max_bytes = 400, .consumers = {"c"}}});
+    table.use_version(0);
+    const EventCursor first = append_event(table);
+    while (!table.is_full()) append_event(table);
+    EXPECT_EQ(table.check_result("other", first), CallRefusal::unknown_consumer);
+    EXPECT_EQ(table.check_result("c", {first.sequence, 1}), CallRefusal::other_history);
+    EXPECT_EQ(table.check_result("c", first), CallRefusal::none);
+    EXPECT_EQ(table.apply(CallOperation::acknowledge, "c", first), CallRefusal::none);
+    EXPECT_EQ(table.check_result("c", first), CallRefusal::already_acknowledged);
+    while (table.status().bytes <= 600) append_event(table);
+    EXPECT_EQ(table.check_result("c", table.newest()), CallRefusal::events_full);
+}
+
 TEST(KeyTable, SeparatesPrincipalsCommandsAndSequences) {
     KeyTable keys({});
     EXPECT_EQ(use_key(keys, {.key = "ab"}).earlier, nullptr);

@@ -26,6 +26,7 @@
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/event_options.hpp"
 #include "tern/cluster/service/exactly_once_limits.hpp"
+#include "tern/cluster/service/service_metrics.hpp"
 #include "tern/cluster/service/snapshot_records.hpp"
 
 namespace tern::cluster {
@@ -74,11 +75,15 @@ class StateMachine : public ClusteredService {
     /// Whether the consumers are so far behind that calls are refused.
     [[nodiscard]] bool events_full() const;
 
+    /// Exports a number as the metric aeron_cluster_service_metric, with this name as a label. It
+    /// is allowed in every callback, and is not part of the state, so set it in load() too.
+    void set_metric(std::string_view name, std::int64_t value) const { metrics_.set(name, value); }
+
     /// From the first load() on.
     [[nodiscard]] Cluster& cluster() noexcept { return *cluster_; }
     [[nodiscard]] const Cluster& cluster() const noexcept { return *cluster_; }
-    /// Waits for a slow client, and gives up on one that does not read (answer() of
-    /// clustered_service.hpp). Nothing, when `receiver` is null.
+    /// Queues the response if the client has no room for it, and closes the session of one that
+    /// does not read. It does nothing if `receiver` is null.
     void answer(ClientSession* receiver, ConstBytes message);
     void answer(ClientSession* receiver, std::string_view text) {
         answer(receiver, as_bytes(text));
@@ -88,6 +93,7 @@ class StateMachine : public ClusteredService {
     Cluster* cluster_ = nullptr;
     std::optional<ExactlyOnceLimits> exactly_once_;
     std::vector<EventOptions> event_options_;
+    mutable ServiceMetrics metrics_;
     bool has_queries_ = false;
     bool is_saving_ = false;
     std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_

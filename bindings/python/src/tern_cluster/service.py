@@ -120,6 +120,11 @@ class Cluster:
     def close_session(self, session: int) -> None:
         check(lib.tern_close_session(self._current(), to_integer(session, "session")))
 
+    def set_metric(self, name: str, value: int) -> None:
+        """Exports a number as a metric. It is not part of the state, so set it in `load` too."""
+        text = to_bytes(name, "name")
+        check(lib.tern_set_metric(self._current(), text, len(text), to_integer(value, "value")))
+
     def _info(self) -> CData:
         info = ffi.new("tern_cluster_info*")
         check(lib.tern_get_cluster_info(self._current(), info))

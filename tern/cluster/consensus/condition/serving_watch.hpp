@@ -1,6 +1,6 @@
 #pragma once
 // This member's verdict on whether the cluster serves, and on whether it could take over now
-// (CON-29). A leader judges by what its clients experience, and the others repeat its verdict.
+// (CON-28.6). A leader judges by what its clients experience, and the others repeat its verdict.
 //
 // Thread safety: the module's thread.
 

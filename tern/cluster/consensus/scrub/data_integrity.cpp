@@ -55,12 +55,26 @@ bool DataIntegrity::can_repair_log() const {
 
 bool DataIntegrity::repair_for_election(const std::string& description, std::int64_t end) {
     if ((damage_ && damage_->is_final) || !can_repair_log()) return false;
-    const auto from = replica_.commit_position().value();
     if (!damage_) on_damage(description);
     damage_->description = description;
-    damage_->blocks_election = true;
-    log_repair_.begin(from, end);
+    damage_->log_position = replica_.commit_position().value();
+    damage_->awaited_end = end;
+    begin_log_repair();
     return true;
+}
+
+bool DataIntegrity::are_all_peers_up() const {
+    const auto fresh_ns = replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns;
+    return std::ranges::all_of(standing_.peers().all(), [&](const Peer& peer) {
+        return peer.status && peer.status->asked_ns >= fresh_ns;
+    });
+}
+
+void DataIntegrity::begin_log_repair() {
+    damage_->were_all_peers_up = are_all_peers_up();
+    // An election that is not waiting can truncate the log, but not what is committed.
+    log_repair_.begin(*damage_->log_position,
+                      damage_->awaited_end.value_or(replica_.commit_position().value()));
 }
 
 /// A repair that has failed is tried again, because the peer with the intact copy may have been
@@ -70,8 +84,7 @@ int DataIntegrity::poll_log_repair() {
         if (!damage_->log_position || replica_.now_ns() < damage_->next_attempt_ns ||
             !can_repair_log())
             return 0;
-        // An election can truncate the log, but not what is committed.
-        log_repair_.begin(*damage_->log_position, replica_.commit_position().value());
+        begin_log_repair();
     }
     const auto result = log_repair_.poll();
     if (result == LogRepair::Result::pending) return log_repair_.is_reading() ? 1 : 0;
@@ -80,9 +93,12 @@ int DataIntegrity::poll_log_repair() {
         conditions_.set_damaged(false);
         return 1;
     }
-    if (damage_->blocks_election) give_up_data();
-    if (result == LogRepair::Result::no_damage) damage_->log_position.reset();
-    damage_->next_attempt_ns = replica_.now_ns() + replica_.ctx.leader_heartbeat_timeout_ns;
+    const bool is_elsewhere = result == LogRepair::Result::no_damage;
+    const bool has_asked_all = damage_->were_all_peers_up && are_all_peers_up();
+    if (blocks_election() && (is_elsewhere || has_asked_all || can_be_spared())) give_up_data();
+    if (is_elsewhere) damage_->log_position.reset();
+    if (!blocks_election())
+        damage_->next_attempt_ns = replica_.now_ns() + replica_.ctx.leader_heartbeat_timeout_ns;
     return 1;
 }
 

@@ -44,7 +44,7 @@ class DataIntegrity {
     /// replace its data at once.
     [[nodiscard]] bool repair_for_election(const std::string& description, std::int64_t end);
     /// The election must wait for the repair.
-    [[nodiscard]] bool blocks_election() const { return damage_ && damage_->blocks_election; }
+    [[nodiscard]] bool blocks_election() const { return damage_ && damage_->awaited_end; }
 
     [[nodiscard]] Scrubber& scrubber() { return scrubber_; }
     [[nodiscard]] const Scrubber& scrubber() const { return scrubber_; }
@@ -58,12 +58,16 @@ class DataIntegrity {
         /// Where to look for it in the log. It is empty if the log is not where it is.
         std::optional<std::int64_t> log_position;
         std::int64_t next_attempt_ns = INT64_MIN;
-        bool blocks_election = false;
-        bool is_final = false;  ///< DamagedData has been thrown.
+        /// Where the log ends, if an election is waiting for the repair.
+        std::optional<std::int64_t> awaited_end{};
+        bool were_all_peers_up = false;  ///< when the attempt began
+        bool is_final = false;           ///< DamagedData has been thrown.
     };
 
     void on_damage(const std::string& description, std::optional<std::int64_t> log_position = {});
     [[nodiscard]] bool can_repair_log() const;
+    [[nodiscard]] bool are_all_peers_up() const;
+    void begin_log_repair();
     int poll_log_repair();
     [[noreturn]] void give_up_data();
     [[nodiscard]] std::string find_missing_file() const;

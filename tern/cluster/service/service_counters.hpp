@@ -1,4 +1,5 @@
-// The counters that show the size of a service's tables, and how far its consumers are behind.
+// The counters that show a service's metrics, the size of its tables, and how far its consumers are
+// behind.
 // Thread safety: none; the container's thread.
 #pragma once
 
@@ -7,6 +8,8 @@
 
 #include "tern/client/async_resource.hpp"
 #include "tern/cluster/client/events.hpp"
+#include "tern/cluster/service/clustered_service.hpp"
+#include "tern/cluster/service/service_metrics.hpp"
 
 namespace tern::cluster {
 
@@ -21,16 +24,14 @@ inline constexpr std::int32_t kClientCountTypeId = 276;
 inline constexpr std::int32_t kReplyBytesTypeId = 277;
 inline constexpr std::int32_t kEventBytesTypeId = 278;
 
-class ServiceTables;
-class EventTable;
-
-class TableCounters {
+class ServiceCounters {
   public:
-    TableCounters(std::int32_t cluster_id, std::int32_t service_id)
+    ServiceCounters(std::int32_t cluster_id, std::int32_t service_id)
         : cluster_id_(cluster_id), service_id_(service_id) {}
 
     /// A new counter gets its value in a later call. Throws Error if the driver has refused one.
-    void update(client::Aeron& aeron, ServiceTables* tables, const EventTable* events);
+    void update(client::Aeron& aeron, const ServiceInterfaces& service,
+                const CommandLatency& latency);
     void close() noexcept { counters_.clear(); }
 
   private:

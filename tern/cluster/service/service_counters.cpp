@@ -1,4 +1,4 @@
-#include "tern/cluster/service/table_counters.hpp"
+#include "tern/cluster/service/service_counters.hpp"
 
 #include <fmt/format.h>
 
@@ -7,9 +7,10 @@
 
 namespace tern::cluster {
 
-void TableCounters::update(client::Aeron& aeron, ServiceTables* tables, const EventTable* events) {
+void ServiceCounters::update(client::Aeron& aeron, const ServiceInterfaces& service,
+                             const CommandLatency& latency) {
     auto previous = std::exchange(counters_, {});
-    const auto set = [&](std::int32_t type_id, const std::string& label, std::uint64_t value) {
+    const auto set = [&](std::int32_t type_id, const std::string& label, auto value) {
         counters_.insert(previous.extract(label));
         auto& counter = counters_[label];
         if (counter.is_idle()) {
@@ -20,12 +21,23 @@ void TableCounters::update(client::Aeron& aeron, ServiceTables* tables, const Ev
         }
         if (auto* const added = counter.poll()) added->set(static_cast<std::int64_t>(value));
     };
-    if (tables != nullptr) {
+    if (service.metrics != nullptr) {
+        for (const auto& [name, value] : service.metrics->values())
+            set(kServiceMetricTypeId, "Service metric: name=" + name, value);
+    }
+    if (latency.buckets != CommandLatency{}.buckets) {
+        for (std::size_t i = 0; i < latency.buckets.size(); ++i)
+            set(kLatencyBucketTypeId, fmt::format("Commands by latency: bucket={}", i),
+                latency.buckets.at(i));
+        set(kLatencySumTypeId, "Sum of command latencies in us", latency.sum_us);
+    }
+    if (auto* const tables = service.tables) {
         set(kKeyCountTypeId, "Idempotency keys", tables->keys().size());
         set(kKeyBytesTypeId, "Bytes of idempotency keys", tables->keys().bytes());
         set(kClientCountTypeId, "Exactly-once clients", tables->replies().client_count());
         set(kReplyBytesTypeId, "Bytes of stored replies", tables->replies().stored_bytes());
     }
+    const EventTable* const events = service.events ? service.events() : nullptr;
     if (events == nullptr) return;
     const EventStatus status = events->status();
     set(kEventBytesTypeId, "Bytes of retained events", events->bytes());

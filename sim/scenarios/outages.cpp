@@ -1,0 +1,215 @@
+#include "sim/scenarios/outages.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <vector>
+
+#include "sim/checkers/verdict.hpp"
+#include "sim/scenarios/members_story.hpp"
+#include "sim/scenarios/minority.hpp"
+
+namespace tern::sim {
+namespace {
+
+class OutagesScenario {
+  public:
+    explicit OutagesScenario(Run& run);
+    void play();
+
+  private:
+    using Member = MembersStage::Member;
+
+    static constexpr std::int64_t kStepNs = 20 * kNanosPerMilli;
+    static constexpr std::int64_t kSegmentLength = 64 << 10;
+    /// Damage is this far apart, so that no frame reaches from one place to the next.
+    static constexpr std::int64_t kBlockLength = 4 << 10;
+    static constexpr int kOutages = 3;
+
+    [[nodiscard]] std::int64_t draw(std::int64_t min, std::int64_t max) {
+        return run_.prng().between({min, max});
+    }
+    [[nodiscard]] cluster::Outage verdict();
+    void step();
+    void pass(std::int64_t duration_ns);
+    void await_recovery();
+    void cause_outage();
+    void damage_logs();
+    void damage(Member& member, std::int64_t position);
+
+    Run& run_;
+    ServingCluster cluster_;
+    VerdictChecker checker_;
+    std::vector<std::int64_t> pauses_ns_;  // of each member's threads, in every step
+    bool was_serving_ = true;
+};
+
+OutagesScenario::OutagesScenario(Run& run)
+    : run_(run),
+      cluster_(run, with_default_timeouts({.members = run.seed() % 4 == 0 ? 5 : 3,
+                                           .settings = {{"tern.cluster.scrub.interval", "3s"}}})) {
+    for (auto& member : cluster_.members()) {
+        const auto sync_ns = (100'000LL << draw(0, 8));
+        member.host->disk().options().sync_latency_ns = {sync_ns / 2, sync_ns};
+        pauses_ns_.push_back(draw(0, 1) * draw(0, kStepNs * 3 / 4));
+        run.note_option(fmt::format("member {} syncs in {} us and has {} % of a CPU", member.id,
+                                    sync_ns / 1000, 100 - pauses_ns_.back() * 100 / kStepNs));
+    }
+    for (auto& client : cluster_.clients()) {
+        client->never_rest();
+        client->set_max_value_length(1000);
+    }
+}
+
+/// Like `tern status`, it believes the leader of the latest term.
+cluster::Outage OutagesScenario::verdict() {
+    constexpr auto kNoLeader = cluster::find_outage({.has_leader = false});
+    std::int64_t verdict = kNoLeader;
+    std::int64_t latest_term = -1;
+    for (auto& member : cluster_.members()) {
+        auto* const node = member.node->node();
+        if (node == nullptr || node->module() == nullptr) continue;
+        const auto status = node->module()->status();
+        if (status.role != cluster::Role::leader || status.leadership_term_id < latest_term)
+            continue;
+        latest_term = status.leadership_term_id;
+        verdict = cluster_.counter(member, cluster::kOutageTypeId).value_or(kNoLeader);
+    }
+    return static_cast<cluster::Outage>(verdict);
+}
+
+void OutagesScenario::step() {
+    cluster_.start_all();
+    for (auto& member : cluster_.members()) {
+        if (const auto pause_ns = pauses_ns_[static_cast<std::size_t>(member.id)]; pause_ns > 0)
+            member.node->stall_module(pause_ns);
+    }
+    cluster_.pass(kStepNs);
+
+    const auto outage = verdict();
+    std::int64_t replies = 0;
+    for (const auto& client : cluster_.clients()) replies += client->answered();
+    if (const auto finding = checker_.observe(run_.now_ns(), outage, replies))
+        run_.violation(*finding);
+    if (std::exchange(was_serving_, outage == cluster::kServing) == was_serving_) return;
+    run_.tell(was_serving_ ? "the verdict is: serving"
+                           : fmt::format("the verdict is: {}", cluster::cause_of(outage).name));
+    // A plain client may wait out its own timeout first, which says nothing about the cluster.
+    if (was_serving_) cluster_.clients().front()->kill();
+}
+
+void OutagesScenario::pass(std::int64_t duration_ns) {
+    for (const auto end_ns = run_.now_ns() + duration_ns; run_.now_ns() < end_ns;) step();
+}
+
+void OutagesScenario::await_recovery() {
+    const auto is_sound = [](const Member& member) {
+        const auto status = member.node->node()->module()->status();
+        return status.is_voter && !status.has_damage && status.scrub_passes > 0;
+    };
+    const auto deadline_ns = run_.now_ns() + kStoryPatienceNs;
+    do {
+        step();
+        if (run_.now_ns() > deadline_ns) run_.violation("the cluster has not recovered unaided");
+    } while (!was_serving_ || !cluster_.are_all_active() ||
+             !std::ranges::all_of(cluster_.members(), is_sound));
+}
+
+void OutagesScenario::cause_outage() {
+    Member& leader = cluster_.await_leader();
+    const auto duration_ns = draw(kNanosPerSecond / 2, 4 * kNanosPerSecond);
+    const auto for_followers = [&](const char* story, const auto& action) {
+        run_.tell(story);
+        for (auto& member : cluster_.members()) {
+            if (&member != &leader) action(member);
+        }
+    };
+    switch (draw(0, 6)) {
+        case 0:
+            run_.tell("the cluster is suspended");
+            cluster_.request(leader, cluster::ControlToggle::suspend);
+            pass(duration_ns);
+            cluster_.request(leader, cluster::ControlToggle::resume);
+            return;
+        case 1:
+            cluster_.lose(leader, draw(0, 1) == 0);
+            break;
+        case 2:
+            run_.tell("the leader's service stalls");
+            leader.node->stall_container(duration_ns);
+            break;
+        case 3:
+            for_followers("the followers' disks stall",
+                          [&](Member& member) { member.node->stall_archive(duration_ns); });
+            break;
+        case 4:
+            for_followers("the followers stop", [&](Member& member) {
+                member.node->ask_to_end();
+                member.next_start_ns = run_.now_ns() + duration_ns;
+            });
+            break;
+        default:
+            return damage_logs();
+    }
+    pass(duration_ns);
+    cluster_.bring_back();
+}
+
+/// Each block of the log has one member whose copy is never damaged. The members may then restart
+/// at different times, so that this copy is out of reach for a while.
+void OutagesScenario::damage_logs() {
+    auto& members = cluster_.members();
+    std::int64_t end = INT64_MAX;
+    for (auto& member : members) end = std::min(end, member.node->commit_position());
+    pass(2 * kNanosPerSecond);  // Every member has stored that this much is committed.
+    for (auto places = draw(1, 4); places > 0 && end >= 2 * kBlockLength; --places) {
+        const auto block = draw(0, end / kBlockLength - 2);
+        for (auto& member : members) {
+            if (member.id != block % std::ssize(members) && draw(0, 3) > 0)
+                damage(member, block * kBlockLength);
+        }
+    }
+    if (draw(0, 2) == 0) return pass(5 * kNanosPerSecond);
+    for (auto& member : members) {
+        draw(0, 1) == 0 ? member.node->kill() : member.node->ask_to_end();
+        member.next_start_ns = run_.now_ns() + draw(0, 1) * draw(0, 8 * kNanosPerSecond);
+    }
+    pass(kNanosPerSecond);
+}
+
+/// Flips a bit, or zeroes a sector.
+void OutagesScenario::damage(Member& member, std::int64_t position) {
+    run_.tell(fmt::format("{}: the log is damaged at {}", member.host->name(), position));
+    const auto offset = position % kSegmentLength;
+    auto& process = member.host->start("accident");
+    const auto file = process.platform().storage.open(
+        fmt::format("{}/0-{}.rec", member.node->layout().archive_directory(), position - offset),
+        platform::Access::read_write);
+    std::vector<std::byte> sector(512);
+    if (draw(0, 1) == 0 && file->read_at(offset, sector) == sector.size())
+        sector[static_cast<std::size_t>(draw(0, 511))] ^= std::byte{1} << draw(0, 7);
+    file->write_at(offset, sector);
+    file->sync(false);
+    process.kill();
+}
+
+void OutagesScenario::play() {
+    await_recovery();
+    for (int round = 0; round < kOutages; ++round) {
+        pass(draw(0, kNanosPerSecond));
+        cause_outage();
+        await_recovery();
+    }
+    for (auto& member : cluster_.members()) {
+        if (member.node->log_recording_id() != 0)
+            run_.violation(fmt::format("member {} has given up its data", member.id));
+    }
+    cluster_.serve_again("by all");
+    cluster_.finish();
+}
+
+}  // namespace
+
+void play_outages(Run& run) { OutagesScenario(run).play(); }
+
+}  // namespace tern::sim

@@ -1,0 +1,144 @@
+// A cluster says when it does not serve, and its members come back unaided.
+
+#include <gtest/gtest.h>
+
+#include "sim/actors/calling_actor.hpp"
+#include "sim/scenarios/minority.hpp"
+#include "sim/scenarios/test_runs.hpp"
+#include "sim/scenarios/trio.hpp"
+#include "tern/cluster/outage.hpp"
+#include "tern/cluster/service/state_machine.hpp"
+
+namespace tern::sim::outages {
+namespace {
+
+const TestRuns kOutagesRuns{"outages", RunOptions{}.duration_ns};
+
+TEST(OutagesScenario, IsGood) {
+    for (int index = 0; index < 4; ++index) kOutagesRuns.expect_good(further_seed(index));
+}
+
+#ifdef TERN_PLANTED_FAULTS
+TEST(OutagesScenario, FindsThePlantedFaults) {
+    for (const auto fault : {Fault::outage_unreported, Fault::damaged_range_not_repaired}) {
+        const PlantedFault planted(fault);
+        EXPECT_TRUE(kOutagesRuns.find_a_fault(10)) << to_string(fault);
+    }
+}
+#endif
+
+cluster::ElectionState election_state(const StagedMember& member) {
+    auto* const node = member.node->node();
+    return node == nullptr || node->module() == nullptr ? cluster::ElectionState::init
+                                                        : node->module()->status().election_state;
+}
+
+void keep_clients_busy(Trio& trio) {
+    for (auto& client : trio.clients()) {
+        client->never_rest();
+        client->set_max_value_length(1000);
+    }
+}
+
+TEST(TheToleratedFailures, LeaveOutAFollowerWhoseServiceIsBehind) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, with_default_timeouts());
+        keep_clients_busy(trio);
+        const auto await_readiness = [&](std::int64_t expected) {
+            run.await("the follower's readiness to change", 5 * kNanosPerSecond, [&] {
+                return trio.counter(*trio.first, cluster::kCanTakeOverTypeId) == expected;
+            });
+        };
+        await_readiness(1);
+        trio.first->node->stall_container(4 * kNanosPerSecond);
+        await_readiness(0);
+        await_readiness(1);
+    });
+}
+
+TEST(AFollowerThatCatchesUp, SurvivesAChangeOfLeader) {
+    expect_to_depend_on(Fault::gap_in_log_awaited, [](sim::Run& run) {
+        Trio trio(run, with_default_timeouts());
+        keep_clients_busy(trio);
+        trio.stop(*trio.second);
+        trio.pass(3 * kNanosPerSecond);
+        trio.second->node->start();
+        run.await("the catch-up", kStoryPatienceNs, [&] {
+            return election_state(*trio.second) == cluster::ElectionState::follower_catchup;
+        });
+        trio.second->node->stall_container(3 * kNanosPerSecond);
+        trio.pass(run.prng().between({0, 100 * kNanosPerMilli}));
+        trio.stop(*trio.leader);
+        trio.end();
+    });
+}
+
+TEST(AFollowerThatCatchesUp, FinishesAlthoughItsDiskIsTheSlowest) {
+    expect_to_depend_on(Fault::catchup_chases_leader, [](sim::Run& run) {
+        Trio trio(run, with_default_timeouts({.clients = 6}));
+        keep_clients_busy(trio);
+        trio.stop(*trio.second);
+        trio.second->host->disk().options().sync_latency_ns = {50 * kNanosPerMilli,
+                                                               60 * kNanosPerMilli};
+        trio.pass(kNanosPerSecond);
+        trio.second->node->start();
+        run.await("the slow member to follow", 10 * kNanosPerSecond,
+                  [&] { return trio.second->node->is_in_office(); });
+    });
+}
+
+TEST(AFollowerOfABusyLeader, FollowsAlthoughTheOtherHasLostItsLink) {
+    expect_to_depend_on(Fault::false_alarm_repeated, [](sim::Run& run) {
+        Trio trio(run, with_default_timeouts());
+        keep_clients_busy(trio);
+        run.world().network().block(trio.leader->host->index(), trio.second->host->index());
+        run.world().network().block(trio.second->host->index(), trio.leader->host->index());
+        int rounds_in_office = 0;
+        for (int round = 0; round < 50; ++round) {
+            trio.leader->node->stall_module(300 * kNanosPerMilli);
+            trio.pass(310 * kNanosPerMilli);
+            if (round >= 30 && trio.first->node->is_in_office()) ++rounds_in_office;
+        }
+        if (rounds_in_office < 20) run.violation("the healthy follower keeps leaving its leader");
+    });
+}
+
+class SlowQueries final : public cluster::StateMachine {
+  public:
+    SlowQueries(sim::Run& run, int& queries) : run_(run), queries_(queries) { enable_queries(); }
+
+    void on_query(std::string_view /*caller*/, ConstBytes /*request*/,
+                  std::string& reply) const override {
+        ++queries_;
+        run_.world().scheduler().delay(3 * kNanosPerSecond);
+        reply = "done";
+    }
+    void on_message(cluster::ClientSession* /*sender*/, ConstBytes /*message*/) override {}
+    void save(cluster::SnapshotWriter& /*snapshot*/) override {}
+    void load(ConstBytes /*record*/) override {}
+
+  private:
+    sim::Run& run_;
+    int& queries_;
+};
+
+TEST(ASlowQuery, RunsOnceAndIsAnswered) {
+    expect_to_depend_on(Fault::slow_query_repeated, [](sim::Run& run) {
+        int queries = 0;
+        Trio trio(run, {.clients = 0, .wrap_service = [&](auto, const auto&) {
+                            return std::make_shared<SlowQueries>(run, queries);
+                        }});
+        std::string reply;
+        CallingActor reader(run, trio.client_driver().host(), "reader",
+                            trio.first->node->layout().ingress_endpoint,
+                            [&](auto& self, auto& client) {
+                                for (reply = client.query("");;) self.wait(0);
+                            });
+        reader.start();
+        run.await("the reply", 10 * kNanosPerSecond, [&] { return reply == "done"; });
+        if (queries != 1) run.violation(fmt::format("the query has run {} times", queries));
+    });
+}
+
+}  // namespace
+}  // namespace tern::sim::outages
