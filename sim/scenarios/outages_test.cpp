@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/actors/calling_actor.hpp"
+#include "sim/actors/hooked_service.hpp"
 #include "sim/scenarios/minority.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
@@ -58,28 +59,46 @@ TEST(TheToleratedFailures, LeaveOutAFollowerWhoseServiceIsBehind) {
 
 TEST(AFollowerThatCatchesUp, SurvivesAChangeOfLeader) {
     expect_to_depend_on(Fault::gap_in_log_awaited, [](sim::Run& run) {
-        Trio trio(run, with_default_timeouts());
-        keep_clients_busy(trio);
+        std::int32_t slow_id = -1;
+        int slow_commands = 0;
+        const auto wrap = [&](std::int32_t id, const auto& kv) {
+            return std::make_shared<HookedService>(
+                kv, HookedService::Hooks{.before_command = [&, id] {
+                    if (id != slow_id) return;
+                    ++slow_commands;
+                    run.world().scheduler().delay(200 * kNanosPerMilli);
+                }});
+        };
+        Trio trio(run, with_default_timeouts({.wrap_service = wrap}));
         trio.stop(*trio.second);
+        for (auto& client : trio.clients()) {
+            client->never_rest();
+            client->set_max_value_length(4000);
+        }
         trio.pass(3 * kNanosPerSecond);
+        for (auto& client : trio.clients()) client->set_quiet(true);
         trio.second->node->start();
         run.await("the catch-up", kStoryPatienceNs, [&] {
             return election_state(*trio.second) == cluster::ElectionState::follower_catchup;
         });
-        trio.second->node->stall_container(3 * kNanosPerSecond);
-        trio.pass(run.prng().between({0, 100 * kNanosPerMilli}));
-        trio.stop(*trio.leader);
+        slow_id = trio.second->id;
+        run.await("some commands", kStoryPatienceNs, [&] { return slow_commands > 3; });
+        run.await("the transfer", kStoryPatienceNs,
+                  [&] { return trio.request_transfer(*trio.leader, trio.first->id); });
+        trio.pass(10 * kNanosPerSecond);
+        slow_id = -1;
+        for (auto& client : trio.clients()) client->set_quiet(false);
         trio.end();
     });
 }
 
 TEST(AFollowerThatCatchesUp, FinishesAlthoughItsDiskIsTheSlowest) {
     expect_to_depend_on(Fault::catchup_chases_leader, [](sim::Run& run) {
-        Trio trio(run, with_default_timeouts({.clients = 6}));
-        keep_clients_busy(trio);
+        Trio trio(run, with_default_timeouts({.clients = 4}));
+        for (auto& client : trio.clients()) client->never_rest();
         trio.stop(*trio.second);
-        trio.second->host->disk().options().sync_latency_ns = {50 * kNanosPerMilli,
-                                                               60 * kNanosPerMilli};
+        trio.second->host->disk().options().sync_latency_ns = {30 * kNanosPerMilli,
+                                                               40 * kNanosPerMilli};
         trio.pass(kNanosPerSecond);
         trio.second->node->start();
         run.await("the slow member to follow", 10 * kNanosPerSecond,
