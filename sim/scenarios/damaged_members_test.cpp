@@ -1,4 +1,4 @@
-// A bit flips in a recorded frame of one member. That member names the file and replaces its data,
+// A bit flips in a recorded frame of one member. That member names the file and repairs itself,
 // and neither the clients nor the other members ever see the damage.
 
 #include <fmt/format.h>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "sim/scenarios/members_story.hpp"
+#include "sim/scenarios/trio.hpp"
 #include "tern/archive/frame_layout.hpp"
 #include "tern/archive/segment_file.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -103,6 +104,15 @@ void await_repair_and_finish(Run& run, ServingCluster& cluster, Member& damaged)
     cluster.finish();
 }
 
+/// The member keeps its data, and does not even restart.
+void await_patch_and_finish(Run& run, ServingCluster& cluster, Member& damaged) {
+    run.await("the repair in place", kStoryPatienceNs,
+              [&] { return has_line(damaged.node->notices, "the log is intact again"); });
+    if (!has_line(damaged.node->findings(), "0-0.rec"))
+        run.violation("the member does not name the file");
+    cluster.finish();
+}
+
 void damage_the_log_of_a_killed_follower(Run& run) {
     ServingCluster cluster(run, {.sync_level = run.prng().between({0, 1})});
     cluster.await_all_active();
@@ -113,8 +123,7 @@ void damage_the_log_of_a_killed_follower(Run& run) {
     const auto frames = log.frames();
     log.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames) / 2));
     follower.node->start();
-    log.await_refusal(run);
-    await_repair_and_finish(run, cluster, follower);
+    await_patch_and_finish(run, cluster, follower);
 }
 
 void damage_a_snapshot(Run& run) {
@@ -144,8 +153,7 @@ void damage_what_a_follower_needs_from_the_leader(Run& run) {
     const auto frames = log.frames();
     log.flip_bit_of(run, draw_frame(run, frames, known_to_follower + 10, std::ssize(frames)));
     follower.node->start();
-    log.await_refusal(run);
-    await_repair_and_finish(run, cluster, leader);
+    await_patch_and_finish(run, cluster, leader);
 }
 
 void damage_what_nobody_needs(Run& run) {
@@ -156,8 +164,7 @@ void damage_what_nobody_needs(Run& run) {
     FirstSegment log(leader, leader.node->log_recording_id());
     const auto frames = log.frames();
     log.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames) / 2));
-    log.await_refusal(run);
-    await_repair_and_finish(run, cluster, leader);
+    await_patch_and_finish(run, cluster, leader);
 }
 
 /// The member must copy the rest of that term before it replays its own log.

@@ -462,7 +462,8 @@ TEST(ADamagedChecksumFile, DoesNotHideADamagedFrame) {
         flip(*trio.first, "archive/archive.catalog.checksums", 29);
         for (const int offset : {56, 57}) flip(*trio.first, "archive/0-0.rec", offset);
         trio.await_voters();
-        if (trio.first->node->log_recording_id() == 0) run.violation("the damage was applied");
+        if (!has_line(trio.first->node->notices, "the log is intact again"))
+            run.violation("the damage was applied");
         trio.end();
     });
 }

@@ -7,6 +7,7 @@
 #include <algorithm>
 
 #include "sim/scenarios/members_story.hpp"
+#include "sim/scenarios/trio.hpp"
 #include "tern/cluster/recording_log.hpp"
 
 namespace tern::sim {
@@ -226,12 +227,11 @@ TEST(Pains, pain_1657_a_log_that_cannot_be_fetched_comes_from_another_member) {
                   platform::Access::read_write)
             ->write_at(0, nothing);
         vandal.kill();
-        const auto damaged_log = leader.node->log_recording_id();
         run.await("the wiped member to follow, and the damaged one to be repaired",
                   kStoryPatienceNs, [&] {
                       cluster.start_all();
                       return cluster.are_all_active() &&
-                             leader.node->log_recording_id() != damaged_log;
+                             has_line(leader.node->notices, "the log is intact again");
                   });
         cluster.finish();
     });

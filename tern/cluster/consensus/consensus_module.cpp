@@ -347,7 +347,8 @@ int ConsensusModule::Impl::follow() {
         return 1;
     }
     int work = follower_->work();
-    if (core_.may_apply()) {
+    // While it saves for the leader, it still sends clients and readers there.
+    if (core_.may_apply() || core_.conditions.own().has(rules::flaw::kSaving)) {
         ingress_.poll_connect();
         work += ingress_.poll();
     }
