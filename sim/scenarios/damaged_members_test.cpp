@@ -44,7 +44,6 @@ class FirstSegment {
     /// Flips one of the first 64 bytes' bits: half of them are the header's.
     void flip_bit_of(Run& run, std::int64_t frame) {
         member_.node->set_may_fail(true);
-        damaged_ = frame;
         const auto bit = run.prng().between({0, 8 * 64 - 1});
         run.tell(fmt::format("bit {} of the frame at {} of {} flips", bit, frame, path_));
         with_file([&](platform::File& file) {
@@ -64,17 +63,6 @@ class FirstSegment {
         with_file([&](platform::File& file) { file.write_at(frame, as_bytes(bytes)); });
     }
 
-    void await_refusal(Run& run) const {
-        run.await("the damaged member to stop", 20 * kNanosPerSecond,
-                  [&] { return !member_.node->is_running(); });
-        const bool is_explained =
-            std::ranges::any_of(member_.node->findings(), [&](const std::string& finding) {
-                return finding.starts_with("the node failed") && finding.contains(path_) &&
-                       finding.contains(fmt::format("position={} ", damaged_));
-            });
-        if (!is_explained) run.violation("the member does not name the file and the position");
-    }
-
   private:
     template <typename Use>
     void with_file(const Use& use) const {
@@ -85,7 +73,6 @@ class FirstSegment {
 
     Member& member_;
     std::string path_;
-    std::int64_t damaged_ = -1;
 };
 
 std::int64_t draw_frame(Run& run, const std::vector<std::int64_t>& frames, std::int64_t from,
@@ -126,19 +113,25 @@ void damage_the_log_of_a_killed_follower(Run& run) {
     await_patch_and_finish(run, cluster, follower);
 }
 
-void damage_a_snapshot(Run& run) {
-    ServingCluster cluster(run);
-    cluster.await_all_active();
-    cluster.snapshot(run);
-    Member& follower = *cluster.follower();
-    follower.node->kill();
-    // The service's snapshot and the module's follow the log.
-    FirstSegment snapshot(follower, follower.node->log_recording_id() + run.prng().between({1, 2}));
-    const auto frames = snapshot.frames();
-    snapshot.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames)));
-    follower.node->start();
-    snapshot.await_refusal(run);
-    await_repair_and_finish(run, cluster, follower);
+/// The only intact copy is out of reach at first.
+void damage_two_snapshots(Run& run) {
+    Trio trio(run);
+    trio.snapshot(run);
+    trio.end_all(run);
+    for (Member* const member : {trio.leader, trio.first}) {
+        // The service's snapshot and the module's follow the log.
+        FirstSegment snapshot(*member,
+                              member->node->log_recording_id() + run.prng().between({1, 2}));
+        const auto frames = snapshot.frames();
+        snapshot.flip_bit_of(run, draw_frame(run, frames, 0, std::ssize(frames)));
+        member->node->start();
+    }
+    trio.pass(3 * kNanosPerSecond);
+    trio.end();
+    for (const Member* const member : {trio.leader, trio.first}) {
+        if (!has_line(member->node->findings(), "-0.rec"))
+            run.violation("the member does not name the file");
+    }
 }
 
 void damage_what_a_follower_needs_from_the_leader(Run& run) {
@@ -187,7 +180,9 @@ TEST(MembersDamage, IsFoundByTheScrub) { expect_to_work(damage_what_nobody_needs
 
 TEST(MembersDamage, InTheLogIsRepaired) { expect_to_work(damage_the_log_of_a_killed_follower); }
 
-TEST(MembersDamage, InASnapshotIsRepaired) { expect_to_work(damage_a_snapshot); }
+TEST(MembersDamage, InTheSnapshotsOfAMajorityIsRepaired) {
+    expect_to_depend_on(Fault::damaged_snapshot_costs_vote, damage_two_snapshots);
+}
 
 TEST(MembersDamage, InTheLeadersLogDoesNotReachAFollower) {
     expect_to_work(damage_what_a_follower_needs_from_the_leader);
@@ -196,7 +191,7 @@ TEST(MembersDamage, InTheLeadersLogDoesNotReachAFollower) {
 #ifdef TERN_PLANTED_FAULTS
 TEST(MembersDamage, ShowsWhenReplaysIgnoreChecksums) {
     const PlantedFault planted(Fault::replay_checksum_ignored);
-    for (const auto story : {damage_the_log_of_a_killed_follower, damage_a_snapshot,
+    for (const auto story : {damage_the_log_of_a_killed_follower, damage_two_snapshots,
                              damage_what_a_follower_needs_from_the_leader}) {
         // Some bits of a header are checked without the checksum, so one seed is not enough.
         std::uint64_t seed = 1;
@@ -206,7 +201,7 @@ TEST(MembersDamage, ShowsWhenReplaysIgnoreChecksums) {
 
 TEST(MembersDamage, ShowsWhenNothingIsRepaired) {
     const PlantedFault planted(Fault::damage_not_repaired);
-    EXPECT_FALSE(play({"", "", "", damage_a_snapshot}, {.seed = 1}).is_good());
+    EXPECT_FALSE(play({"", "", "", damage_two_snapshots}, {.seed = 1}).is_good());
 }
 #endif
 

@@ -8,6 +8,7 @@
 #include "sim/checkers/verdict.hpp"
 #include "sim/scenarios/members_story.hpp"
 #include "sim/scenarios/minority.hpp"
+#include "tern/cluster/recording_log.hpp"
 
 namespace tern::sim {
 namespace {
@@ -35,7 +36,9 @@ class OutagesScenario {
     void await_recovery();
     void cause_outage();
     void damage_logs();
-    void damage(Member& member, std::int64_t position);
+    void damage_snapshots();
+    void restart_all();
+    void damage(Member& member, std::int64_t recording_id, std::int64_t position);
 
     Run& run_;
     ServingCluster cluster_;
@@ -124,7 +127,7 @@ void OutagesScenario::cause_outage() {
             if (&member != &leader) action(member);
         }
     };
-    switch (draw(0, 6)) {
+    switch (draw(0, 7)) {
         case 0:
             run_.tell("the cluster is suspended");
             cluster_.request(leader, cluster::ControlToggle::suspend);
@@ -148,6 +151,8 @@ void OutagesScenario::cause_outage() {
                 member.next_start_ns = run_.now_ns() + duration_ns;
             });
             break;
+        case 5:
+            return damage_snapshots();
         default:
             return damage_logs();
     }
@@ -155,8 +160,7 @@ void OutagesScenario::cause_outage() {
     cluster_.bring_back();
 }
 
-/// Each block of the log has one member whose copy is never damaged. The members may then restart
-/// at different times, so that this copy is out of reach for a while.
+/// Each block of the log has one member whose copy is never damaged.
 void OutagesScenario::damage_logs() {
     auto& members = cluster_.members();
     std::int64_t end = INT64_MAX;
@@ -166,11 +170,34 @@ void OutagesScenario::damage_logs() {
         const auto block = draw(0, end / kBlockLength - 2);
         for (auto& member : members) {
             if (member.id != block % std::ssize(members) && draw(0, 3) > 0)
-                damage(member, block * kBlockLength);
+                damage(member, 0, block * kBlockLength);
         }
     }
-    if (draw(0, 2) == 0) return pass(5 * kNanosPerSecond);
+    draw(0, 2) == 0 ? pass(5 * kNanosPerSecond) : restart_all();
+}
+
+void OutagesScenario::damage_snapshots() {
+    auto& members = cluster_.members();
+    cluster_.request(cluster_.await_leader(), cluster::ControlToggle::snapshot);
+    pass(2 * kNanosPerSecond);
+    const auto keeper = draw(0, std::ssize(members) - 1);
     for (auto& member : members) {
+        if (member.id == keeper || draw(0, 3) == 0) continue;
+        auto& process = member.host->start("accident");
+        const auto entries = cluster::RecordingLog(process.platform().storage,
+                                                   member.node->layout().cluster_directory(),
+                                                   cluster::RecordingLog::Open::read_only, 0)
+                                 .latest_snapshots(1);
+        process.kill();
+        if (!entries.empty())
+            damage(member, entries.at(static_cast<std::size_t>(draw(0, 1))).recording_id, 0);
+    }
+    restart_all();
+}
+
+/// The members return at different times, so the only good copy may be out of reach for a while.
+void OutagesScenario::restart_all() {
+    for (auto& member : cluster_.members()) {
         draw(0, 1) == 0 ? member.node->kill() : member.node->ask_to_end();
         member.next_start_ns = run_.now_ns() + draw(0, 1) * draw(0, 8 * kNanosPerSecond);
     }
@@ -178,12 +205,14 @@ void OutagesScenario::damage_logs() {
 }
 
 /// Flips a bit, or zeroes a sector.
-void OutagesScenario::damage(Member& member, std::int64_t position) {
-    run_.tell(fmt::format("{}: the log is damaged at {}", member.host->name(), position));
+void OutagesScenario::damage(Member& member, std::int64_t recording_id, std::int64_t position) {
+    run_.tell(fmt::format("{}: recording {} is damaged at {}", member.host->name(), recording_id,
+                          position));
     const auto offset = position % kSegmentLength;
     auto& process = member.host->start("accident");
     const auto file = process.platform().storage.open(
-        fmt::format("{}/0-{}.rec", member.node->layout().archive_directory(), position - offset),
+        fmt::format("{}/{}-{}.rec", member.node->layout().archive_directory(), recording_id,
+                    position - offset),
         platform::Access::read_write);
     std::vector<std::byte> sector(512);
     if (draw(0, 1) == 0 && file->read_at(offset, sector) == sector.size())

@@ -55,16 +55,15 @@ struct OutageCause {
 
 /// The first row that applies is the verdict, so a cause comes before its symptoms.
 inline constexpr auto kOutageCauses = std::to_array<OutageCause>({
-    {1, "no_leader", "it has no leader",
-     "Check that a majority of the members are running and can reach each other.",
-     [](const ServingFacts& f) { return !f.has_leader; }},
     {2, "stopping", "it is shutting down", "Start the members again when they have exited.",
-     [](const ServingFacts& f) { return f.state >= ModuleState::quitting; }},
+     [](const ServingFacts& f) { return f.has_leader && f.state >= ModuleState::quitting; }},
+    {4, "no_quorum", "it has no quorum",
+     "Check that a majority of the members are running and can reach each other.",
+     [](const ServingFacts& f) { return !f.has_quorum; }},
+    {1, "no_leader", "it has no leader", "If the election does not end, read the members' logs.",
+     [](const ServingFacts& f) { return !f.has_leader; }},
     {3, "suspended", "it is suspended", "Run `tern cluster-tool DIR resume` on the leader.",
      [](const ServingFacts& f) { return f.state == ModuleState::suspended; }},
-    {4, "no_quorum", "it has no quorum",
-     "Start or reconnect the members that do not follow the leader.",
-     [](const ServingFacts& f) { return !f.has_quorum; }},
     {5, "diverged", "the leader's outcomes differ from those in the log",
      "Another member takes over when it has caught up.",
      [](const ServingFacts& f) { return f.has_other_outcomes; }},

@@ -69,7 +69,8 @@ ClusterView view_of(const std::vector<MemberStatus>& statuses) {
     if (figures.leader_id == figures.member_id) view.leader_id = figures.member_id;
     const VoterCount voters = count_voters(best.members, statuses, view.leader_id);
     // A leader with a verdict knows better who follows it, but its reply may be seconds old.
-    const bool has_quorum = (best.outage ? voters.replied : voters.following) >= view.quorum;
+    const bool has_quorum =
+        (best.outage || !view.leader_id ? voters.replied : voters.following) >= view.quorum;
     const cluster::ServingFacts facts{
         .has_leader = view.leader_id.has_value(),
         .has_quorum = has_quorum,

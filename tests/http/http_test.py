@@ -20,9 +20,10 @@ import unittest
 
 from events_test import EventsTest
 from http_rig import BATCH, OPENAPI, Caller, Server, until
+from repair_test import RepairTest
 from verdict_test import VerdictTest
 
-__all__ = ["EventsTest", "HttpTest", "VerdictTest"]
+__all__ = ["EventsTest", "HttpTest", "RepairTest", "VerdictTest"]
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 POST = b"POST /v1/call HTTP/1.1\r\nHost: localhost\r\n"
@@ -318,7 +319,8 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(api.call(authorization=boss, idempotency_key="k").body, b"boss:2")
         self.assertEqual(api.send("POST /v1/query", authorization=shop).body, b"shop:2")
         self.assertEqual(
-            api.send("GET /v1/status", authorization=shop).json, {"leader_member_id": 0}
+            api.send("GET /v1/status", authorization=shop).json,
+            {"leader_member_id": 0, "serving": True, "cause": None},
         )
         for request in ["PUT /v1/consumers/db", "DELETE /v1/consumers/db"]:
             self.assertEqual(api.send(request, authorization=shop).error, FORBIDDEN)

@@ -61,9 +61,9 @@ class VerdictTest(unittest.TestCase):
                 self.assertLess(time.monotonic(), deadline, f"expected {cause}: {found}")
 
         expect(None)
-        run("tern admin suspend")
+        run("tern cluster-tool d0 suspend")
         expect("suspended")
-        run("tern admin resume")
+        run("tern cluster-tool d0 resume")
         expect(None)
 
         run("tern events add forgotten")
@@ -72,10 +72,10 @@ class VerdictTest(unittest.TestCase):
         run("tern events remove forgotten")
         expect(None)
 
-        run("tern admin set-limit max_key_bytes 1k")
+        run("tern cluster-tool d0 set-limit max_key_bytes 1k")
         until(lambda: api.call(idempotency_key=str(time.monotonic())).status == 429)
         expect("keys_full")
-        run("tern admin set-limit max_key_bytes 1m")
+        run("tern cluster-tool d0 set-limit max_key_bytes 1m")
         expect(None)
 
         hold = pathlib.Path("hold")
@@ -90,7 +90,7 @@ class VerdictTest(unittest.TestCase):
 
         for member in members[1:]:
             member.kill()
-        expect("no_leader")
+        expect("no_quorum")
 
     def test_the_metrics_show_latency_tables_and_the_services_own_numbers(self):
         member = self.start("http_member --data d --http 0 -Dtern.metrics.listen=0")

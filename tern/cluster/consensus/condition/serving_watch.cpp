@@ -81,8 +81,15 @@ Outage ServingWatch::repeat_leader(const std::optional<Office>& office) const {
     const bool has_verdict = leader != nullptr && leader->outage != kServing &&
                              leader->outage != find_outage({.has_leader = false});
     if (has_verdict) return leader->outage;
-    return find_outage({.has_leader = leader != nullptr ||
-                                      (office && office->leader_silence_ns < longest_silence_ns()),
+    const bool has_leader =
+        leader != nullptr || (office && office->leader_silence_ns < longest_silence_ns());
+    const auto voters = standing_.peers().count([&](const PeerStatus& peer) {
+        return peer.asked_ns >= fresh_ns;
+    }) + (replica_.is_learner() ? 0 : 1);
+    // Members that run Aeron reply to nothing, so they cannot be counted.
+    return find_outage({.has_leader = has_leader,
+                        .has_quorum = has_leader || standing_.is_cluster_mixed() ||
+                                      voters >= standing_.peers().quorum(),
                         .state = office ? replica_.state() : ModuleState::active});
 }
 

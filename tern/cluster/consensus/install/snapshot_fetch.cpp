@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/install/snapshot_installation.hpp"
 #include "tern/cluster/consensus/install/snapshot_sources.hpp"
 
 namespace tern::cluster {
@@ -88,16 +88,7 @@ bool SnapshotFetch::is_agreed(const PeerStatus& source) const {
 /// The log and the vote are intact, and stay. The member's own snapshots remain in the archive as
 /// evidence, and recording.log.replaced lists them.
 void SnapshotFetch::restart_from_copy() {
-    auto entries = copy_->entries();
-    for (const auto& entry : replica_.files.recording_log().entries() | std::views::reverse) {
-        if (entry.is_valid_term()) entries.push_back(entry);
-    }
-    try {
-        replica_.files.replace_recording_log(entries);
-        standing_.on_installed(copy_->log_position());
-    } catch (const platform::StorageError& failure) {  // The file may be the old or the new one.
-        throw fatal_error(failure.what());
-    }
+    replace_snapshots(replica_, standing_, copy_->entries());
     throw RestartNeeded(
         standing_.repair_position() > 0
             ? "its outcomes have diverged, and it has copied the snapshot of another member"

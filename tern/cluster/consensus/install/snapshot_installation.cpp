@@ -1,6 +1,7 @@
 #include "tern/cluster/consensus/install/snapshot_installation.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -24,6 +25,19 @@ void replace_data(ReplicaState& replica, MemberStanding& standing,
     replica.files.replace_recording_log(entries);
     replica.set_log_recording_id(-1);
     standing.on_installed(entries.empty() ? 0 : entries.front().log_position);
+}
+
+void replace_snapshots(ReplicaState& replica, MemberStanding& standing,
+                       std::vector<RecordingLogEntry> entries) {
+    for (const auto& entry : replica.files.recording_log().entries() | std::views::reverse) {
+        if (entry.is_valid_term()) entries.push_back(entry);
+    }
+    try {
+        replica.files.replace_recording_log(entries);
+        standing.on_installed(entries.front().log_position);
+    } catch (const platform::StorageError& failure) {  // The file may be the old or the new one.
+        throw fatal_error(failure.what());
+    }
 }
 
 SnapshotInstallation::SnapshotInstallation(ReplicaState& replica, MemberStanding& standing,

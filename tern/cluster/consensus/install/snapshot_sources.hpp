@@ -9,6 +9,7 @@
 
 #include "tern/cluster/consensus/condition/peer_condition.hpp"
 #include "tern/cluster/consensus/peers/peer_table.hpp"
+#include "tern/cluster/recording_log.hpp"
 
 namespace tern::cluster {
 
@@ -23,6 +24,22 @@ namespace tern::cluster {
     const bool has_gap = log.position.value() < peer.log.start_position ||
                          (peer.log.start_position > 0 && log.term.value() < peer.first_term_id);
     return has_gap && !peer.snapshot.empty() && snapshot_end(peer) > log;
+}
+
+/// Whether a log with these terms has the entry at which this peer's snapshot was taken. The log
+/// then matches the peer's up to there.
+[[nodiscard]] inline bool holds_snapshot_entry(const PeerStatus& peer, const RecordingLog& terms,
+                                               rules::LogEnd log) {
+    const auto& snapshot = peer.snapshot.front();
+    bool has_term = false;
+    for (const auto& entry : terms.entries()) {
+        if (!entry.is_valid_term()) continue;
+        if (entry.leadership_term_id > snapshot.leadership_term_id &&
+            entry.term_base_log_position < snapshot.log_position)
+            return false;
+        has_term = has_term || entry.leadership_term_id == snapshot.leadership_term_id;
+    }
+    return has_term && snapshot.log_position <= log.position.value();
 }
 
 /// The peers whose snapshot satisfies `is_useful`, the newest snapshot first. Followers come before

@@ -38,7 +38,7 @@ bool MemberStartup::poll() {
         if (step_ == Step::plan) read_plan();
         if (step_ == Step::await_admission) await_admission();
         if (step_ == Step::install) install();
-        if (step_ == Step::verify && scrubber_.verify_latest_snapshot()) step_ = Step::make_room;
+        if (step_ == Step::verify) verify();
         if (step_ == Step::make_room) make_room();
     } catch (const MissingRecording& missing) {
         const auto& state = core_.standing.state();
@@ -57,6 +57,7 @@ bool MemberStartup::poll() {
 
 void MemberStartup::on_signal(const archive::RecordingSignal& signal) {
     if (installation_) installation_->on_signal(signal);
+    if (replacement_) replacement_->on_signal(signal);
 }
 
 void MemberStartup::begin_plan() {
@@ -141,6 +142,28 @@ void MemberStartup::await_admission() {
         step_ = core_.fitness.space().can_record() ? Step::load : Step::verify;
 }
 
+void MemberStartup::verify() {
+    try {
+        if (scrubber_.verify_latest_snapshot()) step_ = Step::make_room;
+    } catch (const DamagedData& damage) {
+        const auto& standing = core_.standing;
+        if (standing.peers().other_voter_count() == 0 || standing.state().accepts_loss ||
+            planted(Fault::damage_not_repaired) || planted(Fault::damaged_snapshot_costs_vote))
+            throw;
+        scrubber_.pause();
+        snapshot_damage_ = damage.what();
+        core_.conditions.set_damaged(true);
+        core_.errors.event(
+            fmt::format(
+                "this member's data is damaged: {}. The member will copy another member's snapshot",
+                snapshot_damage_),
+            Severity::error);
+        retry_ns_ = core_.now_ns() + retry_delay_.next(core_.now_ns());
+        next_explanation_ns_ = core_.now_ns() + core_.ctx.leader_heartbeat_timeout_ns;
+        step_ = Step::install;
+    }
+}
+
 /// The archive would refuse to record the log, so the member deletes what it may, and then waits.
 void MemberStartup::make_room() {
     if (core_.fitness.space().can_record() && !retention_.is_deleting()) {
@@ -156,9 +179,18 @@ void MemberStartup::make_room() {
 }
 
 void MemberStartup::install() {
-    if (!installation_) return choose_source();
+    if (!installation_ && !replacement_)
+        return snapshot_damage_.empty() ? choose_source() : choose_replacement();
     try {
-        if (installation_->poll()) plan_again();
+        if (!(installation_ ? installation_->poll() : replacement_->poll())) return;
+        if (replacement_) {
+            for (const auto& entry : core_.files.recording_log().entries()) {
+                if (entry.is_valid_snapshot())
+                    core_.standing.add_disposable_recording(entry.recording_id);
+            }
+            replace_snapshots(core_, core_.standing, replacement_->entries());
+        }
+        plan_again();
     } catch (const Error& failure) {
         // After a storage error, recording.log may be the old one or the new one.
         if (failure.severity() == Severity::fatal ||
@@ -166,6 +198,7 @@ void MemberStartup::install() {
             throw;
         }
         installation_.reset();
+        replacement_.reset();
         ++failures_;
         retry_ns_ = core_.now_ns() + retry_delay_.next(core_.now_ns());
         core_.errors.event(
@@ -206,8 +239,47 @@ void MemberStartup::choose_source() {
     }
 }
 
+/// Either kind of copy leaves the member with every entry that may be committed, so it keeps its
+/// vote. An earlier snapshot will not do, because a new build may replay the log differently.
+void MemberStartup::choose_replacement() {
+    if (core_.now_ns() < retry_ns_) return;
+    auto& standing = core_.standing;
+    const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
+    const auto is_beyond_log = [&](const PeerStatus& peer) {
+        return snapshot_end(peer) > *log_end_;
+    };
+    const auto sources =
+        snapshot_sources(standing.peers(), standing.state().identity, [&](const PeerStatus& peer) {
+            return peer.asked_ns >= fresh_ns && condition_of(peer).may(rules::Permission::supply) &&
+                   snapshot_end(peer).position.value() >= core_.latest_snapshot_position() &&
+                   (is_beyond_log(peer) ||
+                    holds_snapshot_entry(peer, core_.files.recording_log(), *log_end_));
+        });
+    if (sources.empty() || !core_.fitness.space().can_record()) {
+        const auto serving = standing.peers().count([&](const PeerStatus& peer) {
+            return peer.asked_ns >= fresh_ns && peer.testimony.office != rules::Office::none;
+        });
+        if (core_.now_ns() < next_explanation_ns_) return;
+        if (serving >= standing.peers().quorum() || standing.is_cluster_mixed())
+            throw DamagedData(snapshot_damage_);
+        return explain(
+            "this member is waiting for one that has an intact copy of its latest snapshot. If "
+            "there is none, stop it and run `tern cluster-tool DIR invalidate-latest-snapshot`");
+    }
+    if (!cleanup_.poll()) return;
+    const Peer& source = sources[failures_ % sources.size()];
+    if (is_beyond_log(*source.status)) {
+        installation_.emplace(core_, standing, source);
+    } else {
+        replacement_.emplace(core_, standing, source);
+    }
+}
+
 void MemberStartup::plan_again() {
     installation_.reset();
+    replacement_.reset();
+    snapshot_damage_.clear();
+    core_.conditions.set_damaged(false);
     has_installed_ = true;
     log_end_.reset();
     begin_plan();

@@ -57,7 +57,9 @@ class MemberStartup {
     void await_admission();
     void install();
     void make_room();
+    void verify();
     void choose_source();
+    void choose_replacement();
     void plan_again();
     [[nodiscard]] bool is_useful(const PeerStatus& source) const;
     [[nodiscard]] std::string reason_to_wait() const;
@@ -71,6 +73,8 @@ class MemberStartup {
     std::optional<Recovery> recovery_;
     std::optional<rules::LogEnd> log_end_;
     std::optional<SnapshotInstallation> installation_;
+    std::string snapshot_damage_;  // It is empty unless the latest snapshot must be replaced.
+    std::optional<SnapshotCopy> replacement_;  // of a snapshot that the log goes on from
     bool has_installed_ = false;
     std::size_t failures_ = 0;
     RetryDelay retry_delay_;

@@ -38,13 +38,22 @@ int DataIntegrity::poll(bool may_scrub) {
 void DataIntegrity::slow_tick(bool is_stopping) {
     if (replica_.is_single_member()) return;
     // A replay for a follower that is catching up can meet damage, too.
-    const auto& error = replica_.archive->damaged_replay();
-    if (error && std::exchange(known_replay_id_, error->correlation_id) != error->correlation_id &&
-        !damage_ && archive::proves_damage(error->message))
-        on_damage(error->message, scrubber_.log_position().value_or(0));
+    if (has_new_replay_error() && !damage_ &&
+        archive::proves_damage(replica_.archive->damaged_replay()->message)) {
+        on_damage(replica_.archive->damaged_replay()->message,
+                  scrubber_.log_position().value_or(0));
+        damage_->may_be_repaired = true;
+    }
     if (!damage_ && replica_.now_ns() >= next_file_check_ns_) check_files();
     if (damage_ && !log_repair_.is_active() && !is_stopping && can_be_spared()) give_up_data();
     compare();
+}
+
+/// The first call passes over an error from the member's start, which has dealt with it.
+bool DataIntegrity::has_new_replay_error() {
+    const auto& error = replica_.archive->damaged_replay();
+    const auto id = error ? error->correlation_id : -1;
+    return std::exchange(known_replay_id_, id).value_or(id) != id;
 }
 
 bool DataIntegrity::can_repair_log() const {
@@ -59,15 +68,15 @@ bool DataIntegrity::repair_for_election(const std::string& description, std::int
     damage_->description = description;
     damage_->log_position = replica_.commit_position().value();
     damage_->awaited_end = end;
+    damage_->may_be_repaired = false;
     begin_log_repair();
     return true;
 }
 
 bool DataIntegrity::are_all_peers_up() const {
     const auto fresh_ns = replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns;
-    return std::ranges::all_of(standing_.peers().all(), [&](const Peer& peer) {
-        return peer.status && peer.status->asked_ns >= fresh_ns;
-    });
+    return standing_.peers().are_all(
+        [&](const PeerStatus& peer) { return peer.asked_ns >= fresh_ns; });
 }
 
 void DataIntegrity::begin_log_repair() {
@@ -88,12 +97,13 @@ int DataIntegrity::poll_log_repair() {
     }
     const auto result = log_repair_.poll();
     if (result == LogRepair::Result::pending) return log_repair_.is_reading() ? 1 : 0;
-    if (result == LogRepair::Result::repaired) {
+    const bool is_elsewhere = result == LogRepair::Result::no_damage;
+    if (result == LogRepair::Result::repaired || (is_elsewhere && damage_->may_be_repaired)) {
+        static_cast<void>(has_new_replay_error());
         damage_.reset();
         conditions_.set_damaged(false);
         return 1;
     }
-    const bool is_elsewhere = result == LogRepair::Result::no_damage;
     const bool has_asked_all = damage_->were_all_peers_up && are_all_peers_up();
     if (blocks_election() && (is_elsewhere || has_asked_all || can_be_spared())) give_up_data();
     if (is_elsewhere) damage_->log_position.reset();

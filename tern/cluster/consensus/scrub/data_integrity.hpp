@@ -61,10 +61,13 @@ class DataIntegrity {
         /// Where the log ends, if an election is waiting for the repair.
         std::optional<std::int64_t> awaited_end{};
         bool were_all_peers_up = false;  ///< when the attempt began
-        bool is_final = false;           ///< DamagedData has been thrown.
+        /// A replay has reported it, which may have begun before the last repair.
+        bool may_be_repaired = false;
+        bool is_final = false;  ///< DamagedData has been thrown.
     };
 
     void on_damage(const std::string& description, std::optional<std::int64_t> log_position = {});
+    [[nodiscard]] bool has_new_replay_error();
     [[nodiscard]] bool can_repair_log() const;
     [[nodiscard]] bool are_all_peers_up() const;
     void begin_log_repair();
@@ -84,7 +87,8 @@ class DataIntegrity {
     LogRepair& log_repair_;
     Scrubber scrubber_;
     std::optional<Damage> damage_;
-    std::int64_t known_replay_id_ = -1;  // the last replay whose damage has been dealt with
+    std::optional<std::int64_t>
+        known_replay_id_;  // the last replay whose damage has been dealt with
     std::int64_t next_file_check_ns_ = INT64_MIN;
     std::string missing_file_;
     std::int64_t next_segment_ = 0;  // a position in the next old segment to look for

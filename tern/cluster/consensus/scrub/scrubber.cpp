@@ -89,7 +89,7 @@ void Scrubber::check_log_from(std::int64_t position) {
 }
 
 bool Scrubber::verify_latest_snapshot() {
-    if (snapshot_.empty()) plan_snapshot();
+    plan_snapshot();
     if (!snapshot_.empty()) last_bytes_ = scan(/*is_needed=*/true);
     return snapshot_.empty();
 }
