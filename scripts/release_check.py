@@ -210,6 +210,8 @@ def soaks(tier: Tier) -> None:
     tier.build("debug", "tern", "http_member")
     relay = ["tests/http/http_test.py", "build/debug/bin", "-k", "relay"]
     tier.step("relay", "env", "TERN_RELAY_KILLS=50", *relay)
+    repair = ["tests/http/http_test.py", "build/debug/bin", "RepairTest"]
+    tier.step("repair of a 1 GiB log", "env", "TERN_REPAIR_MIB=1024", *repair)
 
 
 PARTS = [

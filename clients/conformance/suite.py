@@ -414,7 +414,9 @@ class Conformance(Fixture):
         client.call(b"emit job").value()
         cursor = client.event_status().value()["newest"]
         through = self.proxy(proxy.lose_response)
-        report = self.client(through).call_and_acknowledge(f"add job{cursor}", name="worker", cursor=cursor)
+        report = self.client(through).call_and_acknowledge(
+            f"add job{cursor}", name="worker", cursor=cursor
+        )
         self.assert_applied_once([report])
         self.assertEqual(client.event_status().value()["consumers"][0]["cursor"], cursor)
         again = client.call_and_acknowledge(report.data, name="worker", cursor=cursor)

@@ -31,6 +31,7 @@ class OutagesScenario {
         return run_.prng().between({min, max});
     }
     [[nodiscard]] cluster::Outage verdict();
+    [[nodiscard]] std::int64_t replies();
     void step();
     void pass(std::int64_t duration_ns);
     void await_recovery();
@@ -44,7 +45,8 @@ class OutagesScenario {
     ServingCluster cluster_;
     VerdictChecker checker_;
     std::vector<std::int64_t> pauses_ns_;  // of each member's threads, in every step
-    bool was_serving_ = true;
+    cluster::Outage outage_ = cluster::kServing;
+    std::int64_t leader_term_ = -1;
 };
 
 OutagesScenario::OutagesScenario(Run& run)
@@ -68,14 +70,14 @@ OutagesScenario::OutagesScenario(Run& run)
 cluster::Outage OutagesScenario::verdict() {
     constexpr auto kNoLeader = cluster::find_outage({.has_leader = false});
     std::int64_t verdict = kNoLeader;
-    std::int64_t latest_term = -1;
+    leader_term_ = -1;
     for (auto& member : cluster_.members()) {
         auto* const node = member.node->node();
         if (node == nullptr || node->module() == nullptr) continue;
         const auto status = node->module()->status();
-        if (status.role != cluster::Role::leader || status.leadership_term_id < latest_term)
+        if (status.role != cluster::Role::leader || status.leadership_term_id < leader_term_)
             continue;
-        latest_term = status.leadership_term_id;
+        leader_term_ = status.leadership_term_id;
         verdict = cluster_.counter(member, cluster::kOutageTypeId).value_or(kNoLeader);
     }
     return static_cast<cluster::Outage>(verdict);
@@ -89,16 +91,23 @@ void OutagesScenario::step() {
     }
     cluster_.pass(kStepNs);
 
+    const auto previous_term = leader_term_;
     const auto outage = verdict();
+    if (const auto finding = checker_.observe(run_.now_ns(), outage, replies()))
+        run_.violation(*finding);
+    if (std::exchange(outage_, outage) == outage && leader_term_ == previous_term) return;
+    run_.tell(fmt::format("the verdict is: {}", outage == cluster::kServing
+                                                    ? "serving"
+                                                    : cluster::cause_of(outage).name));
+    // A plain client first waits for the replies that were lost, which says nothing about the
+    // cluster.
+    if (outage == cluster::kServing) cluster_.clients().front()->kill();
+}
+
+std::int64_t OutagesScenario::replies() {
     std::int64_t replies = 0;
     for (const auto& client : cluster_.clients()) replies += client->answered();
-    if (const auto finding = checker_.observe(run_.now_ns(), outage, replies))
-        run_.violation(*finding);
-    if (std::exchange(was_serving_, outage == cluster::kServing) == was_serving_) return;
-    run_.tell(was_serving_ ? "the verdict is: serving"
-                           : fmt::format("the verdict is: {}", cluster::cause_of(outage).name));
-    // A plain client may wait out its own timeout first, which says nothing about the cluster.
-    if (was_serving_) cluster_.clients().front()->kill();
+    return replies;
 }
 
 void OutagesScenario::pass(std::int64_t duration_ns) {
@@ -111,11 +120,12 @@ void OutagesScenario::await_recovery() {
         return status.is_voter && !status.has_damage && status.scrub_passes > 0;
     };
     const auto deadline_ns = run_.now_ns() + kStoryPatienceNs;
+    const auto replies_before = replies();
     do {
         step();
         if (run_.now_ns() > deadline_ns) run_.violation("the cluster has not recovered unaided");
-    } while (!was_serving_ || !cluster_.are_all_active() ||
-             !std::ranges::all_of(cluster_.members(), is_sound));
+    } while (outage_ != cluster::kServing || replies() == replies_before ||
+             !cluster_.are_all_active() || !std::ranges::all_of(cluster_.members(), is_sound));
 }
 
 void OutagesScenario::cause_outage() {

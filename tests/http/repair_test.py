@@ -13,18 +13,18 @@ LOG_MIB = int(os.environ.get("TERN_REPAIR_MIB", "48"))
 FLAGS = "--members localhost:9000,localhost:9100,localhost:9200 --http 0"
 
 
-def transferred():
+def transferred() -> int:
     return int(pathlib.Path("/proc/net/dev").read_text().split("lo:")[1].split()[0])
 
 
 class RepairTest(unittest.TestCase):
-    def start(self, member):
+    def start(self, member: int) -> Server:
         words = f"--data d{member} --id {member} {FLAGS} -Dtern.cluster.snapshot.log.length=0"
-        server = Server([BIN / "http_member", *words.split()], pathlib.Path(f"{member}.log"))
+        server = Server([str(BIN / "http_member"), *words.split()], pathlib.Path(f"{member}.log"))
         self.addCleanup(server.kill)
         return server
 
-    def test_a_bad_sector_costs_little_traffic(self):
+    def test_a_bad_sector_costs_little_traffic(self) -> None:
         os.chdir(self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm")))
         members = [self.start(member) for member in range(3)]
         for member in members:

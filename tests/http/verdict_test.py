@@ -10,6 +10,7 @@ import tempfile
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 from events_test import BIN, run
 from http_rig import PATIENCE, Caller, Server, until
@@ -17,33 +18,35 @@ from http_rig import PATIENCE, Caller, Server, until
 MEMBERS = "localhost:9000,localhost:9100,localhost:9200"
 
 
-def report(words):
+def report(words: str) -> Any:
     command = [BIN / "tern", *words.split(), "--json"]
     done = subprocess.run(command, capture_output=True, timeout=PATIENCE, check=False)
     return json.loads(done.stdout)
 
 
 class VerdictTest(unittest.TestCase):
-    def setUp(self):
+    def setUp(self) -> None:
         os.chdir(self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm")))
 
-    def start(self, words):
+    def start(self, words: str) -> Server:
         program, *arguments = words.split()
         server = Server([str(BIN / program), *arguments], pathlib.Path(f"{len(os.listdir())}.log"))
         self.addCleanup(server.kill)
         return server
 
-    def test_all_reports_name_the_same_cause(self):
+    def test_all_reports_name_the_same_cause(self) -> None:
         members = [
             self.start(f"http_member --data d{i} --id {i} --members {MEMBERS} --http 0")
             for i in range(3)
         ]
         for member in members:
             member.await_log(": ready")
-        console = Caller(int(self.start("tern console d0 d1 d2 --listen 0").await_log(r":(\d+)/")[1]))
+        console = Caller(
+            int(self.start("tern console d0 d1 d2 --listen 0").await_log(r":(\d+)/")[1])
+        )
         api = Caller(members[0].port)
 
-        def causes():
+        def causes() -> dict[str, str | None]:
             metrics = console.open("GET /metrics").read().decode()
             alerts = re.findall(r'(?m)^aeron_cluster_not_serving{.*cause="(\w+)".*} 1$', metrics)
             status = json.loads(console.open("GET /api/v1/status").read())
@@ -55,7 +58,7 @@ class VerdictTest(unittest.TestCase):
                 "http": api.send("GET /v1/status").json["cause"],
             }
 
-        def expect(cause):
+        def expect(cause: str | None) -> None:
             deadline = time.monotonic() + PATIENCE
             while set((found := causes()).values()) != {cause}:
                 self.assertLess(time.monotonic(), deadline, f"expected {cause}: {found}")
@@ -92,7 +95,7 @@ class VerdictTest(unittest.TestCase):
             member.kill()
         expect("no_quorum")
 
-    def test_the_metrics_show_latency_tables_and_the_services_own_numbers(self):
+    def test_the_metrics_show_latency_tables_and_the_services_own_numbers(self) -> None:
         member = self.start("http_member --data d --http 0 -Dtern.metrics.listen=0")
         member.await_log(": ready")
         api = Caller(member.port)
@@ -102,7 +105,7 @@ class VerdictTest(unittest.TestCase):
         until(lambda: member.metric("aeron_cluster_keys") == 3)
         until(lambda: member.metric("aeron_cluster_command_latency_seconds_count") >= 3)
 
-    def test_a_backup_and_a_relay_survive_a_pause(self):
+    def test_a_backup_and_a_relay_survive_a_pause(self) -> None:
         member = self.start("http_member --data d --members localhost:9000 --http 0")
         member.await_log(": ready")
         api = Caller(member.port)
@@ -112,11 +115,10 @@ class VerdictTest(unittest.TestCase):
             for name in ["backup", "relay"]
         ]
 
-        def await_copies(command):
+        def await_copies(command: bytes) -> None:
             api.call(command)
-            for name in ["backup", "relay"]:
-                segment = pathlib.Path(name, "archive/0-0.rec")
-                until(lambda it=segment: it.exists() and command in it.open("rb").read(65536))
+            files = [pathlib.Path(name, "archive/0-0.rec") for name in ["backup", "relay"]]
+            until(lambda: all(it.exists() and command in it.open("rb").read(65536) for it in files))
 
         await_copies(b"before the pause")
         for helper in helpers:

@@ -103,7 +103,9 @@ impl<'a> Request<'a> {
             key: self.key.map_or(Zeroed::zeroed(), sys::tern_bytes::new),
             key_sequence: self.sequence,
             principal: self.caller.map_or(Zeroed::zeroed(), sys::tern_bytes::new),
-            consumer: self.consumer.map_or(Zeroed::zeroed(), |it| sys::tern_bytes::new(it.as_bytes())),
+            consumer: self
+                .consumer
+                .map_or(Zeroed::zeroed(), |it| sys::tern_bytes::new(it.as_bytes())),
         })
     }
 
