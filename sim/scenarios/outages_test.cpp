@@ -20,7 +20,8 @@ TEST(OutagesScenario, IsGood) {
 }
 
 TEST(OutagesRegressions, AFormerLeaderThatOnlyClientsCanReach) {
-    for (const std::uint64_t seed : {2083U, 3211U}) kOutagesRuns.expect_good(seed);
+    for (const std::uint64_t seed : {2083U, 3211U, 900'611U, 900'765U})
+        kOutagesRuns.expect_good(seed);
 }
 
 #ifdef TERN_PLANTED_FAULTS

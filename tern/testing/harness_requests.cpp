@@ -49,9 +49,9 @@ class Rerun {
     Rerun(const std::shared_ptr<cluster::ClusteredService>& service,
           const std::optional<cluster::OfflineSnapshot>& origin, std::int32_t member_id)
         : service_(service),
-          host_(service, {.member_id = member_id, .on_output = [this](const auto& output) {
-                              outputs_.push_back(output);
-                          }}) {
+          host_(service, {.member_id = member_id,
+                          .on_output = [this](const auto& output) { outputs_.push_back(output); },
+                          .is_new_log = true}) {
         origin ? host_.start(*origin) : host_.start();
         cursor_ = events_of(*service_, {.sequence = UINT64_MAX}).cursor;
     }

@@ -21,7 +21,8 @@ Outcome Replica::start(const cluster::OfflineSnapshot* snapshot) {
                       cluster::OfflineHostOptions{
                           .member_id = member_id_,
                           .on_output = [this](const auto& output) { outputs_.push_back(output); },
-                          .snapshot_term_length = options_.snapshot_term_length});
+                          .snapshot_term_length = options_.snapshot_term_length,
+                          .is_new_log = true});
         snapshot == nullptr ? host_->start() : host_->start(*snapshot);
         cursor_ = events_of(*service_, {.sequence = UINT64_MAX}).cursor;
     });

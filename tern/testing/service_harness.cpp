@@ -28,8 +28,9 @@ void ServiceHarness::start(const Snapshot* snapshot, std::optional<std::int32_t>
         throw Error("the service factory must return a new instance each time");
     }
     auto host = std::make_unique<cluster::OfflineHost>(
-        instance, cluster::OfflineHostOptions{
-                      .on_output = [this](const auto& output) { on_output(output); }});
+        instance,
+        cluster::OfflineHostOptions{.on_output = [this](const auto& output) { on_output(output); },
+                                    .is_new_log = true});
     if (snapshot == nullptr) {
         host->start();
     } else {

@@ -19,7 +19,7 @@ MEMBERS = "localhost:9000,localhost:9100,localhost:9200"
 
 
 def report(words: str) -> Any:
-    command = [BIN / "tern", *words.split(), "--json"]
+    command = [str(BIN / "tern"), *words.split(), "--json"]
     done = subprocess.run(command, capture_output=True, timeout=PATIENCE, check=False)
     return json.loads(done.stdout)
 

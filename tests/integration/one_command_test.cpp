@@ -191,11 +191,15 @@ TEST_F(OneCommand, AProgramIsAWholeMemberAndItsClientNeedsNoDriver) {
     EXPECT_THAT(run_on(first, {"tern", "node", "--data", data(first)}, 2),
                 HasSubstr("start that program"));
 
-    // A damaged snapshot makes the member restart itself, with a new instance of the service.
     constexpr std::int64_t kInFirstPayload = 40;
     platform_.storage.open(data(first) + "/archive/1-0.rec", platform::Access::read_write)
         ->write_at(kInFirstPayload, as_bytes(std::string_view("damage")));
     start(first, {}, program);
+    await_log(first, "copying the snapshot");
+    await_log(first, ": ready");
+
+    // A missing file makes the member restart itself, with a new instance of the service.
+    platform_.storage.remove(data(first) + "/cluster/node-state.dat");
     await_log(first, "restarting the node");
     await_log(first, "is a voter");
     stop(leader());

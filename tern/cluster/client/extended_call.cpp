@@ -129,7 +129,7 @@ std::string_view describe_refusal(CallRefusal refusal) noexcept {
                    "version must be in force";
         case CallRefusal::invalid:
             return "the request is malformed. A consumer's name has 1 to 64 letters, digits, '_', "
-                   "'-' and '.'";
+                   "'-' and '.', and a command can acknowledge only from log format 2 on";
         case CallRefusal::forbidden:
             return "only a member or an operator may call for another principal, or add and remove "
                    "consumers, and only they or a consumer's owner may acknowledge for it: use "

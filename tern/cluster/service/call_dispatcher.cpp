@@ -58,8 +58,8 @@ std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& req
     if (!call) return settle(request, CallRefusal::invalid);
     const CallAttributes& attributes = call->attributes;
     const CallOperation operation = attributes.operation;
-    // Before log format 2, a member may run a release that cannot read such a command.
-    if (!attributes.consumer.empty() && !tables_.elapsed_ns())
+    // An earlier release finds such a command malformed, and all members must agree.
+    if (!attributes.consumer.empty() && !tables_.has_current_rules())
         return settle(request, CallRefusal::invalid);
     if (attributes.needs_trust() && !call->is_trusted)
         return settle(request, CallRefusal::forbidden);

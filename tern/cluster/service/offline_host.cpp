@@ -121,6 +121,7 @@ class OfflineHost::Impl final : public Cluster {
         const ScopedValue<std::string_view> scope(silent_callback_, "on_start");
         service_->on_start(*this, snapshot);
         tables_ = service_->service_interfaces().tables;
+        if (tables_ != nullptr && options_.is_new_log) tables_->use_current_rules();
         is_started_ = true;
     }
 

@@ -80,6 +80,9 @@ struct OfflineHostOptions {
     std::int32_t snapshot_term_length = 64 * 1024 * 1024;
     std::int32_t snapshot_mtu_length = 1408;
     std::int32_t service_id = 0;  ///< among the services of the member whose log is replayed
+    /// No earlier release has applied these entries, so the service's tables need not behave as
+    /// one.
+    bool is_new_log = false;
 };
 
 class OfflineHost {

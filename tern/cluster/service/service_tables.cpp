@@ -77,7 +77,7 @@ void ServiceTables::take_limits(PackedReader& reader, std::int32_t service_id,
     reader.require(own.has_value(), "it has no limits for this service's id");
     put_in_force(own->calls);
     events_.replace_options(std::move(own->events), service_version, !outcomes_.is_on());
-    events_.leave_room_beside_new_consumers();
+    use_current_rules();
 }
 
 void ServiceTables::change_limit(std::size_t limit, std::int64_t value,
@@ -140,7 +140,7 @@ void ServiceTables::load_logged(PackedReader reader) {
     CallLimits limits = CallLimits::read(reader);
     put_in_force(limits.calls);
     events_ = EventTable(std::move(limits.events));
-    events_.leave_room_beside_new_consumers();
+    use_current_rules();
 }
 
 void ServiceTables::save(std::int32_t service_version,

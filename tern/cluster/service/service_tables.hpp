@@ -42,6 +42,13 @@ class ServiceTables {
     [[nodiscard]] std::optional<std::int64_t> elapsed_ns() const noexcept {
         return outcomes_.is_on() ? std::optional(logged_.elapsed_ns) : std::nullopt;
     }
+    /// Enables what an earlier release would decide differently: commands that acknowledge, and
+    /// where a new consumer begins. Log format 2 does so, because such a release cannot read it.
+    void use_current_rules() noexcept {
+        has_current_rules_ = true;
+        events_.leave_room_beside_new_consumers();
+    }
+    [[nodiscard]] bool has_current_rules() const noexcept { return has_current_rules_; }
     /// Keys that were last used at or before this elapsed time may have been forgotten.
     [[nodiscard]] std::int64_t forgotten_until_ns() const noexcept {
         return logged_.forgotten_until_ns;
@@ -95,6 +102,7 @@ class ServiceTables {
     CallLimits program_;
     ExactlyOnceLimits limits_;
     Logged logged_;
+    bool has_current_rules_ = false;
     OutcomeLedger outcomes_;
     ReplyTable replies_;
     KeyTable keys_;

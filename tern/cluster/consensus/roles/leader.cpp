@@ -133,7 +133,11 @@ int Leader::slow_tick(const ClusterNow& now) {
     check_quorum(now.monotonic_ns);
     check_space(now.monotonic_ns);
     if (core_.state() == ModuleState::active && core_.has_quorum()) {
-        work += core_.sessions.process_pending(now);
+        // After this much silence a successor may have been elected, and clients ask every member.
+        const auto silence_ns = core_.ctx.suspicion_timeout_ns;
+        if (silence_ns == 0 || core_.is_single_member() ||
+            has_active_quorum(core_.voters(), now.monotonic_ns, silence_ns))
+            work += core_.sessions.process_pending(now);
         // All of them: not in each tick while many are being opened.
         if (now.monotonic_ns >= session_check_deadline_ns_) {
             const int checked = core_.sessions.check_sessions(now);
