@@ -13,6 +13,7 @@ TEST(LogOutput, OutlastsAStalledReaderAndCountsWhatItHasDropped) {
     std::array<int, 2> ends{};
     ASSERT_EQ(::pipe(ends.data()), 0);
     std::FILE* const stream = ::fdopen(ends[1], "w");
+    if (stream == nullptr) FAIL() << "fdopen has failed";
     std::string accepted;
     int dropped = 0;
     for (int number = 0; dropped < 3; ++number) {
