@@ -44,7 +44,7 @@ class OutagesScenario {
     Run& run_;
     ServingCluster cluster_;
     VerdictChecker checker_;
-    std::vector<std::int64_t> pauses_ns_;  // of each member's threads, in every step
+    std::vector<std::int64_t> pauses_ns_;  // how long each member's module stalls in every step
     cluster::Outage outage_ = cluster::kServing;
     std::int64_t leader_term_ = -1;
 };

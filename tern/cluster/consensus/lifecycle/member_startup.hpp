@@ -74,7 +74,7 @@ class MemberStartup {
     std::optional<rules::LogEnd> log_end_;
     std::optional<SnapshotInstallation> installation_;
     std::string snapshot_damage_;  // It is empty unless the latest snapshot must be replaced.
-    std::optional<SnapshotCopy> replacement_;  // of a snapshot that the log goes on from
+    std::optional<SnapshotCopy> replacement_;  // replaces the snapshot, but keeps the log
     bool has_installed_ = false;
     std::size_t failures_ = 0;
     RetryDelay retry_delay_;
