@@ -21,8 +21,8 @@ namespace {
 using FileContent = std::vector<std::byte>;
 
 constexpr auto kMemberFileKinds = std::to_array<std::string_view>(
-    {"recording.log", "node-state.dat", "tern-state.dat", "tern-history.dat", "cluster-mark.dat",
-     "cluster-mark-service-0.dat", "archive-mark.dat", "archive.catalog",
+    {"recording.log", "node-state.dat", "tern-state.dat", "tern-history.dat", "tern-spare.dat",
+     "cluster-mark.dat", "cluster-mark-service-0.dat", "archive-mark.dat", "archive.catalog",
      "archive.catalog.checksums", "archive.zeros", "log segment", "snapshot segment"});
 constexpr auto kFileDamages =
     std::to_array<std::string_view>({"deleted", "emptied", "cut short", "first sector zeroed",

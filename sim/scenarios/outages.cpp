@@ -3,11 +3,14 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 #include <vector>
 
 #include "sim/checkers/verdict.hpp"
 #include "sim/scenarios/members_story.hpp"
 #include "sim/scenarios/minority.hpp"
+#include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/node_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
 
 namespace tern::sim {
@@ -38,8 +41,10 @@ class OutagesScenario {
     void cause_outage();
     void damage_logs();
     void damage_snapshots();
+    void damage_small_files();
     void restart_all();
     void damage(Member& member, std::int64_t recording_id, std::int64_t position);
+    void damage_sector(Member& member, const std::string& path, std::int64_t offset);
 
     Run& run_;
     ServingCluster cluster_;
@@ -137,7 +142,7 @@ void OutagesScenario::cause_outage() {
             if (&member != &leader) action(member);
         }
     };
-    switch (draw(0, 7)) {
+    switch (draw(0, 8)) {
         case 0:
             run_.tell("the cluster is suspended");
             cluster_.request(leader, cluster::ControlToggle::suspend);
@@ -163,6 +168,8 @@ void OutagesScenario::cause_outage() {
             break;
         case 5:
             return damage_snapshots();
+        case 6:
+            return damage_small_files();
         default:
             return damage_logs();
     }
@@ -175,9 +182,10 @@ void OutagesScenario::damage_logs() {
     auto& members = cluster_.members();
     std::int64_t end = INT64_MAX;
     for (auto& member : members) end = std::min(end, member.node->commit_position());
-    pass(2 * kNanosPerSecond);  // Every member has stored that this much is committed.
+    const bool is_recent = draw(0, 1) == 0;  // No member may have stored that it is committed.
     for (auto places = draw(1, 4); places > 0 && end >= 2 * kBlockLength; --places) {
-        const auto block = draw(0, end / kBlockLength - 2);
+        const auto last = end / kBlockLength - 2;
+        const auto block = draw(is_recent ? std::max<std::int64_t>(0, last - 2) : 0, last);
         for (auto& member : members) {
             if (member.id != block % std::ssize(members) && draw(0, 3) > 0)
                 damage(member, 0, block * kBlockLength);
@@ -190,9 +198,9 @@ void OutagesScenario::damage_snapshots() {
     auto& members = cluster_.members();
     cluster_.request(cluster_.await_leader(), cluster::ControlToggle::snapshot);
     pass(2 * kNanosPerSecond);
-    const auto keeper = draw(0, std::ssize(members) - 1);
+    const auto keeper = draw(-1, std::ssize(members) - 1);  // With -1, every copy is damaged.
     for (auto& member : members) {
-        if (member.id == keeper || draw(0, 3) == 0) continue;
+        if (member.id == keeper || (keeper != -1 && draw(0, 3) == 0)) continue;
         auto& process = member.host->start("accident");
         const auto entries = cluster::RecordingLog(process.platform().storage,
                                                    member.node->layout().cluster_directory(),
@@ -201,6 +209,20 @@ void OutagesScenario::damage_snapshots() {
         process.kill();
         if (!entries.empty())
             damage(member, entries.at(static_cast<std::size_t>(draw(0, 1))).recording_id, 0);
+    }
+    restart_all();
+}
+
+void OutagesScenario::damage_small_files() {
+    constexpr std::array kNames{cluster::kRecordingLogFileName, cluster::kNodeStateFileName,
+                                cluster::kMemberStateFileName};
+    for (auto& member : cluster_.members()) {
+        if (draw(0, 4) == 0) continue;
+        member.node->kill();
+        const auto name = kNames.at(static_cast<std::size_t>(draw(0, 2)));
+        run_.tell(fmt::format("{}: {} is damaged", member.host->name(), name));
+        damage_sector(member, platform::join_path(member.node->layout().cluster_directory(), name),
+                      0);
     }
     restart_all();
 }
@@ -214,19 +236,28 @@ void OutagesScenario::restart_all() {
     pass(kNanosPerSecond);
 }
 
-/// Flips a bit, or zeroes a sector.
 void OutagesScenario::damage(Member& member, std::int64_t recording_id, std::int64_t position) {
     run_.tell(fmt::format("{}: recording {} is damaged at {}", member.host->name(), recording_id,
                           position));
     const auto offset = position % kSegmentLength;
+    damage_sector(member,
+                  fmt::format("{}/{}-{}.rec", member.node->layout().archive_directory(),
+                              recording_id, position - offset),
+                  offset);
+}
+
+/// Flips a bit, or zeroes the sector.
+void OutagesScenario::damage_sector(Member& member, const std::string& path, std::int64_t offset) {
     auto& process = member.host->start("accident");
-    const auto file = process.platform().storage.open(
-        fmt::format("{}/{}-{}.rec", member.node->layout().archive_directory(), recording_id,
-                    position - offset),
-        platform::Access::read_write);
+    const auto file = process.platform().storage.open(path, platform::Access::read_write);
     std::vector<std::byte> sector(512);
-    if (draw(0, 1) == 0 && file->read_at(offset, sector) == sector.size())
-        sector[static_cast<std::size_t>(draw(0, 511))] ^= std::byte{1} << draw(0, 7);
+    sector.resize(file->read_at(offset, sector));
+    if (draw(0, 1) == 0) {
+        sector.at(static_cast<std::size_t>(draw(0, std::ssize(sector) - 1))) ^= std::byte{1}
+                                                                                << draw(0, 7);
+    } else {
+        std::ranges::fill(sector, std::byte{});
+    }
     file->write_at(offset, sector);
     file->sync(false);
     process.kill();

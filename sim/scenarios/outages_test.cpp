@@ -19,11 +19,6 @@ TEST(OutagesScenario, IsGood) {
     for (int index = 0; index < 4; ++index) kOutagesRuns.expect_good(further_seed(index));
 }
 
-TEST(OutagesRegressions, AFormerLeaderThatOnlyClientsCanReach) {
-    for (const std::uint64_t seed : {2083U, 3211U, 900'611U, 900'765U})
-        kOutagesRuns.expect_good(seed);
-}
-
 #ifdef TERN_PLANTED_FAULTS
 TEST(OutagesScenario, FindsThePlantedFaults) {
     for (const auto fault : {Fault::outage_unreported, Fault::damaged_range_not_repaired}) {
@@ -124,6 +119,74 @@ TEST(AFollowerOfABusyLeader, FollowsAlthoughTheOtherHasLostItsLink) {
             if (round >= 30 && trio.first->node->is_in_office()) ++rounds_in_office;
         }
         if (rounds_in_office < 20) run.violation("the healthy follower keeps leaving its leader");
+    });
+}
+
+TEST(AFormerLeaderThatOnlyClientsCanReach, OpensNoSession) {
+    expect_to_depend_on(Fault::deposed_leader_accepts_clients, [](sim::Run& run) {
+        Trio trio(run, with_default_timeouts({.clients = 0}));
+        for (const auto* other : {trio.first, trio.second}) {
+            run.world().network().block(trio.leader->host->index(), other->host->index());
+            run.world().network().block(other->host->index(), trio.leader->host->index());
+        }
+        trio.pass(kNanosPerSecond);
+        CallingActor caller(run, trio.client_driver().host(), "caller",
+                            trio.leader->node->layout().ingress_endpoint,
+                            [&](auto& self, auto& client) {
+                                for (client.call("");;) self.wait(0);
+                            });
+        caller.start();
+        for (int step = 0; step < 50; ++step) {
+            trio.pass(10 * kNanosPerMilli);
+            if (trio.leader->node->node()->module()->status().open_session_count > 0)
+                run.violation("the former leader has opened a session");
+        }
+    });
+}
+
+void expect_all_data_kept(Trio& trio) {
+    trio.end();
+    for (auto& member : trio.members()) {
+        if (member.node->log_recording_id() != 0)
+            trio.run.violation(fmt::format("member {} has given up its data", member.id));
+    }
+}
+
+TEST(AMajorityWithDamage, InItsSmallFilesKeepsItsData) {
+    expect_to_depend_on(Fault::small_file_costs_data, [](sim::Run& run) {
+        Trio trio(run);
+        trio.serve_again("by all");
+        for (auto& member : trio.members()) member.node->kill();
+        flip(*trio.leader, "cluster/recording.log", 8);
+        flip(*trio.first, "cluster/tern-state.dat", 20);
+        flip(*trio.second, "cluster/node-state.dat", 24);
+        expect_all_data_kept(trio);
+    });
+}
+
+TEST(AMajorityWithDamage, InTheEntriesOfItsLastSecondKeepsItsData) {
+    expect_to_depend_on(Fault::uncommitted_range_withheld, [](sim::Run& run) {
+        Trio trio(run);
+        const auto position = static_cast<int>(trio.leader->node->commit_position());
+        for (int i = 0; i < 3; ++i) trio.serve_again("by all");
+        for (auto& member : trio.members()) {
+            member.node->kill();
+            flip(member, "cluster/tern-state.dat", 4096);  // It forgets what is committed.
+            if (&member != trio.second) flip(member, "archive/0-0.rec", position + 40);
+        }
+        expect_all_data_kept(trio);
+    });
+}
+
+TEST(AMajorityWithDamage, InEveryCopyOfTheLatestSnapshotReplaysTheLog) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run);
+        trio.snapshot(run);
+        for (auto& member : trio.members()) {
+            member.node->kill();
+            flip(member, "archive/1-0.rec", 40);
+        }
+        expect_all_data_kept(trio);
     });
 }
 

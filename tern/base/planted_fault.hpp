@@ -327,6 +327,9 @@
     X(other_cluster_followed, "cluster", "a client accepts the answers of another cluster")        \
     X(outage_unreported, "cluster", "a leader that serves nobody says that it serves")             \
     X(damaged_range_not_repaired, "cluster", "a member gives up its vote for one damaged frame")   \
+    X(uncommitted_range_withheld, "cluster", "a peer supplies only frames known as committed")     \
+    X(small_file_costs_data, "cluster", "a member gives up its data for a damaged small file")     \
+    X(deposed_leader_accepts_clients, "cluster", "a leader without a quorum opens sessions")       \
     X(damaged_snapshot_costs_vote, "cluster", "a member gives up its vote for a damaged snapshot") \
     X(gap_in_log_awaited, "cluster", "a service waits for ever for entries that it has missed")    \
     X(catchup_chases_leader, "cluster", "a follower with a slow disk never ends its catch-up")     \

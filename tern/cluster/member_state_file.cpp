@@ -215,13 +215,17 @@ MemberStateFile::MemberStateFile(platform::Storage& storage, std::string directo
     if (state_ && image.terms.checksum == record_checksum(image.terms)) terms_ = image.terms.terms;
 }
 
-void MemberStateFile::save(const MemberState& state) {
-    if (state == state_) return;
+std::vector<std::byte> MemberStateFile::encode(const MemberState& state) const {
     const StateFileImage image{state_page(state), committed_slot(committed_), terms_slot(terms_)};
     std::vector<std::byte> bytes(sizeof image);
     store(bytes.data(), image);
     if (state.configuration.id.is_set()) append_configuration(bytes, state.configuration);
-    replace_whole_file(storage_, directory_, path_, bytes);
+    return bytes;
+}
+
+void MemberStateFile::save(const MemberState& state) {
+    if (state == state_) return;
+    replace_whole_file(storage_, directory_, path_, encode(state));
     state_ = state;
     is_damaged_ = false;
 }

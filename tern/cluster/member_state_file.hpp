@@ -107,6 +107,9 @@ class MemberStateFile {
     [[nodiscard]] CommittedLog committed() const { return committed_; }
     [[nodiscard]] StoredTerms terms() const { return terms_; }
 
+    /// The file's content, if it had this state.
+    [[nodiscard]] std::vector<std::byte> encode(const MemberState& state) const;
+
     /// Returns when the state is durable, at every sync level.
     void save(const MemberState& state);
     /// These do not sync, because an older value is still true. There must be a state.

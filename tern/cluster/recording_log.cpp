@@ -532,6 +532,7 @@ void RecordingLog::write_entry(const RecordingLogEntry& entry) {
 void RecordingLog::write_field(std::int64_t offset, ConstBytes bytes) {
     if (file_ == nullptr) throw Error("recording.log is closed");
     file_->write_at(offset, bytes);
+    ++write_count_;
 }
 
 void RecordingLog::add_checksums() {

@@ -71,6 +71,8 @@ class RecordingLog {
     [[nodiscard]] std::span<const RecordingLogEntry> entries() const noexcept { return entries_; }
     /// There was no file before this object opened it.
     [[nodiscard]] bool is_new() const noexcept { return is_new_; }
+    /// Increases with every change of the file.
+    [[nodiscard]] std::int64_t write_count() const noexcept { return write_count_; }
     /// Leaves the directory as it was, if the file is new: for a start that is refused.
     void discard_new();
     /// What was repaired or ignored when the file was read.
@@ -151,6 +153,7 @@ class RecordingLog {
     bool is_new_;
     std::unique_ptr<platform::File> file_;
     std::int32_t file_sync_level_;
+    std::int64_t write_count_ = 0;
     std::int64_t next_offset_ = 0;  // where the next row goes
     std::int32_t next_entry_index_ = 0;
     std::int64_t term_recording_id_ = -1;

@@ -70,7 +70,7 @@ def test_a_metric_can_be_set_in_a_query_but_needs_a_valid_name():
 
 
 def test_a_consumer_reports_each_result_once_although_the_events_are_full():
-    service = journal_with(event_options=tern.EventOptions(max_bytes=80, consumers=["audit"]))
+    service = journal_with(event_options=tern.EventOptions(max_bytes=50, consumers=["audit"]))
     with tern.Harness(service) as harness:
         harness.call("a")
         harness.call("b")

@@ -27,6 +27,7 @@
 #include "tern/cluster/consensus/service_messages.hpp"
 #include "tern/cluster/consensus/snapshotting.hpp"
 #include "tern/cluster/control/requests.hpp"
+#include "tern/cluster/spare_file.hpp"
 
 namespace tern::cluster {
 
@@ -69,6 +70,7 @@ class ConsensusModule::Impl {
     int slow_tick();
     void report_each_second();
     void save_committed_position();
+    void refresh_spare();
     [[nodiscard]] std::optional<StatusExchange::OwnLog> own_log() const;
     [[nodiscard]] RecoveryStage recovery_stage() const;
     void publish_standing();
@@ -97,9 +99,7 @@ class ConsensusModule::Impl {
         retention_.cancel();
         fetch_.cancel();
     }
-    [[nodiscard]] bool has_damage() const {
-        return core_.conditions.own().has(rules::flaw::kDamaged);
-    }
+
     [[nodiscard]] bool repairs_in_place(const std::exception& error);
     [[nodiscard]] std::optional<ServingWatch::Office> office() const;
     [[nodiscard]] bool are_successors_saving() const;
@@ -122,7 +122,10 @@ class ConsensusModule::Impl {
         core_, [this](std::int64_t position) { integrity_.scrubber().check_log_from(position); }};
     RecordingCleanup cleanup_{core_, core_.standing};
     SnapshotFetch fetch_{core_, core_.standing, core_.conditions};
-    LogRepair log_repair_{core_, core_.standing, core_.links};
+    LogRepair log_repair_{core_, core_.standing, core_.links, [this] {
+                              const auto log = own_log();
+                              return log ? log->end.position : rules::Position{};
+                          }};
 
     // Each of these exists only while the member has that role.
     std::optional<MemberStartup> startup_;
@@ -371,6 +374,7 @@ int ConsensusModule::Impl::slow_tick() {
         if (election_ == nullptr && !fetch_.is_copying()) cleanup_.poll();
     }
     publish_standing();
+    refresh_spare();
     int work = core_.sessions.process_turned_away(now);
     if (core_.links != nullptr) core_.links->poll_connect(now.monotonic_ns);
     const bool is_serving = election_ == nullptr && core_.state() == ModuleState::active;
@@ -418,6 +422,14 @@ void ConsensusModule::Impl::save_committed_position() {
     }
 }
 
+void ConsensusModule::Impl::refresh_spare() {
+    try {
+        core_.files.refresh_spare(core_.standing.revision());
+    } catch (const Error& failure) {
+        core_.errors.event(fmt::format("{} was not updated: {}", kSpareFileName, failure.what()));
+    }
+}
+
 std::optional<StatusExchange::OwnLog> ConsensusModule::Impl::own_log() const {
     if (phase_ != Phase::running || election_ != nullptr) {
         const auto end = election_ != nullptr ? election_->known_log_end()
@@ -435,7 +447,7 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
     if (!standing.is_admitted()) return RecoveryStage::awaiting_admission;
     if (startup_ && startup_->is_installing()) return RecoveryStage::copying_snapshot;
     if (!standing.is_voter()) return RecoveryStage::catching_up;
-    if (has_damage()) return RecoveryStage::damaged;
+    if (core_.conditions.is_damaged()) return RecoveryStage::damaged;
     return standing.is_unrecognised() ? RecoveryStage::unrecognised : RecoveryStage::voter;
 }
 
@@ -595,6 +607,7 @@ void ConsensusModule::Impl::close() {
     closing_.attempt("member state", [&] {
         save_committed_position();
         core_.standing.close();
+        refresh_spare();
     });
     core_.files.close();
     core_.aeron.reset();
@@ -622,7 +635,7 @@ ConsensusModuleStatus ConsensusModule::Impl::status() const {
         .timer_count = core_.timers->size(),
         .is_closed = is_closed_,
         .is_voter = core_.standing.is_voter(),
-        .has_damage = has_damage(),
+        .has_damage = core_.conditions.is_damaged(),
         .scrub_passes = integrity_.scrubber().passes(),
         .identity = {identity.high, identity.low},
         .is_learner = core_.is_learner(),

@@ -1,10 +1,12 @@
 #include "tern/cluster/consensus/module_files.hpp"
 
+#include <algorithm>
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/context.hpp"
 #include "tern/cluster/damaged_file.hpp"
 #include "tern/cluster/entry_checksum.hpp"
 #include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/spare_file.hpp"
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/memory/component_files.hpp"
@@ -74,6 +76,11 @@ ModuleFiles::ModuleFiles(const ConsensusModuleContext& context, platform::Platfo
     places.keep_previous_errors(storage, *mark_file_, now_ms);
     places.write_link(storage, memory::kClusterMarkLinkName);
     error_log_.emplace(mark_file_->error_log());
+    if (!planted(Fault::damage_not_repaired) && !planted(Fault::small_file_costs_data)) {
+        for (const auto& path : restore_from_spare_file(storage, directory_))
+            damage_.push_back(
+                fmt::format("{} was damaged, and has been restored from {}", path, kSpareFileName));
+    }
     has_peers_ = has_peers_ || has_configuration(storage, directory_);
     open_or_set_aside(kNodeStateFileName, [&] { node_state_.emplace(storage, directory_); });
     has_peers_ = has_peers_ || node_state_->is_raised();
@@ -101,12 +108,22 @@ void ModuleFiles::open_or_set_aside(std::string_view name, const std::function<v
         auto& storage = platform_.storage;
         MemberStateFile file(storage, directory_);
         auto state = file.state().value_or(MemberState{});
-        state.pending = PendingInstall::everything;
+        // Without its votes a member needs admission, but its log is still good.
+        const bool keeps_log =
+            name == kNodeStateFileName && file.state() && !planted(Fault::small_file_costs_data);
+        if (!keeps_log) {
+            state.pending = PendingInstall::everything;
+        } else if (!state.accepts_loss) {
+            state.standing = std::max(state.standing, rules::Standing::incomplete);
+        }
         file.save(state);
         const auto path = platform::join_path(directory_, name);
         storage.rename(path, path + ".damaged");
         const std::string_view what = damage.what();
-        damage_.emplace_back(what.substr(0, what.rfind("; ")));  // without its advice
+        damage_.push_back(fmt::format("{}. This member will {}", what.substr(0, what.rfind("; ")),
+                                      keeps_log
+                                          ? "not vote until the others have admitted it"
+                                          : "replace its data with a copy from the other members"));
         open();
     }
 }
@@ -149,7 +166,14 @@ void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entri
     RecordingLog reopened(storage, directory_, RecordingLog::Open::create_or_read_write,
                           file_sync_level_);
     recording_log_.emplace(std::move(reopened));
+    spare_revisions_.reset();
     recording_log_->add_checksums();
+}
+
+void ModuleFiles::refresh_spare(std::int32_t state_revision) {
+    const std::pair revisions(recording_log_->write_count(), state_revision);
+    if (has_peers_ && std::exchange(spare_revisions_, revisions) != revisions)
+        write_spare_file(platform_.storage, directory_);
 }
 
 void ModuleFiles::signal_ready() { mark_file_->signal_ready(platform_.clock.epoch_ms()); }

@@ -10,6 +10,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tern/cluster/consensus/consensus_module_context.hpp"
@@ -49,7 +50,10 @@ class ModuleFiles {
     /// kept as recording.log.replaced.
     void replace_recording_log(std::span<const RecordingLogEntry> entries);
 
-    /// Why files were set aside when they were opened.
+    /// Copies the small files again if they have changed. `state_revision` must change with
+    /// tern-state.dat.
+    void refresh_spare(std::int32_t state_revision);
+    /// Which files were damaged when they were opened, and what follows from that.
     [[nodiscard]] const std::vector<std::string>& damage() const { return damage_; }
 
     void signal_ready();
@@ -71,6 +75,7 @@ class ModuleFiles {
     std::int32_t file_sync_level_;
     bool has_peers_;
     std::vector<std::string> damage_;
+    std::optional<std::pair<std::int64_t, std::int32_t>> spare_revisions_;
     std::optional<memory::ClusterMarkFile> mark_file_;
     std::optional<memory::DistinctErrorLog> error_log_;
     std::optional<NodeStateFile> node_state_;

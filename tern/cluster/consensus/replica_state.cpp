@@ -65,11 +65,7 @@ ReplicaState::ReplicaState(ConsensusModuleContext context, platform::Platform ho
     errors.set_handlers([this](const std::exception& error) { files.record(error); },
                         ctx.error_handler);
     for (const auto& notice : files.recording_log().notices()) errors.event(notice);
-    for (const auto& damage : files.damage()) {
-        errors.event(
-            damage + ". This member will replace its data with a copy from the other members",
-            Severity::error);
-    }
+    for (const auto& damage : files.damage()) errors.event(damage, Severity::error);
 }
 
 void ReplicaState::set_members(ClusterMembers next) {

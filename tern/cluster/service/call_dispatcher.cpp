@@ -96,10 +96,8 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
         return are_events_full() ? CallRefusal::events_full : CallRefusal::none;
     EventTable* const table = events();
     if (table == nullptr) return CallRefusal::unsupported;
-    const CallRefusal refusal = table->check_result(attributes.consumer, attributes.cursor);
-    return refusal != CallRefusal::none
-               ? refusal
-               : table->apply(CallOperation::acknowledge, attributes.consumer, attributes.cursor);
+    has_result_ = true;
+    return table->begin_result(attributes.consumer, attributes.cursor);
 }
 
 std::nullopt_t CallDispatcher::settle(const CallEnvelope& request, CallRefusal refusal) {
@@ -129,6 +127,7 @@ void CallDispatcher::end_call(CallEnvelope outcome) {
     outcome.write(response_);
     if (own_principal_) caller.swap_principal(*own_principal_);
     own_principal_.reset();
+    if (std::exchange(has_result_, false)) events()->end_result();
     tables_.outcomes().add_status(std::to_underlying(outcome.kind));
     if (!std::exchange(is_reply_exempt_, false)) {
         tables_.outcomes().add_detail(OutcomeLedger::Detail::reply,

@@ -87,6 +87,7 @@ class CallDispatcher {
     ClientSession* caller_ = nullptr;  // while the handler applies a command
     bool has_reply_ = false;
     bool is_reply_exempt_ = false;
+    bool has_result_ = false;  // The call acknowledges events.
     bool has_key_ = false;
     std::optional<std::string> own_principal_;  // the caller's, while it acts for another
     std::vector<std::byte> response_;           // room for the envelope, and the reply so far

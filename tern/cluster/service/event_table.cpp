@@ -95,7 +95,7 @@ void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t
                                 data.size(), kMaxEventLength));
     }
     push(data, log_position, time_ns);
-    trim();
+    trim(!is_in_result_);
 }
 
 void EventTable::push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
@@ -112,10 +112,12 @@ void EventTable::push(ConstBytes data, std::int64_t log_position, std::int64_t t
                        std::string(as_text(data))});
 }
 
-void EventTable::trim() {
+void EventTable::trim(bool may_overflow) {
     const bool drops = options().drops_when_full || planted(Fault::unread_events_dropped);
-    while (is_full() && (drops || oldest_.sequence < acknowledged_ ||
-                         (end_offset_ - begin_offset_) / 2 >= options().max_bytes)) {
+    // Before log format 2, every change of the table drops what has overflowed.
+    const bool drops_overflow = may_overflow || !leaves_room_;
+    while (is_full() &&
+           (drops || oldest_.sequence < acknowledged_ || (drops_overflow && overflows(bytes())))) {
         oldest_ = events_.front().header.cursor;
         begin_offset_ = events_.front().end_offset;
         events_.pop_front();
@@ -151,25 +153,32 @@ CallRefusal EventTable::apply(CallOperation operation, std::string_view consumer
     return CallRefusal::none;
 }
 
-/// Such commands may emit more than they acknowledge, and at twice the limit events would be
-/// dropped.
-CallRefusal EventTable::check_result(std::string_view consumer, EventCursor cursor) const {
+/// Other events never leave the table overflowing, so a result is refused only if earlier results
+/// have filled it.
+CallRefusal EventTable::begin_result(std::string_view consumer, EventCursor cursor) {
     const auto found = consumers_.find(consumer);
     if (found == consumers_.end()) return CallRefusal::unknown_consumer;
     const CallRefusal refusal = check(cursor);
     if (cursor.sequence <= found->second.sequence && refusal != CallRefusal::other_history)
         return CallRefusal::already_acknowledged;
     if (refusal != CallRefusal::none) return refusal;
-    return is_full() && bytes() - max_bytes() > max_bytes() / 2 ? CallRefusal::events_full
-                                                                : CallRefusal::none;
+    std::uint64_t slowest = cursor.sequence;
+    for (const auto& [name, other] : consumers_) {
+        if (name != consumer) slowest = std::min(slowest, other.sequence);
+    }
+    if (overflows(bytes_after(slowest))) return CallRefusal::events_full;
+    is_in_result_ = true;
+    return apply(CallOperation::acknowledge, consumer, cursor);
+}
+
+std::uint64_t EventTable::bytes_after(std::uint64_t sequence) const {
+    const std::uint64_t done =
+        std::clamp(sequence, oldest_.sequence, newest().sequence) - oldest_.sequence;
+    return end_offset_ - (done == 0 ? begin_offset_ : events_[done - 1].end_offset);
 }
 
 EventStatus EventTable::status() const {
-    const std::uint64_t done =
-        std::clamp(acknowledged_, oldest_.sequence, newest().sequence) - oldest_.sequence;
-    EventStatus status{oldest_, newest(),
-                       end_offset_ - (done == 0 ? begin_offset_ : events_[done - 1].end_offset),
-                       options().max_bytes};
+    EventStatus status{oldest_, newest(), bytes_after(acknowledged_), options().max_bytes};
     for (const auto& [name, cursor] : consumers_) status.consumers.push_back({name, cursor});
     return status;
 }

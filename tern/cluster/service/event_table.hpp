@@ -42,8 +42,10 @@ class EventTable {
     /// From here on, a new consumer holds back at most half of the limit. It is a rule of log
     /// format 2.
     void leave_room_beside_new_consumers() noexcept { leaves_room_ = true; }
-    /// Whether a command that acknowledges this cursor may be applied.
-    [[nodiscard]] CallRefusal check_result(std::string_view consumer, EventCursor cursor) const;
+    /// Admits a command that acknowledges this cursor, and acknowledges it. Until end_result(), new
+    /// events displace none that are unacknowledged.
+    [[nodiscard]] CallRefusal begin_result(std::string_view consumer, EventCursor cursor);
+    void end_result() noexcept { is_in_result_ = false; }
     [[nodiscard]] CallRefusal apply(CallOperation operation, std::string_view consumer,
                                     EventCursor cursor);
 
@@ -74,11 +76,14 @@ class EventTable {
     [[nodiscard]] EventCursor start_of_new_consumer() const;
     void push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
     void on_consumers_changed();
-    void trim();
+    void trim(bool may_overflow = false);
+    [[nodiscard]] bool overflows(std::uint64_t length) const { return length / 2 >= max_bytes(); }
+    [[nodiscard]] std::uint64_t bytes_after(std::uint64_t sequence) const;
 
     std::vector<EventOptions> options_;  // in the order of their versions
     std::size_t used_ = 0;
     bool leaves_room_ = false;
+    bool is_in_result_ = false;
     std::deque<Event> events_;
     EventCursor oldest_;
     std::uint64_t begin_offset_ = 0;  // These two count bytes.

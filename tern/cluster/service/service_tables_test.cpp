@@ -96,18 +96,26 @@ TEST(EventTable, RecoversWhenItsConsumerReturnsOrIsRemoved) {
     }
 }
 
-TEST(EventTable, AdmitsEachResultOnceUpToHalfAsMuchAgainAsItsLimit) {
+TEST(EventTable, AdmitsEachResultOnceHoweverFullOtherEventsHaveMadeIt) {
     EventTable table({{.max_bytes = 400, .consumers = {"c"}}});
+    table.leave_room_beside_new_consumers();
     table.use_version(0);
     const EventCursor first = append_event(table);
-    while (!table.is_full()) append_event(table);
-    EXPECT_EQ(table.check_result("other", first), CallRefusal::unknown_consumer);
-    EXPECT_EQ(table.check_result("c", {first.sequence, 1}), CallRefusal::other_history);
-    EXPECT_EQ(table.check_result("c", first), CallRefusal::none);
-    EXPECT_EQ(table.apply(CallOperation::acknowledge, "c", first), CallRefusal::none);
-    EXPECT_EQ(table.check_result("c", first), CallRefusal::already_acknowledged);
-    while (table.status().bytes <= 600) append_event(table);
-    EXPECT_EQ(table.check_result("c", table.newest()), CallRefusal::events_full);
+    const EventCursor second = append_event(table);
+    while (table.bytes() < 700) append_event(table);
+    EXPECT_EQ(table.begin_result("other", first), CallRefusal::unknown_consumer);
+    EXPECT_EQ(table.begin_result("c", {first.sequence, 1}), CallRefusal::other_history);
+    ASSERT_EQ(table.begin_result("c", first), CallRefusal::none);
+    for (int i = 0; i < 3; ++i) append_event(table);
+    table.end_result();
+    EXPECT_EQ(table.oldest(), first);
+    EXPECT_EQ(table.begin_result("c", first), CallRefusal::already_acknowledged);
+
+    // The result has emitted three times what it acknowledged.
+    EXPECT_EQ(table.begin_result("c", second), CallRefusal::events_full);
+    EXPECT_EQ(table.apply(CallOperation::acknowledge, "c", second), CallRefusal::none);
+    EXPECT_EQ(table.oldest(), second);
+    EXPECT_EQ(table.begin_result("c", table.newest()), CallRefusal::none);
 }
 
 TEST(KeyTable, SeparatesPrincipalsCommandsAndSequences) {

@@ -22,6 +22,22 @@ rules::Condition MemberConditions::of(std::int32_t member_id) const {
     return peer != nullptr && peer->status ? condition_of(*peer->status) : rules::Condition{};
 }
 
+bool MemberConditions::can_be_spared(std::int64_t fresh_ns) const {
+    using namespace rules::flaw;
+    const auto can_serve = [&](const Peer& peer) {
+        if (peer.is_learner || !peer.status || peer.status->asked_ns < fresh_ns ||
+            peer.status->identity != standing_.state().identity)
+            return false;
+        const auto condition = of(peer.id);
+        // Of several damaged members, the one with the lowest id goes first.
+        return peer.status->testimony.office != rules::Office::none &&
+               !condition.has(kRecovering | kLost) &&
+               (!condition.has(kDamaged) || peer.id > replica_.ctx.member_id);
+    };
+    return std::cmp_greater_equal(std::ranges::count_if(standing_.peers().all(), can_serve),
+                                  standing_.peers().quorum());
+}
+
 bool MemberConditions::keeps_up(const ClusterMember& member) const {
     using namespace rules::flaw;
     const auto& status = standing_.peers().find(member.id)->status;

@@ -28,6 +28,11 @@ class MemberConditions {
     /// A quorum has outvoted this member's snapshot, which is one of the two ways to diverge.
     [[nodiscard]] bool is_outvoted() const { return standing_.state().is_diverged; }
 
+    /// Whether this member's damaged data may be replaced now, because a quorum of the others has
+    /// reported since `fresh_ns` that it serves.
+    [[nodiscard]] bool can_be_spared(std::int64_t fresh_ns) const;
+    [[nodiscard]] bool is_damaged() const { return is_damaged_; }
+
     void set_damaged(bool is_damaged) { is_damaged_ = is_damaged; }
     void set_behind(bool is_behind) { is_behind_ = is_behind; }
 

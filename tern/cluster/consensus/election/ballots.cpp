@@ -50,70 +50,26 @@ int Election::canvass() {
     if (truncation_) return truncate();
     const int work = publish_canvass();
     if (work > 0) check_log_can_continue();
-    if (!may_nominate()) return work;
+    if (!core_.standing.is_voter() || core_.is_learner() || !candidacy().may_nominate())
+        return work;
     // Whoever is first needs no luck, unless luck is all that is left.
     const auto most_ns = static_cast<std::uint64_t>(core_.ctx.election_timeout_ns) / 2 + 1;
     const auto delay_ns = static_cast<std::int64_t>(core_.platform.random.next_u64() % most_ns);
-    begin_nomination(is_first_choice() && !has_lost_ballot_ ? 0 : delay_ns);
+    begin_nomination(candidacy().is_first_choice() && !has_lost_ballot_ ? 0 : delay_ns);
     return 1;
 }
 
-/// All agree, or a quorum does and no leader was heard for long enough.
-bool Election::may_nominate() const {
-    const auto& ctx = core_.ctx;
-    if (ctx.appointed_leader_id != -1 && ctx.appointed_leader_id != ctx.member_id) return false;
-    const auto now_ns = core_.now_ns();
-    if (core_.elections.is_standing_aside(core_.now_ns()) || !core_.standing.is_voter() ||
-        core_.is_learner())
-        return false;
-    const auto successor_id = core_.elections.successor_id(now_ns);
-    if (successor_id != -1 && successor_id != ctx.member_id) return false;
-    if (successor_id == -1 && defers_to_sound_member()) return false;
-    const auto& own = core_.own_member();
-    if (successor_id != -1 && is_quorum_candidate(core_.voters(), own)) return true;
-    if (is_unanimous_candidate(core_.voters(), own, closed_leader_id_)) return true;
+Candidacy Election::candidacy() const {
     const auto waiting_ns = core_.standing.waiting_since_ns().value_or(state_entry_ns_);
-    // A leader that is known to have gone is not waited for, even if another member is down too.
-    const bool has_leader_gone =
-        closed_leader_id_ != -1 && now_ns >= state_entry_ns_ + 2 * ctx.election_status_interval_ns;
-    const bool is_time = is_canvass_extended_
-                             ? now_ns >= waiting_ns + ctx.startup_canvass_timeout_ns
-                             : has_leader_gone || core_.elections.is_leader_overdue(now_ns);
-    return is_time &&
-           (is_quorum_candidate(core_.voters(), own) || planted(Fault::vote_for_shorter_log));
-}
-
-/// A diverged member waits while another can win. If only it has the whole log, it leads until
-/// another has caught up (CON-21.2).
-bool Election::defers_to_sound_member() const {
-    if (!core_.conditions.own().has(rules::flaw::kDiverged) ||
-        core_.ctx.appointed_leader_id != -1 ||
-        core_.now_ns() >= state_entry_ns_ + core_.ctx.startup_canvass_timeout_ns +
-                              core_.ctx.leader_heartbeat_timeout_ns) {
-        return false;
-    }
-    return std::ranges::any_of(core_.voters(), [&](const ClusterMember& other) {
-        return !core_.conditions.of(other.id).has(rules::flaw::kDiverged) && !other.abstains &&
-               other.log_position != kNullPosition &&
-               other.is_active(core_.now_ns(), core_.ctx.leader_heartbeat_timeout_ns) &&
-               will_vote_for(core_.own_member(), other);
-    });
-}
-
-/// No other member that was heard has a longer log, or the same log and fewer impairments or a
-/// lower id.
-bool Election::is_first_choice() const {
-    const auto& own = core_.own_member();
-    if (core_.elections.successor_id(core_.now_ns()) == own.id) return true;
-    return std::ranges::none_of(core_.voters(), [&](const ClusterMember& other) {
-        if (other.id == own.id || other.log_position == kNullPosition || other.abstains)
-            return false;
-        const int compared = compare_log(other.leadership_term_id, other.log_position,
-                                         own.leadership_term_id, own.log_position);
-        return compared > 0 ||
-               (compared == 0 && std::pair(core_.conditions.of(other.id).rank(), other.id) <
-                                     std::pair(core_.conditions.own().rank(), own.id));
-    });
+    return {.ctx = core_.ctx,
+            .memory = core_.elections,
+            .voters = core_.voters(),
+            .own = core_.own_member(),
+            .condition_of = [this](std::int32_t id) { return core_.conditions.of(id); },
+            .now_ns = core_.now_ns(),
+            .canvass_begin_ns = state_entry_ns_,
+            .startup_ns = is_canvass_extended_ ? std::optional(waiting_ns) : std::nullopt,
+            .closed_leader_id = closed_leader_id_};
 }
 
 void Election::begin_nomination(std::int64_t delay_ns) {

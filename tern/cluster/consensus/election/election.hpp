@@ -23,6 +23,7 @@
 #include <memory>
 #include <optional>
 
+#include "tern/cluster/consensus/election/candidacy.hpp"
 #include "tern/cluster/consensus/ingress.hpp"
 #include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/cluster/consensus/log_replay.hpp"
@@ -103,9 +104,7 @@ class Election {
     int canvass();
     int publish_canvass();
     [[nodiscard]] wire::cluster::CanvassPosition canvass_position() const;
-    [[nodiscard]] bool may_nominate() const;
-    [[nodiscard]] bool defers_to_sound_member() const;
-    [[nodiscard]] bool is_first_choice() const;
+    [[nodiscard]] Candidacy candidacy() const;
     void begin_nomination(std::int64_t delay_ns);
     int nominate();
     int candidate_ballot();

@@ -260,6 +260,11 @@ int Election::follower_log_replication() {
             end_replication();
             return 1;
         }
+        // The term comes first, so that recording.log is right about every frame (CON-21.4).
+        if (const auto& step = following_->step; step.base && core_.log_recording_id() != -1) {
+            record_term({step.term, *step.base, std::nullopt}, core_.cluster_time());
+            log_.term = std::max(log_.term, step.term);
+        }
         following_->replication =
             std::make_unique<LogReplication>(core_, following_->leader, following_->recording_id,
                                              log_.position.value(), following_->step.stop.value());

@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/install/snapshot_sources.hpp"
+#include "tern/cluster/tool/snapshot_fallback.hpp"
 
 namespace tern::cluster {
 
@@ -240,7 +241,7 @@ void MemberStartup::choose_source() {
 }
 
 /// Either kind of copy leaves the member with every entry that may be committed, so it keeps its
-/// vote. An earlier snapshot will not do, because a new build may replay the log differently.
+/// vote.
 void MemberStartup::choose_replacement() {
     if (core_.now_ns() < retry_ns_) return;
     auto& standing = core_.standing;
@@ -262,6 +263,8 @@ void MemberStartup::choose_replacement() {
         if (core_.now_ns() < next_explanation_ns_) return;
         if (serving >= standing.peers().quorum() || standing.is_cluster_mixed())
             throw DamagedData(snapshot_damage_);
+        const auto is_up = [&](const PeerStatus& peer) { return peer.asked_ns >= fresh_ns; };
+        if (sources.empty() && standing.peers().are_all(is_up)) return use_earlier_snapshot();
         return explain(
             "this member is waiting for one that has an intact copy of its latest snapshot. If "
             "there is none, stop it and run `tern cluster-tool DIR invalidate-latest-snapshot`");
@@ -273,6 +276,24 @@ void MemberStartup::choose_replacement() {
     } else {
         replacement_.emplace(core_, standing, source);
     }
+}
+
+/// It is the last resort, because a new build of the service may replay the older log differently.
+void MemberStartup::use_earlier_snapshot() {
+    auto& log = core_.files.recording_log();
+    const auto obstacle = why_latest_snapshot_is_needed(
+        log, core_.platform.storage, core_.files.directory(), core_.ctx.archive_directory);
+    if (!obstacle.empty()) {
+        return explain(fmt::format(
+            "no member has an intact copy of this member's latest snapshot, and {}. If no "
+            "other member can start, restore the cluster from a backup",
+            obstacle));
+    }
+    core_.errors.event(
+        "no member has an intact copy of the latest snapshot, so this member "
+        "starts from the one before it, or from the start of the log");
+    log.invalidate_latest_snapshot();
+    plan_again();
 }
 
 void MemberStartup::plan_again() {

@@ -60,6 +60,7 @@ class MemberStartup {
     void verify();
     void choose_source();
     void choose_replacement();
+    void use_earlier_snapshot();
     void plan_again();
     [[nodiscard]] bool is_useful(const PeerStatus& source) const;
     [[nodiscard]] std::string reason_to_wait() const;

@@ -200,21 +200,8 @@ void DataIntegrity::on_damage(const std::string& description,
 bool DataIntegrity::can_be_spared() const {
     const auto since_ns =
         damage_->found_ns + kHeartbeatsBeforeRepair * replica_.ctx.leader_heartbeat_interval_ns;
-    const auto fresh_ns =
-        std::max(since_ns, replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns);
-    const auto can_serve = [&](const Peer& peer) {
-        using namespace rules::flaw;
-        if (peer.is_learner || !peer.status || peer.status->asked_ns < fresh_ns ||
-            peer.status->identity != standing_.state().identity)
-            return false;
-        const auto condition = conditions_.of(peer.id);
-        // Of several damaged members, the one with the lowest id goes first.
-        return peer.status->testimony.office != rules::Office::none &&
-               !condition.has(kRecovering | kLost) &&
-               (!condition.has(kDamaged) || peer.id > replica_.ctx.member_id);
-    };
-    return std::cmp_greater_equal(std::ranges::count_if(standing_.peers().all(), can_serve),
-                                  standing_.peers().quorum());
+    return conditions_.can_be_spared(
+        std::max(since_ns, replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns));
 }
 
 /// Two members with the same other outcomes must not outvote the one that has the recorded ones. An

@@ -72,7 +72,8 @@ LogRepair::Result LogRepair::advance(Job& job) {
 LogRangeRequest LogRepair::request_of(const Job& job) const {
     const auto position = job.patch->position();
     return {position, term_at(replica_.files.recording_log(), position).id,
-            static_cast<std::int32_t>(job.received.size()), replica_.ctx.member_id};
+            static_cast<std::int32_t>(job.received.size()), replica_.ctx.member_id,
+            static_cast<std::uint8_t>(standing_.is_voter())};
 }
 
 LogRepair::Result LogRepair::fetch(Job& job) {
@@ -115,11 +116,14 @@ void LogRepair::on_reply(const LogRangeReply& reply) {
 void LogRepair::on_request(const LogRangeRequest& request) {
     const auto* const member = find_member(replica_.members, request.member_id);
     const auto term = term_at(replica_.files.recording_log(), request.position);
-    const auto end = std::min(
-        term.end, std::max(standing_.committed_position(), replica_.commit_position()).value());
-    const bool is_committed_here =
+    auto known = std::max(standing_.committed_position(), replica_.commit_position());
+    if (request.is_voter == 1 && standing_.is_voter() &&
+        !planted(Fault::uncommitted_range_withheld))
+        known = std::max(known, log_end_());
+    const auto end = std::min(term.end, known.value());
+    const bool has_same_frame =
         term.id != -1 && term.id == request.leadership_term_id && request.position < end;
-    if (member == nullptr || !is_committed_here || request.offset < 0 ||
+    if (member == nullptr || !has_same_frame || request.offset < 0 ||
         request.offset >= kLongestLogFrame || replica_.ctx.archive_directory.empty() ||
         replica_.log_recording_id() == -1)
         return;

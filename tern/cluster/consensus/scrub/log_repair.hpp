@@ -2,12 +2,13 @@
 // Repairs the damaged parts of this member's log in place, from any peer that has them, and
 // supplies such parts to the peers (CON-21.4). The member keeps its data and its vote.
 //
-// A peer supplies only frames that it knows to be committed, and only if they belong to the same
-// term in both logs. They are therefore the frames that were damaged.
+// A peer supplies only frames that belong to the same term in both logs. One leader has written
+// both, so they are the frames that were damaged.
 //
 // Thread safety: the module's thread.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <vector>
@@ -24,9 +25,10 @@ class LogRepair {
   public:
     enum class Result : std::uint8_t { pending, repaired, no_damage, failed };
 
+    /// `log_end` gives the end of this member's log, or 0 while that is unknown or changing.
     LogRepair(ReplicaState& replica, const MemberStanding& standing,
-              const std::unique_ptr<MemberLinks>& links)
-        : replica_(replica), standing_(standing), links_(links) {}
+              const std::unique_ptr<MemberLinks>& links, std::function<rules::Position()> log_end)
+        : replica_(replica), standing_(standing), links_(links), log_end_(std::move(log_end)) {}
 
     /// Repairs the log from the frame at `from` up to `end`, which must not be truncated meanwhile.
     /// If that part is intact, it examines the part before it.
@@ -60,6 +62,7 @@ class LogRepair {
     ReplicaState& replica_;
     const MemberStanding& standing_;
     const std::unique_ptr<MemberLinks>& links_;
+    std::function<rules::Position()> log_end_;
     std::optional<Job> job_;
 };
 

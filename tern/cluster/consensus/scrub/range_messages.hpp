@@ -15,12 +15,15 @@ struct LogRangeRequest {
     std::int64_t leadership_term_id = -1;  ///< that has this position in the sender's log
     std::int32_t offset = 0;               ///< how many bytes of that frame the sender has received
     std::int32_t member_id = -1;
+    /// 1 if the sender has forgotten nothing, so that its term is right for uncommitted frames too.
+    std::uint8_t is_voter = 0;
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("position", m.position);
         visit("leadershipTermId", m.leadership_term_id);
         visit("offset", m.offset);
         visit("memberId", m.member_id);
+        visit("isVoter", m.is_voter);
     }
 };
 

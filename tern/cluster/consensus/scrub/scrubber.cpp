@@ -45,7 +45,11 @@ void Scrubber::skip_before(std::int64_t position) {
 void Scrubber::plan_snapshot() {
     const auto entries =
         replica_.files.recording_log().latest_snapshots(replica_.ctx.service_count);
-    if (entries.empty() || entries.front().recording_id == planned_recording_id_) return;
+    if (entries.empty()) {  // The only snapshot may have been given up while it was being read.
+        if (!snapshot_.empty()) pause();
+        return snapshot_.clear();
+    }
+    if (entries.front().recording_id == planned_recording_id_) return;
     planned_recording_id_ = entries.front().recording_id;
     pause();
     snapshot_.clear();
