@@ -9,7 +9,9 @@ x-member: &member
     context: ..
     dockerfile: packaging/Dockerfile
   # Each member finds its own entry by its host name.
-  command: [node, --data, /var/lib/tern, --members, "alpha:9000,beta:9000,gamma:9000", --service, kv]
+  # HTTP admits everybody, so its ports are published only to this machine (docs/http.md).
+  command: [node, --data, /var/lib/tern, --members, "alpha:9000,beta:9000,gamma:9000", --service, kv,
+    --http, "0.0.0.0:8080", --http-insecure, -Dtern.cluster.builtin.exactly.once=true]
   healthcheck:
     test: [CMD, tern, health, /var/lib/tern]
     interval: 10s
@@ -22,14 +24,17 @@ services:
   alpha:
     <<: *member
     hostname: alpha
+    ports: ["127.0.0.1:8080:8080"]
     volumes: [alpha:/var/lib/tern]
   beta:
     <<: *member
     hostname: beta
+    ports: ["127.0.0.1:8081:8080"]
     volumes: [beta:/var/lib/tern]
   gamma:
     <<: *member
     hostname: gamma
+    ports: ["127.0.0.1:8082:8080"]
     volumes: [gamma:/var/lib/tern]
 
 volumes:

@@ -15,6 +15,16 @@ spec:
   ports:
     - {name: ingress, protocol: UDP, port: 9000}
 ---
+# HTTP callers use this name, which leads only to members that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: tern-http
+spec:
+  selector: {app: tern}
+  ports:
+    - {name: http, port: 8080}
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -31,6 +41,9 @@ metadata:
 spec:
   serviceName: tern
   replicas: 3 # It must match --members. Scaling does not change the membership.
+  # A rolling update would ignore the budget above, and stop a member while another is down.
+  # Evict the pods instead, as docs/operations.md shows.
+  updateStrategy: {type: OnDelete}
   podManagementPolicy: Parallel # A new cluster waits for all its members.
   selector:
     matchLabels: {app: tern}
@@ -62,12 +75,18 @@ spec:
             - --members=tern-0.tern.$(NAMESPACE).svc:9000,tern-1.tern.$(NAMESPACE).svc:9000,tern-2.tern.$(NAMESPACE).svc:9000
             - --service=kv
             - --join
+            # Every pod that can reach the port may call. docs/http.md shows how to restrict that.
+            - --http=0.0.0.0:8080
+            - --http-insecure
+            - -Dtern.http.host.names=tern-http,tern-http.$(NAMESPACE),*.svc,*.svc.cluster.local
+            - -Dtern.cluster.builtin.exactly.once=true
           env:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
           ports:
             - {name: ingress, protocol: UDP, containerPort: 9000}
+            - {name: http, containerPort: 8080}
           resources:
             requests: {cpu: "1", memory: 1Gi}
           securityContext:

@@ -66,6 +66,7 @@ build_wheel
 build_crate
 build_clients
 
+scripts/check_licences.py "$out"/*.deb "$out"/*.whl "$out/tern-$version-linux-x86_64"
 (cd "$out" && sha256sum -- * >../SHA256SUMS && mv ../SHA256SUMS .)
 mv "$out" build/dist
 rm -r "$work"

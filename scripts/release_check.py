@@ -196,6 +196,13 @@ def linearizable(tier: Tier) -> None:
     check_application(tier)
 
 
+def generated(tier: Tier) -> None:
+    """The clients that openapi-generator writes."""
+    java()
+    tier.build("debug", "tern", "http_member")
+    tier.step("Java and Python", "tests/http/generated/check", "build/debug/bin")
+
+
 def bench(tier: Tier) -> None:
     """Checks only that the benchmarks still run."""
     tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
@@ -229,6 +236,7 @@ PARTS = [
     bare,
     nat,
     linearizable,
+    generated,
     bench,
     seeds,
     soaks,

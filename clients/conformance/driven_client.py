@@ -7,6 +7,7 @@ times in seconds. An unknown operation does nothing.
 
 import itertools
 import json
+import os
 import subprocess
 import threading
 from concurrent.futures import Future
@@ -38,9 +39,14 @@ class Operation:
 
 
 class Driver:
-    def __init__(self, command):
+    def __init__(self, command, **variables):
+        inherited = {k: it for k, it in os.environ.items() if not k.lower().endswith("_proxy")}
         self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+            command,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            text=True,
+            env=inherited | variables,
         )
         self._futures = {}
         self._reader = threading.Thread(target=self._read, daemon=True)

@@ -7,6 +7,7 @@ import contextlib
 import http.client
 import http.server
 import json
+import select
 import socket
 import struct
 import threading
@@ -58,7 +59,22 @@ class Exchange:
         self.handler.wfile.write(body)
 
 
+def tunnel(exchange):
+    host, port = exchange.handler.server.member.split(":")
+    caller = exchange.handler.connection
+    with socket.create_connection((host, int(port))) as member:
+        caller.sendall(b"HTTP/1.1 200 OK\r\n\r\n")
+        while True:
+            source = select.select([caller, member], [], [])[0][0]
+            if not (data := source.recv(1 << 16)):
+                return
+            (member if source is caller else caller).sendall(data)
+
+
 def relay(exchange):
+    if exchange.handler.command == "CONNECT":
+        tunnel(exchange)
+        return
     exchange.send(*exchange.forward())
 
 
@@ -126,7 +142,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         exchange = Exchange(self)
         self.server.choose_fault(exchange)(exchange)
 
-    do_POST = do_PUT = do_DELETE = do_OPTIONS = do_GET
+    do_POST = do_PUT = do_DELETE = do_OPTIONS = do_CONNECT = do_GET
 
 
 class Proxy(Server):

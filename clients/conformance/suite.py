@@ -2,33 +2,42 @@
 
 import contextlib
 import functools
-import http.client
-import http.server
-import json
-import os
-import pathlib
-import queue
-import re
-import signal
-import socket
-import subprocess
-import threading
+import http
 import unittest
-import urllib.request
 
 import proxy
 from driven_client import DrivenClient, Driver, Operation, ids
+from fixture import (
+    CLEANUPS,
+    COMMANDS,
+    FAR_NAME,
+    INVALID,
+    LANES,
+    MEMBER,
+    NOT_APPLIED,
+    SHORT,
+    UNKNOWN,
+    Fixture,
+    Page,
+    add,
+    address,
+    adds,
+    await_forgetting,
+    browser,
+    forgetful_member,
+    get,
+    is_batch,
+    is_leader,
+    members,
+    page_origin,
+    secured_member,
+)
 from members import PATIENCE_SECONDS, running_cluster, wait_for
 from proxy import change_body, lose_response, refuse, relay, replace_response, stay_silent
+from surroundings import Browser, Changes
 
-TERN = os.environ["TERN"]
-EVENT_BYTES = 256 << 10
-MEMBER = [TERN, "bench", "tally-member", f"--event-bytes={EVENT_BYTES}", "--", "--http", "0"]
-SHORT = 0.2  # for a timeout that a test waits for
-LANES = 4
-INVALID = ("invalid", "not_applied")
-UNKNOWN = ("unavailable", "outcome_unknown")
-NOT_APPLIED = ("unavailable", "not_applied")
+__all__ = ["Browser", "Changes"]
+
 GARBAGE = [
     b"\x00\xff nonsense\r\n\r\n",
     b"HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\n<html>",
@@ -42,187 +51,12 @@ GARBAGE = [
 ]
 
 
-class Page(http.server.SimpleHTTPRequestHandler):
-    reports = queue.Queue()
-
-    def do_POST(self):
-        self.reports.put(json.loads(proxy.Exchange(self).body))
-
-    def log_message(self, *_):
-        pass
-
-
-@functools.cache
-def page_origin():
-    return f"http://{unittest.enterModuleContext(proxy.Server(Page)).address}"
-
-
-@functools.cache
-def members():
-    # A loaded machine must not turn a slow reply into a 503, which would change a test's outcome.
-    command = [*MEMBER, "--http-origin", page_origin(), "-Dtern.http.timeout=60s"]
-    return unittest.enterModuleContext(running_cluster(command, command, command)).members
-
-
-@functools.cache
-def secured_member():
-    for words in ["init other", "init certs", "issue certs m0 member:0", "issue certs web client"]:
-        subprocess.check_output([TERN, "certs", *words.split()])
-    users = pathlib.Path("users")
-    users.touch(0o600)
-    users.write_text("shop s3:cret client\n")
-    command = [*MEMBER, "--certs", "certs/m0", "--users", "users"]
-    return address(unittest.enterModuleContext(running_cluster(command)).members[0])
-
-
-@functools.cache
-def forgetful_member():
-    """The only member of another cluster, which keeps a key for a second."""
-    command = [TERN, "bench", "tally-member", "--key-seconds=1", "--", "--http", "0"]
-    return address(unittest.enterModuleContext(running_cluster(command)).members[0])
-
-
-def await_forgetting():
-    """Returns when that member has forgotten the keys that it has now."""
-
-    def call(stamp):
-        headers = {"Idempotency-Key": str(next(ids)), "Tern-Stamp": stamp}
-        with contextlib.closing(http.client.HTTPConnection(forgetful_member())) as member:
-            member.request("POST", "/v1/call", b"", headers)
-            return member.getresponse()
-
-    now = call("0").headers["Tern-Stamp"]
-    wait_for("the keys to expire", lambda: call(now).status == http.HTTPStatus.CONFLICT)
-
-
-def address(member):
-    member.await_output("HTTP API at")
-    return re.search(r"HTTP API at https?://([\d.:]+)", member.output())[1]
-
-
-def get(path):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(f"http://{address(members()[0])}{path}", timeout=PATIENCE_SECONDS) as response:
-        return json.load(response)
-
-
-def is_leader(member):
-    command = [TERN, "cluster-tool", member.data, "is-leader"]
-    return subprocess.run(command, check=False, capture_output=True).returncode == 0
-
-
-def add(**fields):
-    """A call that increments a counter of its own."""
-    return Operation("call", f"add {next(ids)}", **fields)
-
-
-def adds(count):
-    return [add() for _ in range(count)]
-
-
-def is_batch(exchange):
-    return len(exchange.items) >= 3
-
-
-class Fixture:
-    @classmethod
-    def setUpClass(cls):
-        cls.driver = Driver(cls.command)
-        cls.addClassCleanup(cls.driver.close)
-
-    def client(self, *targets, **options):
-        addresses = [getattr(it, "address", it) for it in targets or map(address, members())]
-        client = DrivenClient(self.driver)
-        patient = {"timeout": PATIENCE_SECONDS, "attempt_timeout": PATIENCE_SECONDS}
-        client.open(members=addresses, **patient | options).value()
-        self.addCleanup(lambda: client.close().value())
-        return client
-
-    def proxy(self, *faults, member=0, **options):
-        return self.enterContext(proxy.Proxy(address(members()[member]), *faults, **options))
-
-    def closed_port(self):
-        holder = self.enterContext(socket.socket())
-        holder.bind(("127.0.0.1", 0))
-        return f"127.0.0.1:{holder.getsockname()[1]}"
-
-    def block_lanes(self, client, through, op="call"):
-        through.gate.clear()
-        for before in range(len(through.seen), len(through.seen) + LANES):
-            client.start([Operation(op)])
-            wait_for("a request", lambda before=before: len(through.seen) > before)
-
-    def start_together(self, client, through, operations):
-        self.block_lanes(client, through, operations[0].fields["op"])
-        client.start(operations)
-        self.client().query().value()  # The operations reach their queue meanwhile.
-        through.gate.set()
-        return operations
-
-    def assert_counts(self, calls, count):
-        names = [call.data[4:].decode() for call in calls]
-        queries = self.client().start([Operation("query", f"get {name}") for name in names])
-        self.assertEqual([it.reply() for it in queries], [f"{name}={count}" for name in names])
-
-    def assert_applied_once(self, calls):
-        self.assertEqual(
-            [it.reply() for it in calls], [f"{it.data[4:].decode()}=1" for it in calls]
-        )
-        self.assert_counts(calls, 1)
-
-    def assert_never_sent(self, client):
-        """A timeout that falls within an attempt leaves the outcome unknown, so it tries again."""
-        wait_for("not_applied", lambda: client.call(timeout=SHORT).error() == NOT_APPLIED)
-
-    def check_leaving_a_batch(self, leave, error, **fields):
-        """Every second caller leaves while its batch is in flight, whose response is then lost."""
-        held, release = queue.Queue(), threading.Event()
-
-        def hold(exchange):
-            exchange.forward()
-            held.put(exchange)
-            release.wait(PATIENCE_SECONDS)
-
-        calls = [call for _ in range(20) for call in (add(**fields), add())]
-        through = self.proxy(hold, when=is_batch)
-        client = self.client(through)
-        self.start_together(client, through, calls)
-        batch = held.get(timeout=PATIENCE_SECONDS)
-        leavers = [call for call in calls[::2] if call.data in batch.items]
-        for call in leavers:
-            leave(client, call)
-            self.assertEqual(call.error(), error)
-        release.set()
-        self.assert_applied_once(calls[1::2])
-        self.assert_counts(leavers, 1)
-        self.assertEqual(
-            {it.body for it in through.seen if it.identity == batch.identity}, {batch.body}
-        )
-        return 0 < len(leavers) < len(batch.items)
-
-
 class Conformance(Fixture):
     def test_carries_any_bytes_up_to_the_limits(self):
         client = self.client()
         for send, limit in [(client.call, 1 << 20), (client.query, 64 << 10)]:
             for data in [b"", bytes(range(256)), bytes(limit)]:
                 self.assertTrue(send(data).value() == data.hex(), len(data))
-
-    def test_refuses_bad_arguments_without_sending_them(self):
-        through = self.proxy()
-        client = self.client(through)
-        for operation in [
-            client.call(bytes((1 << 20) + 1)),
-            client.query(bytes((64 << 10) + 1)),
-            *(client.call(key=key) for key in ["", "k" * 256, "a\r\nb: c", "a\n", " a", "é"]),
-            *(client.remove_consumer(name=name) for name in ["", "..", "a/b", "a?b"]),
-            client.acknowledge(name="a", cursor=""),
-            client.read_events(cursor="0&max_bytes=1"),
-        ]:
-            self.assertEqual(operation.error(), INVALID)
-        self.assertEqual(through.seen, [])
-        for bad in [[], [""], [f"ftp://{through.address}"], [f"a:b@{through.address}"]]:
-            self.assertEqual(DrivenClient(self.driver).open(members=bad).error()[0], "usage")
 
     def test_batches_calls_under_a_few_keys(self):
         through = self.proxy()
@@ -246,7 +80,7 @@ class Conformance(Fixture):
 
     def test_a_key_holds_across_clients_and_members(self):
         key = f"order {next(ids)}"
-        clients = [self.client(address(member)) for member in members()]
+        clients = [self.client(self.entry(member)) for member in range(3)]
         self.assert_applied_once([client.call(f"add {key}", key=key) for client in clients])
         self.assertEqual(clients[0].call("other", key=key).error(), ("key_reused", "not_applied"))
 
@@ -280,7 +114,7 @@ class Conformance(Fixture):
 
     def test_leaves_members_that_are_down_silent_or_slow(self):
         bad = [self.closed_port(), self.proxy(then=stay_silent), self.proxy(then=proxy.trickle)]
-        client = self.client(*bad, address(members()[0]), attempt_timeout=SHORT)
+        client = self.client(*bad, self.entry(), attempt_timeout=SHORT)
         # It moves on although no caller waits as long as an attempt.
         wait_for("a move", lambda: client.call(timeout=SHORT / 2).result() and bad[2].seen)
         self.assert_applied_once(client.start(adds(1)))
@@ -299,44 +133,6 @@ class Conformance(Fixture):
             self.assertEqual(client.call().error(), ("events_full", "not_applied"))
         self.assert_never_sent(self.client(self.closed_port()))
 
-    def test_stops_retrying_before_its_key_expires(self):
-        through = self.proxy(then=refuse(503, *UNKNOWN))
-        client = self.client(through, timeout=3600, key_lifetime=2 * SHORT)
-        wait_for("an attempt", lambda: client.call().error() == UNKNOWN)
-
-    def test_a_request_that_outlives_its_key_is_not_applied_again(self):
-        frozen = self.enterContext(proxy.Proxy(forgetful_member(), then=lambda _: None))
-        client = self.client(frozen, forgetful_member())
-        name = next(ids)
-        self.assertEqual(client.call(f"add {name}").reply(), f"{name}=1")
-        await_forgetting()
-        frozen.seen[0].forward()
-        # The client has been idle for longer than a key lasts.
-        self.assertEqual(client.call(f"add {name}").reply(), f"{name}=2")
-
-    def test_does_not_refresh_the_stamp_of_a_request_that_may_have_been_applied(self):
-        def forget(exchange):
-            if exchange.forward()[0] == http.HTTPStatus.OK:
-                await_forgetting()
-            else:
-                through.faults.append(forget)
-                relay(exchange)
-
-        through = self.enterContext(proxy.Proxy(forgetful_member(), forget))
-        name = next(ids)
-        call = self.client(through, timeout=2).call(f"add {name}")
-        self.assertEqual(call.error(), UNKNOWN)
-        self.assertEqual(self.client(forgetful_member()).query(f"get {name}").reply(), f"{name}=1")
-
-    def test_accepts_no_answer_from_another_cluster(self):
-        through, name = self.proxy(), next(ids)
-        clients = [self.client(through, address(members()[1])) for _ in range(2)]
-        self.assertEqual(clients[0].call(f"add {name}").reply(), f"{name}=1")
-        self.assertEqual(clients[1].query(f"get {name}").reply(), f"{name}=1")
-        through.member = forgetful_member()
-        self.assertEqual(clients[0].call(f"add {name}").reply(), f"{name}=2")
-        self.assertEqual(clients[1].query(f"get {name}").reply(), f"{name}=2")
-
     def test_a_timeout_does_not_disturb_the_batch(self):
         timeouts = (SHORT * 2**n for n in range(1, 8))
         leave = functools.partial(self.check_leaving_a_batch, lambda *_: None, UNKNOWN)
@@ -351,16 +147,6 @@ class Conformance(Fixture):
         through.gate.set()
         self.assert_applied_once(client.start(adds(1)))
         self.assert_counts(calls, 0)
-
-    def test_close_ends_every_request(self):
-        through = self.proxy(then=stay_silent)
-        client = self.client(through)
-        call, events = client.call(), client.events(count=1)
-        wait_for("both requests", lambda: len(through.seen) == 2)
-        client.close().value()
-        self.assertEqual(call.error(), ("closed", "outcome_unknown"))
-        self.assertEqual(events.error(), ("closed", "not_applied"))
-        self.assertEqual(client.call().error(), ("closed", "not_applied"))
 
     def test_follows_events_from_a_querys_cursor_without_gaps(self):
         client = self.client()
@@ -422,6 +208,96 @@ class Conformance(Fixture):
         again = client.call_and_acknowledge(report.data, name="worker", cursor=cursor)
         self.assertEqual(again.error(), ("already_acknowledged", "not_applied"))
 
+    def test_every_caller_of_a_batch_gets_its_long_reply(self):
+        for op in ["call", "query"]:
+            through = self.proxy()
+            long = [Operation(op, f"long {next(ids)}") for _ in range(50)]
+            short = adds(3) if op == "call" else []
+            self.start_together(self.client(through), through, long + short)
+            for it in long:
+                self.assertEqual(it.reply().rstrip("\0"), it.data.decode())
+            self.assert_applied_once(short)
+
+    def test_a_worker_is_only_its_handler(self):
+        admin, name = self.client(), f"worker{next(ids)}"
+        self.assertEqual(admin.consume(name=name).error(), ("unknown_consumer", "not_applied"))
+        admin.add_consumer(name=name).value()
+        self.addCleanup(lambda: admin.remove_consumer(name=name).value())
+        admin.acknowledge(name=name, cursor=admin.event_status().value()["newest"]).value()
+        jobs = adds(3)
+        for data in [jobs[0].data, b"note", jobs[1].data, jobs[2].data, b"note"]:
+            admin.call(b"emit " + data).value()
+        # The first result's response is lost for longer than a request's timeout.
+        faults = [stay_silent, lose_response, refuse(429, "events_full")]
+        through = self.proxy(*faults, when=lambda it: it.body == jobs[0].data)
+        worker = self.client(through, timeout=2, attempt_timeout=3)
+        work = worker.consume(name=name, timeout=2)
+        wait_for("the worker", lambda: admin.event_status().value()["consumers"][0]["lag"] == 0)
+        worker.close().value()
+        self.assertEqual(work.value(), 5)
+        self.assert_counts(jobs, 1)
+        admin.call("emit throw").value()
+        self.assertEqual(admin.consume(name=name).error()[0], "usage")
+        self.assertEqual(admin.event_status().value()["consumers"][0]["lag"], 1)
+
+
+class Direct(Conformance):
+    """A reverse proxy would have no part in these."""
+
+    def test_refuses_bad_arguments_without_sending_them(self):
+        through = self.proxy()
+        client = self.client(through)
+        for operation in [
+            client.call(bytes((1 << 20) + 1)),
+            client.query(bytes((64 << 10) + 1)),
+            *(client.call(key=key) for key in ["", "k" * 256, "a\r\nb: c", "a\n", " a", "é"]),
+            *(client.remove_consumer(name=name) for name in ["", "..", "a/b", "a?b"]),
+            client.acknowledge(name="a", cursor=""),
+            client.read_events(cursor="0&max_bytes=1"),
+        ]:
+            self.assertEqual(operation.error(), INVALID)
+        self.assertEqual(through.seen, [])
+        for bad in [[], [""], [f"ftp://{through.address}"], [f"a:b@{through.address}"]]:
+            self.assertEqual(DrivenClient(self.driver).open(members=bad).error()[0], "usage")
+
+    def test_stops_retrying_before_its_key_expires(self):
+        through = self.proxy(then=refuse(503, *UNKNOWN))
+        client = self.client(through, timeout=3600, key_lifetime=2 * SHORT)
+        wait_for("an attempt", lambda: client.call().error() == UNKNOWN)
+
+    def test_a_request_that_outlives_its_key_is_not_applied_again(self):
+        frozen = self.enterContext(proxy.Proxy(forgetful_member(), then=lambda _: None))
+        client = self.client(frozen, forgetful_member())
+        name = next(ids)
+        self.assertEqual(client.call(f"add {name}").reply(), f"{name}=1")
+        await_forgetting()
+        frozen.seen[0].forward()
+        # The client has been idle for longer than a key lasts.
+        self.assertEqual(client.call(f"add {name}").reply(), f"{name}=2")
+
+    def test_does_not_refresh_the_stamp_of_a_request_that_may_have_been_applied(self):
+        def forget(exchange):
+            if exchange.forward()[0] == http.HTTPStatus.OK:
+                await_forgetting()
+            else:
+                through.faults.append(forget)
+                relay(exchange)
+
+        through = self.enterContext(proxy.Proxy(forgetful_member(), forget))
+        name = next(ids)
+        call = self.client(through, timeout=2).call(f"add {name}")
+        self.assertEqual(call.error(), UNKNOWN)
+        self.assertEqual(self.client(forgetful_member()).query(f"get {name}").reply(), f"{name}=1")
+
+    def test_accepts_no_answer_from_another_cluster(self):
+        through, name = self.proxy(), next(ids)
+        clients = [self.client(through, address(members()[1])) for _ in range(2)]
+        self.assertEqual(clients[0].call(f"add {name}").reply(), f"{name}=1")
+        self.assertEqual(clients[1].query(f"get {name}").reply(), f"{name}=1")
+        through.member = forgetful_member()
+        self.assertEqual(clients[0].call(f"add {name}").reply(), f"{name}=2")
+        self.assertEqual(clients[1].query(f"get {name}").reply(), f"{name}=2")
+
     def test_authenticates_with_a_certificate_or_a_secret(self):
         connect = functools.partial(self.client, secured_member(), ca="certs/ca.pem")
         web = connect(cert="certs/web/cert.pem", key="certs/web/key.pem")
@@ -440,6 +316,54 @@ class Conformance(Fixture):
         plain = {"members": [f"http://{secured_member()}"], "ca": "certs/ca.pem"}
         self.assertEqual(DrivenClient(self.driver).open(**plain).error()[0], "usage")
 
+    def test_close_ends_every_request(self):
+        through = self.proxy(then=stay_silent)
+        client = self.client(through)
+        call, events = client.call(), client.events(count=1)
+        wait_for("both requests", lambda: len(through.seen) == 2)
+        client.close().value()
+        self.assertEqual(call.error(), ("closed", "outcome_unknown"))
+        self.assertEqual(events.error(), ("closed", "not_applied"))
+        self.assertEqual(client.call().error(), ("closed", "not_applied"))
+
+    def test_takes_lists_and_cursors_as_the_native_client_does(self):
+        client = self.client(f" 0 = {self.closed_port()} ,, 1={self.entry()},", "")
+        client.call("emit first").value()
+        cursor = client.read().value()[1]
+        client.call("emit second").value()
+        events = client.read_events(cursor=f"\ufeff {cursor.upper()}\r\n").value()
+        self.assertEqual([it[-1] for it in events], [b"second".hex()])
+
+    def test_fails_at_once_when_a_proxy_refuses_it_for_every_member(self):
+        for status, code in [(401, "forbidden"), (404, "invalid")]:
+            through = self.proxy(then=lambda it, status=status: it.send(status, {}, b"<html>"))
+            self.assertEqual(self.client(through, through).call().error(), (code, "not_applied"))
+            self.assertEqual(len(through.seen), 2)
+            self.assert_applied_once(self.client(through, self.entry()).start(adds(1)))
+
+    def test_uses_the_callers_own_transport(self):
+        through = self.proxy(lose_response)
+        self.assert_applied_once(self.client(through, own_transport=True).start(adds(1)))
+        self.assertEqual([it.headers["X-Transport"] for it in through.seen], ["own"] * 2)
+
+    def test_honours_the_proxy_variables(self):
+        plain = self.proxy()
+        secure = self.enterContext(proxy.Proxy(secured_member(), lambda it: it.send(407, {}, b"")))
+        variables = {
+            "http_proxy": f"me:p%40ss@{plain.address}",
+            "no_proxy": "example.org, .invalid",
+        }
+        driver = Driver(self.command, HTTPS_PROXY=f"http://{secure.address}", **variables)
+        self.addCleanup(driver.close)
+        connect = functools.partial(self.client, driver=driver)
+        self.assert_applied_once(connect(f"{FAR_NAME}:1").start(adds(1)))
+        self.assertEqual(plain.seen[0].headers["Proxy-Authorization"], "Basic bWU6cEBzcw==")
+        self.assert_applied_once(connect().start(adds(1)))
+        self.assertEqual(len(plain.seen), 1)
+        shop = connect(f"{FAR_NAME}:1", ca="certs/ca.pem", user="shop", secret="s3:cret")
+        self.assertEqual(shop.call("who").error(), ("forbidden", "not_applied"))
+        self.assertEqual(shop.call("who").reply(), "shop")
+
 
 class Cancellation:
     def test_cancelling_does_not_disturb_the_batch(self):
@@ -450,12 +374,12 @@ class Cancellation:
         wait_for("a mixed batch", lambda: self.check_leaving_a_batch(cancel, error))
 
 
-class Go(Conformance, Cancellation, unittest.TestCase):
-    command = ("./driver",)
+class Go(Direct, Cancellation, unittest.TestCase):
+    command = COMMANDS["go"]
 
 
-class Python(Conformance, unittest.TestCase):
-    command = ("venv/bin/python", "-I", "driver.py")
+class Python(Direct, unittest.TestCase):
+    command = COMMANDS["python"]
 
     def test_a_forked_child_has_its_own_keys_and_connections(self):
         through = self.proxy()
@@ -467,26 +391,44 @@ class Python(Conformance, unittest.TestCase):
         self.assertEqual(len({it.handler for it in through.seen}), 3)
 
 
-class TypeScript(Conformance, Cancellation, unittest.TestCase):
-    command = ("node", "driver.mjs")
+class Asyncio(Direct, Cancellation, unittest.TestCase):
+    command = COMMANDS["asyncio"]
+
+
+class TypeScript(Direct, Cancellation, unittest.TestCase):
+    command = COMMANDS["typescript"]
 
     def test_works_in_a_browser(self):
         through = self.proxy(lose_response, lose_response, when=is_batch)
         url = f"{page_origin()}/browser.html#{self.closed_port()},{through.address}"
-        flags = ["--headless", "--no-first-run", "--user-data-dir=profile"]
-        for feature in ["gpu", "quic", "background-networking", "component-update", "sync"]:
-            flags.append(f"--disable-{feature}")
-        flags.append("--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1")
-        if os.geteuid() == 0:
-            flags.append("--no-sandbox")
-        browser = subprocess.Popen(
-            ["chromium", *flags, url], stderr=subprocess.DEVNULL, process_group=0
-        )
-        self.enterContext(browser)
-        self.addCleanup(os.killpg, browser.pid, signal.SIGKILL)
+        self.enterContext(browser(url))
         report = Page.reports.get(timeout=PATIENCE_SECONDS)
         self.assertEqual(report, ["left=1", "right=1", "", "é", "key_reused", "outcome_unknown"])
         self.assertEqual(through.faults, [])
+
+
+class GoBehindNginx(Conformance, unittest.TestCase):
+    command, front = Go.command, "nginx"
+
+
+class PythonBehindNginx(Conformance, unittest.TestCase):
+    command, front = Python.command, "nginx"
+
+
+class TypeScriptBehindNginx(Conformance, unittest.TestCase):
+    command, front = TypeScript.command, "nginx"
+
+
+class GoBehindHAProxy(Conformance, unittest.TestCase):
+    command, front = Go.command, "haproxy"
+
+
+class PythonBehindHAProxy(Conformance, unittest.TestCase):
+    command, front = Python.command, "haproxy"
+
+
+class TypeScriptBehindHAProxy(Conformance, unittest.TestCase):
+    command, front = TypeScript.command, "haproxy"
 
 
 class Failover(unittest.TestCase):
@@ -520,4 +462,5 @@ class Failover(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    with contextlib.closing(CLEANUPS):
+        unittest.main()

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
+	"strings"
 	"sync/atomic"
 )
 
@@ -24,17 +25,30 @@ func (c *Client) attempt(member string, batch []*request, l *lane, stamp string)
 		GotConn: func(httptrace.GotConnInfo) { copies.Add(1) },
 	})
 	response, body, err := c.exchange(ctx, member, batch, l, stamp)
-	if err != nil {
-		status := OutcomeUnknown
-		if copies.Load() == 0 {
-			status = NotApplied
+	// The caller's transport need not report its connections.
+	isUnsent := copies.Load() == 0 && c.config.Transport == nil
+	switch {
+	case err == nil:
+		if results, err = decodeResponse(response, body, batch); err != nil {
+			results = failAll(batch, foreignError(response.StatusCode, member))
 		}
-		results = failAll(batch, unavailable(status, "%v", err))
-	} else if results, err = decodeResponse(response, body, batch); err != nil {
-		results = failAll(batch, unavailable(OutcomeUnknown,
-			"the response (HTTP %d) is malformed or not from Tern", response.StatusCode))
+	case isUnsent:
+		results = failAll(batch, connectionError(err, member))
+	default:
+		c.closeIdleConnections() // If the host has died, each of them would cost a timeout.
+		results = failAll(batch, unavailable(OutcomeUnknown, "%v", err))
 	}
-	return results, copies.Load() > 1
+	return results, copies.Load() != 1 && !isUnsent
+}
+
+// connectionError recognises a proxy's refusal of a tunnel, of which net/http keeps only the text.
+func connectionError(err error, member string) *Error {
+	for _, status := range []int{http.StatusForbidden, http.StatusProxyAuthRequired} {
+		if err.Error() == http.StatusText(status) {
+			return foreignError(status, member)
+		}
+	}
+	return unavailable(NotApplied, "%v", err)
 }
 
 func (c *Client) exchange(ctx context.Context, member string, batch []*request, l *lane, stamp string) (*http.Response, []byte, error) {
@@ -46,6 +60,14 @@ func (c *Client) exchange(ctx context.Context, member string, batch []*request, 
 		header.Set("Idempotency-Key", l.key)
 		header.Set("Tern-Sequence", strconv.FormatUint(l.sequence, 10))
 	}
+	path := first.path
+	if l.key != "" && l.isRepeating {
+		positions := make([]string, len(batch))
+		for i, r := range batch {
+			positions[i] = strconv.Itoa(r.position)
+		}
+		path += "?positions=" + strings.Join(positions, ",")
+	}
 	if len(batch) > 1 {
 		header.Set("Content-Type", batchType)
 		body = nil
@@ -53,7 +75,7 @@ func (c *Client) exchange(ctx context.Context, member string, batch []*request, 
 			body = appendItem(body, r.body)
 		}
 	}
-	outgoing, err := http.NewRequestWithContext(ctx, first.method, member+first.path, bytes.NewReader(body))
+	outgoing, err := http.NewRequestWithContext(ctx, first.method, member+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, nil, err
 	}

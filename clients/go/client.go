@@ -22,7 +22,8 @@ import (
 
 // Config describes a client. Only Members is required.
 type Config struct {
-	// Members are the addresses of the HTTP API, as HOST:PORT or URLs.
+	// Members are the addresses of the HTTP API, as HOST:PORT or URLs. An element may be a list
+	// with commas, such as the value of a flag.
 	Members []string
 	// TLS holds the authority and any client certificate.
 	TLS *tls.Config
@@ -35,13 +36,15 @@ type Config struct {
 	// KeyLifetime is how long the service keeps an idempotency key. Retries stop after half of it.
 	// The default is 10 minutes.
 	KeyLifetime time.Duration
+	// Transport replaces the client's connections, and its use of TLS and of the proxy variables.
+	Transport http.RoundTripper
 }
 
 // Client is a client of one cluster. It is safe for concurrent use.
 type Client struct {
 	config    Config
 	members   []string
-	transport *http.Transport
+	transport http.RoundTripper
 	lifetime  context.Context
 	stop      context.CancelFunc
 	stamps    stamps
@@ -55,9 +58,7 @@ type Client struct {
 
 // New returns a client, which connects when it is first used.
 func New(config Config) (*Client, error) {
-	if len(config.Members) == 0 {
-		return nil, errors.New("tern: the list of members is empty")
-	}
+
 	if config.Timeout < 0 || config.AttemptTimeout < 0 || config.KeyLifetime < 0 {
 		return nil, errors.New("tern: the timeouts and KeyLifetime must not be negative")
 	}
@@ -70,6 +71,7 @@ func New(config Config) (*Client, error) {
 	c := &Client{
 		config: config,
 		transport: &http.Transport{
+			Proxy:               http.ProxyFromEnvironment,
 			DialContext:         (&net.Dialer{Timeout: config.AttemptTimeout}).DialContext,
 			TLSClientConfig:     config.TLS.Clone(),
 			TLSHandshakeTimeout: config.AttemptTimeout,
@@ -77,18 +79,27 @@ func New(config Config) (*Client, error) {
 			IdleConnTimeout:     time.Minute,
 			DisableCompression:  true,
 		},
-		calls:   queue{maxLanes: batchLanes, maxItems: maxBatchItems, isKeyed: true},
-		queries: queue{maxLanes: batchLanes, maxItems: maxBatchItems},
+		calls:   queue{maxLanes: batchLanes, maxItems: maxBatchItems, isKeyed: true, isBatched: true},
+		queries: queue{maxLanes: batchLanes, maxItems: maxBatchItems, isBatched: true},
 		singles: queue{maxLanes: singleLanes, maxItems: 1},
 
 		singleCalls: queue{maxLanes: singleLanes, maxItems: 1, isKeyed: true},
 	}
-	for _, address := range config.Members {
-		member, err := memberURL(strings.TrimSpace(address), config.TLS != nil)
+	if config.Transport != nil {
+		c.transport = config.Transport
+	}
+	for _, entry := range strings.Split(strings.Join(config.Members, ","), ",") {
+		if entry = strings.TrimSpace(entry); entry == "" {
+			continue
+		}
+		member, err := memberURL(memberIDPattern.ReplaceAllString(entry, ""), config.TLS != nil)
 		if err != nil {
 			return nil, err
 		}
 		c.members = append(c.members, member)
+	}
+	if len(c.members) == 0 {
+		return nil, errors.New("tern: the list of members is empty")
 	}
 	c.lifetime, c.stop = context.WithCancel(context.Background())
 	return c, nil
@@ -120,8 +131,15 @@ func memberURL(address string, hasTLS bool) (string, error) {
 // Close fails unfinished and later requests with the code "closed". It always returns nil.
 func (c *Client) Close() error {
 	c.stop()
-	c.transport.CloseIdleConnections()
+	c.closeIdleConnections()
 	return nil
+}
+
+// closeIdleConnections leaves the caller's transport alone, which others may share.
+func (c *Client) closeIdleConnections() {
+	if c.config.Transport == nil {
+		c.transport.(*http.Transport).CloseIdleConnections()
+	}
 }
 
 // Call applies a command once and returns its reply. Concurrent calls travel in batches.

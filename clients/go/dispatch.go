@@ -35,9 +35,10 @@ type request struct {
 	done chan struct{}
 
 	// The client's mutex guards these.
-	inDoubt bool // An attempt may have applied it, or may yet do so.
-	isDone  bool
-	result  result
+	position int  // in its batch
+	inDoubt  bool // An attempt may have applied it, or may yet do so.
+	isDone   bool
+	result   result
 }
 
 // finish keeps only the first result.
@@ -57,14 +58,16 @@ func (r *request) finish(with result) {
 }
 
 type lane struct {
-	key      string
-	sequence uint64
+	key         string
+	sequence    uint64
+	isRepeating bool // It asks again for replies that were left out of a response.
 }
 
 // A queue holds only requests whose callers are waiting, which bounds its length.
 type queue struct {
-	maxLanes, maxItems int
-	isKeyed            bool
+	maxLanes           int
+	maxItems           int // It is lower while the replies are long.
+	isKeyed, isBatched bool
 	waiting            list.List
 	idleLanes          []*lane
 	busyLanes          int
@@ -95,6 +98,21 @@ func (q *queue) takeBatch() (batch []*request) {
 		batch = append(batch, next)
 	}
 	return batch
+}
+
+// fitBatches sizes the next batches by the longest of these replies.
+func (q *queue) fitBatches(results []result) {
+	longest := -1
+	for _, each := range results {
+		if each.err == nil && len(each.body) > longest {
+			longest = len(each.body)
+		}
+	}
+	if q.isBatched && longest >= 0 {
+		if q.maxItems = batchReplyBytes/(longest+1) + 1; q.maxItems > maxBatchItems {
+			q.maxItems = maxBatchItems
+		}
+	}
 }
 
 func (c *Client) run(ctx context.Context, q *queue, to *route, body []byte) (result, error) {
@@ -168,7 +186,7 @@ func (c *Client) drain(q *queue, l *lane) {
 		if q.busyLanes > 1 && q.waiting.Len() < q.maxItems {
 			c.unlocked(runtime.Gosched) // Callers that have just been woken can then join this batch.
 		}
-		c.deliver(q.takeBatch(), l)
+		c.deliver(q, q.takeBatch(), l)
 	}
 	q.busyLanes--
 	q.idleLanes = append(q.idleLanes, l)
@@ -181,9 +199,23 @@ func (c *Client) unlocked(wait func()) {
 }
 
 // deliver finishes every request of a batch. It holds the mutex except while it waits.
-func (c *Client) deliver(batch []*request, l *lane) {
-	begin, pause, isPinned, isRestamped := time.Now(), firstPause, false, false
-	for attempts := 1; c.mayAttempt(begin); attempts++ {
+func (c *Client) deliver(q *queue, batch []*request, l *lane) {
+	begin := time.Now()
+	l.isRepeating = false
+	c.send(q, batch, l, begin)
+	l.isRepeating = true
+	for rest := unfinished(batch); len(rest) > 0; rest = unfinished(batch) {
+		if len(rest) > q.maxItems {
+			rest = rest[:q.maxItems]
+		}
+		c.send(q, rest, l, begin)
+	}
+}
+
+// send finishes every request, except those whose replies are left out of the response.
+func (c *Client) send(q *queue, batch []*request, l *lane, begin time.Time) {
+	pause, isPinned, isRestamped := firstPause, l.isRepeating, false
+	for attempts, refusals := 1, 0; c.mayAttempt(begin); attempts++ {
 		wanted := unfinished(batch)
 		if len(wanted) == 0 {
 			return
@@ -191,14 +223,20 @@ func (c *Client) deliver(batch []*request, l *lane) {
 		if !isPinned {
 			batch = wanted
 			l.sequence++
-		}
-		for _, r := range batch {
-			r.inDoubt = true
+			for i, r := range batch {
+				r.position, r.inDoubt = i, true
+			}
 		}
 		member := c.preferred
 		var results []result
 		var wasResent bool
 		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], batch, l, c.stamps.before(begin)) })
+		if first := results[0].err; first == nil || !first.isFromProxy {
+			refusals = 0
+		} else if refusals++; refusals == len(c.members) {
+			first.isFromProxy = false // All members are refused, so the error is final.
+		}
+		q.fitBatches(results)
 		var failure *Error
 		if failure, isPinned = settle(batch, results, isPinned || wasResent); failure == nil {
 			c.lastFailure = ""
@@ -249,8 +287,8 @@ func settle(batch []*request, results []result, wasPinned bool) (failure *Error,
 	}
 	isPinned = wasPinned || failure != nil && !allRefused
 	for i, each := range results {
-		batch[i].inDoubt = isPinned
-		if failure == nil || !each.err.needsRetry() && !each.err.isRefusal() {
+		batch[i].inDoubt = isPinned || each.isLeftOut
+		if !each.isLeftOut && (failure == nil || !each.err.needsRetry() && !each.err.isRefusal()) {
 			batch[i].finish(each)
 		}
 	}

@@ -25,7 +25,8 @@ type Error struct {
 	// Oldest is the oldest cursor that works, if the code is "trimmed".
 	Oldest Cursor `json:"oldest"`
 
-	cause error
+	cause       error
+	isFromProxy bool
 }
 
 func (e *Error) Error() string {
@@ -38,11 +39,25 @@ func (e *Error) Unwrap() error { return e.cause }
 func (e *Error) isRefusal() bool { return e != nil && e.Status == NotApplied }
 
 func (e *Error) needsRetry() bool {
-	return e != nil && (e.Code == "unavailable" || e.Code == "other_cluster" || e.Code == "too_old")
+	return e != nil && (e.isFromProxy || e.Code == "unavailable" || e.Code == "other_cluster" || e.Code == "too_old")
 }
 
 func unavailable(status Status, format string, args ...any) *Error {
 	return &Error{Code: "unavailable", Status: status, Message: fmt.Sprintf(format, args...)}
+}
+
+// foreignError describes a response that is not a member's.
+func foreignError(status int, member string) *Error {
+	code := "invalid"
+	switch status {
+	case 401, 403, 407:
+		code = "forbidden"
+	case 404, 405, 413, 414, 431:
+	default:
+		return unavailable(OutcomeUnknown, "the response (HTTP %d) is malformed or not from Tern", status)
+	}
+	message := fmt.Sprintf("a proxy or another server at %s has refused the request with HTTP %d", member, status)
+	return &Error{Code: code, Status: NotApplied, Message: message, isFromProxy: true}
 }
 
 func invalid(format string, args ...any) *Error {

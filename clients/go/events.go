@@ -4,12 +4,18 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"strings"
 	"time"
 )
 
 // Cursor names an event and all events before it. "0" comes before the first event, and the empty
 // cursor before the oldest retained one.
 type Cursor string
+
+// tidy accepts a cursor from a file that a person has edited.
+func (c Cursor) tidy() Cursor {
+	return Cursor(strings.ToLower(strings.TrimSpace(strings.TrimPrefix(string(c), "\ufeff"))))
+}
 
 func (c Cursor) check() error {
 	if !cursorPattern.MatchString(string(c)) {
@@ -82,6 +88,7 @@ func (c *Client) readEvents(ctx context.Context, after Cursor) ([]Event, Cursor,
 		return decodeEvents(r.body, after)
 	}
 	if after != "" {
+		after = after.tidy()
 		if err := after.check(); err != nil {
 			return nil, "", err
 		}
@@ -120,6 +127,7 @@ func (c *Client) AddConsumer(ctx context.Context, name string) error {
 
 // Acknowledge records that a consumer no longer needs the events up to the cursor.
 func (c *Client) Acknowledge(ctx context.Context, name string, cursor Cursor) error {
+	cursor = cursor.tidy()
 	if err := cursor.check(); err != nil {
 		return err
 	}
@@ -133,6 +141,7 @@ func (c *Client) CallAndAcknowledge(ctx context.Context, command []byte, name st
 	if err := checkConsumer(name); err != nil {
 		return nil, err
 	}
+	cursor = cursor.tidy()
 	if err := cursor.check(); err != nil {
 		return nil, err
 	}

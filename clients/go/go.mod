@@ -1,3 +1,3 @@
-module ternhttp
+module tern.invalid/ternhttp
 
 go 1.19

@@ -14,29 +14,32 @@ import (
 )
 
 const (
-	batchType     = "application/vnd.tern.batch"
-	eventsType    = "application/vnd.tern.events"
-	maxBody       = 1 << 20
-	maxQuery      = 64 << 10
-	maxBatchItems = 1024
-	itemHeader    = 4
-	resultHeader  = 6
-	eventHeader   = 40
+	batchType       = "application/vnd.tern.batch"
+	eventsType      = "application/vnd.tern.events"
+	maxBody         = 1 << 20
+	maxQuery        = 64 << 10
+	maxBatchItems   = 1024
+	batchReplyBytes = 8 << 20 // A batch aims at half of the limit for its replies.
+	itemHeader      = 4
+	resultHeader    = 6
+	eventHeader     = 40
 )
 
 var (
 	cursorPattern   = regexp.MustCompile(`^(0|[0-9]{1,20}-[0-9a-f]{16})$`)
 	keyPattern      = regexp.MustCompile(`^[!-~]([ -~]{0,253}[!-~])?$`)
 	consumerPattern = regexp.MustCompile(`^[\w-][\w.-]{0,63}$`)
+	memberIDPattern = regexp.MustCompile(`^[0-9]+\s*=\s*`)
 	errMalformed    = errors.New("malformed response")
 	le              = binary.LittleEndian
 )
 
 type result struct {
-	body   []byte
-	cursor Cursor
-	value  any // what the request's decode function returned
-	err    *Error
+	body      []byte
+	cursor    Cursor
+	value     any // what the request's decode function returned
+	err       *Error
+	isLeftOut bool // Its reply did not fit the response to its batch.
 }
 
 func appendItem(batch, item []byte) []byte {
@@ -52,6 +55,13 @@ func decodeError(body []byte) (*Error, error) {
 		}
 	}
 	return nil, errMalformed
+}
+
+func hasBatchFull(body []byte) bool {
+	var flags struct {
+		BatchFull bool `json:"batch_full"`
+	}
+	return json.Unmarshal(body, &flags) == nil && flags.BatchFull
 }
 
 // cutRecord splits off a record's data, whose length is at lengthOffset in its header. Appending to
@@ -78,6 +88,8 @@ func decodeResults(body []byte, count int) (results []result, err error) {
 			results[i].body = data
 		} else if results[i].err, err = decodeError(data); err != nil {
 			return nil, err
+		} else if hasBatchFull(data) {
+			results[i] = result{isLeftOut: true}
 		}
 		body = rest
 	}

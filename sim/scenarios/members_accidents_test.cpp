@@ -333,13 +333,14 @@ TEST(AMemberBehindTheLeadersLog, RestartsCopiesASnapshotAndDeletesItsOldLog) {
     });
 }
 
-TEST(ADamagedStateFile, MakesTheMemberReplaceItsData) {
+TEST(ADamagedStateFile, MakesTheMemberReplaceItsDataIfItsSpareIsDamagedToo) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run);
         for (const bool has_snapshot : {false, true}) {
             if (has_snapshot) trio.snapshot(run);
             trio.stop(*trio.first);
             flip(*trio.first, "cluster/tern-state.dat", 20);
+            flip(*trio.first, "cluster/tern-spare.dat", 20);
             const auto old_log = trio.first->node->log_recording_id();
             trio.await_voters();
             EXPECT_NE(trio.first->node->log_recording_id(), old_log);
@@ -348,7 +349,7 @@ TEST(ADamagedStateFile, MakesTheMemberReplaceItsData) {
     });
 }
 
-TEST(ADamagedSmallFile, IsSetAsideAndTheMemberReplacesItsData) {
+TEST(ADamagedSmallFile, WithoutASpareIsSetAside) {
     expect_to_depend_on(Fault::damage_not_repaired, [](sim::Run& run) {
         Trio trio(run);
         // The candidate term, the major version, and the base position of the first term.
@@ -357,10 +358,12 @@ TEST(ADamagedSmallFile, IsSetAsideAndTheMemberReplacesItsData) {
             trio.pass(2 * kNanosPerSecond);
             trio.stop(*trio.first);
             flip(*trio.first, fmt::format("cluster/{}", name), offset);
+            flip(*trio.first, "cluster/tern-spare.dat", 20);
             const auto old_log = trio.first->node->log_recording_id();
             trio.await_voters();
-            run.await("its old log to be deleted", kStoryPatienceNs,
-                      [&] { return !has_segments(*trio.first, old_log); });
+            const bool keeps_log = std::string_view(name) == "node-state.dat";
+            run.await("its old log to be kept or deleted", kStoryPatienceNs,
+                      [&] { return has_segments(*trio.first, old_log) == keeps_log; });
         }
         trio.end();
     });

@@ -205,9 +205,13 @@ TEST(Membership, IsRecoveredByAMemberWhoseStateFileIsDamaged) {
         MembershipOperator admin(run, trio);
         make(run, admin, Change::raise_level);
         trio.stop(*trio.first);
-        flip(*trio.first, "cluster/tern-state.dat", 8192 + 24);  // the number of voters
-        trio.await_voters();
-        EXPECT_EQ(status_of(*trio.first).voter_count, 3U);
+        for (const bool has_spare : {true, false}) {
+            flip(*trio.first, "cluster/tern-state.dat", 8192 + 24);  // the number of voters
+            if (!has_spare) flip(*trio.first, "cluster/tern-spare.dat", 20);
+            trio.await_voters();
+            EXPECT_EQ(status_of(*trio.first).voter_count, 3U);
+            trio.stop(*trio.first);
+        }
         trio.end();
     });
 }

@@ -19,6 +19,11 @@ TEST(OutagesScenario, IsGood) {
     for (int index = 0; index < 4; ++index) kOutagesRuns.expect_good(further_seed(index));
 }
 
+TEST(OutagesRegressions, AFormerLeaderThatOnlyClientsCanReach) {
+    for (const std::uint64_t seed : {2083U, 3211U, 900'611U, 900'765U, 921'008U})
+        kOutagesRuns.expect_good(seed);
+}
+
 #ifdef TERN_PLANTED_FAULTS
 TEST(OutagesScenario, FindsThePlantedFaults) {
     for (const auto fault : {Fault::outage_unreported, Fault::damaged_range_not_repaired}) {

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include <openssl/evp.h>
 #include <algorithm>
+#include <array>
 #include <map>
 #include <optional>
 
@@ -116,6 +118,34 @@ std::string_view as_text(ConstBytes bytes) {
     return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
 }
 
+constexpr std::string_view kHashPrefix = "sha256:";
+constexpr std::size_t kHashDigits = 64;
+
+/// SHA-256, in lower-case hexadecimal.
+std::string hash_of(ConstBytes credentials) {
+    constexpr std::string_view kDigits = "0123456789abcdef";
+    std::array<unsigned char, kHashDigits / 2> hash{};
+    if (EVP_Digest(credentials.data(), credentials.size(), hash.data(), nullptr, EVP_sha256(),
+                   nullptr) != 1)
+        throw Error("OpenSSL cannot compute SHA-256");
+    std::string text;
+    for (const unsigned char byte : hash) text.append({kDigits[byte >> 4U], kDigits[byte & 15U]});
+    return text;
+}
+
+/// Returns "" for a malformed hash.
+std::string hash_of_field(std::string_view name, std::string_view secret) {
+    if (!secret.starts_with(kHashPrefix))
+        return hash_of(as_bytes(fmt::format("{}:{}", name, secret)));
+    std::string hash(secret.substr(kHashPrefix.size()));
+    for (char& digit : hash) {
+        if (digit >= 'A' && digit <= 'F') digit = static_cast<char>(digit - 'A' + 'a');
+    }
+    const bool is_valid = hash.size() == kHashDigits &&
+                          hash.find_first_not_of("0123456789abcdef") == std::string::npos;
+    return is_valid ? hash : "";
+}
+
 class UsersAuthenticator final : public Authenticator {
   public:
     explicit UsersAuthenticator(std::shared_ptr<const Users> users) : users_(std::move(users)) {}
@@ -193,8 +223,9 @@ Users Users::parse(std::string_view text, const std::string& source, const Vocab
             fail(source, number,
                  fmt::format("a name or secret has more than {} bytes", kMaxFieldLength));
         }
-        User user{std::string(name), fmt::format("{}:{}", name, secret),
-                  parse_rights(rights, vocabulary)};
+        User user{std::string(name), hash_of_field(name, secret), parse_rights(rights, vocabulary)};
+        if (user.hash.empty())
+            fail(source, number, "sha256: must be followed by 64 hexadecimal digits");
         if (user.rights == 0) {
             fail(source, number, fmt::format("the third field must be {}", vocabulary.expected));
         }
@@ -214,6 +245,11 @@ Users Users::parse(std::string_view text, const std::string& source, const Vocab
 
 Users Users::load(const std::string& path, platform::Storage& storage,
                   const Vocabulary& vocabulary) {
+    return parse(read(path, storage, vocabulary), path, vocabulary);
+}
+
+std::string Users::read(const std::string& path, platform::Storage& storage,
+                        const Vocabulary& vocabulary) {
     const auto refuse = [&](const std::string& why) {
         throw ConfigurationError(fmt::format("{}={}: {}", vocabulary.setting, path, why));
     };
@@ -238,13 +274,14 @@ Users Users::load(const std::string& path, platform::Storage& storage,
     } catch (const platform::StorageError& error) {
         refuse(error.what());
     }
-    return parse(text, path, vocabulary);
+    return text;
 }
 
 const std::string* Users::authenticate(ConstBytes credentials) const {
     const std::string* found = nullptr;
+    const std::string hash = hash_of(credentials);
     for (const User& user : users_) {
-        if (same_secret(credentials, user.credentials)) found = &user.name;
+        if (same_secret(as_bytes(hash), user.hash)) found = &user.name;
     }
     return found;
 }
@@ -257,6 +294,11 @@ bool Users::is_authorised(std::int32_t action_id, ConstBytes name) const {
 std::uint8_t Users::rights_of(std::string_view name) const {
     const auto user = std::ranges::find(users_, name, &User::name);
     return user == users_.end() ? 0 : user->rights;
+}
+
+std::string_view Users::hash_of_user(std::string_view name) const {
+    const auto user = std::ranges::find(users_, name, &User::name);
+    return user == users_.end() ? std::string_view() : user->hash;
 }
 
 bool rights_permit(std::uint8_t rights, std::int32_t action_id) {

@@ -8,6 +8,8 @@
 //     dashboard  3xgA8kQz0PdW  read
 //     ingest     Lk29smXcv7Tt  record,read
 //
+// In place of the secret, a line may have sha256: and the SHA-256 of "name:secret".
+//
 // A client proves who it is by the bytes "name:secret", which is how upstream's applications encode
 // credentials that are text: with its connect request, or when it sent none, in answer to a
 // challenge. The principal of a session is the user's name.
@@ -59,6 +61,10 @@ class Users {
     [[nodiscard]] static Users load(const std::string& path, platform::Storage& storage,
                                     const Vocabulary& vocabulary = kArchiveRights);
 
+    /// The text that load() parses.
+    [[nodiscard]] static std::string read(const std::string& path, platform::Storage& storage,
+                                          const Vocabulary& vocabulary);
+
     /// The name of the user whose "name:secret" this is; nullptr for anything else.
     [[nodiscard]] const std::string* authenticate(ConstBytes credentials) const;
     /// `action_id`: template id of a request. False for users and requests that are not known.
@@ -66,10 +72,13 @@ class Users {
     /// The bits of the third field; 0 for a user that is not known.
     [[nodiscard]] std::uint8_t rights_of(std::string_view name) const;
 
+    /// The SHA-256 of "name:secret" in hexadecimal; empty for a user that is not known.
+    [[nodiscard]] std::string_view hash_of_user(std::string_view name) const;
+
   private:
     struct User {
         std::string name;
-        std::string credentials;
+        std::string hash;
         std::uint8_t rights = 0;
     };
     std::vector<User> users_;

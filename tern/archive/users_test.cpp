@@ -50,6 +50,15 @@ TEST(Users, AreWhoTheirNameAndSecretSay) {
     }
 }
 
+TEST(Users, MayHaveAHashInPlaceOfTheirSecret) {
+    const std::string hash =
+        "sha256:c0cd05ab6dcc10a308465bfbf8d06b85337056508ffe29708aa26f31316d7bea";
+    const Users users = Users::parse("shop " + hash + " read", "users.txt");
+    EXPECT_NE(users.authenticate(as_bytes("shop:s1")), nullptr);
+    EXPECT_EQ(users.authenticate(as_bytes("shop:" + hash)), nullptr);
+    EXPECT_THAT(refusal("shop " + hash + "0 read"), HasSubstr("64 hexadecimal digits"));
+}
+
 TEST(Users, MayDoWhatTheirRightsSay) {
     const Users users = Users::parse(kFile, "users.txt");
     struct Expected {

@@ -11,16 +11,16 @@
 //     });
 //     while (goes_on()) server.serve_for(100'000'000);
 //
-// Boost.Beast does the work; http_server.cpp alone includes it. Thread safety: none.
+// Thread safety: none.
 
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "tern/observe/tcp_server.hpp"
 #include "tern/platform/socket_address.hpp"
 
 namespace tern::observe {
@@ -45,28 +45,28 @@ struct HttpServerOptions {
 class HttpServer {
   public:
     static constexpr std::size_t kMaxHeader = 8 * 1024;  ///< bytes, with the first line
-    static constexpr std::size_t kMaxConnections = 32;   ///< others wait until one has ended
+    static constexpr std::size_t kMaxConnections = 32;   ///< a further one displaces the slowest
     static constexpr int kRequestSeconds = 5;            ///< to send a request
     static constexpr int kAnswerSeconds = 10;            ///< to take the answer
 
     using Handler = std::function<HttpAnswer(const HttpRequest& request)>;
 
     /// Throws Error when it cannot listen there.
-    HttpServer(const HttpServerOptions& options, Handler handler);
-    ~HttpServer();  ///< hangs up on everybody
-    HttpServer(const HttpServer&) = delete;
-    HttpServer& operator=(const HttpServer&) = delete;
+    HttpServer(HttpServerOptions options, Handler handler, const platform::Clock& clock);
 
-    [[nodiscard]] platform::SocketAddress address() const;
+    [[nodiscard]] platform::SocketAddress address() const {
+        return options_.address.with_port(server_.port());
+    }
     void serve_for(std::int64_t duration_ns);
 
   private:
-    struct Implementation;
-    std::unique_ptr<Implementation> implementation_;
-};
+    class Page;
 
-/// Whether `host`, of a header `Host`, names this machine in a way that nobody else can bring
-/// about: by an address, as localhost, or by one of the names.
-[[nodiscard]] bool is_own_host(std::string_view host, const std::vector<std::string>& host_names);
+    HttpServerOptions options_;
+    Handler handler_;
+    const platform::Clock& clock_;
+    web::TcpCounters counters_;
+    web::TcpServer server_;
+};
 
 }  // namespace tern::observe

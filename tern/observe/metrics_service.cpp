@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
+#include "tern/observe/host_names.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/tools/text.hpp"
 
@@ -26,7 +27,9 @@ HttpAnswer page_of_metrics(const HttpRequest& request) {
     return {.status = 404, .body = "not found; try /metrics or /healthz\n"};
 }
 
-std::vector<std::string> own_names(std::vector<std::string> names, const std::string& host_name) {
+std::vector<std::string> own_names(const std::vector<std::string>& listed,
+                                   const std::string& host_name) {
+    auto names = host_patterns(listed);
     names.push_back(host_name);
     return names;
 }
@@ -58,9 +61,10 @@ MetricsService::MetricsService(const MetricsServiceOptions& options, ExporterOpt
                                platform::Platform platform)
     : exporter_(std::move(exporter), platform),
       pages_(options.pages ? options.pages : page_of_metrics),
-      server_({.address = listen_address(options.listen, platform.network),
-               .host_names = own_names(options.host_names, platform.system.host_name())},
-              [this](const HttpRequest& request) { return answer(request); }) {}
+      server_(
+          {.address = listen_address(options.listen, platform.network),
+           .host_names = own_names(options.host_names, platform.system.host_name())},
+          [this](const HttpRequest& request) { return answer(request); }, platform.clock) {}
 
 std::string MetricsService::url() const {
     return fmt::format("http://{}", server_.address().to_string());
@@ -97,12 +101,7 @@ void set_own_pages(MakePages make) { make_own_pages = make; }
 
 OwnMetrics::OwnMetrics(const Properties& properties) {
     options_.listen = properties.get("tern.metrics.listen", "");
-    const std::string all = properties.get("tern.metrics.host.names", "");
-    for (std::string_view names = all; !names.empty();) {
-        const std::string_view name = names.substr(0, names.find(','));
-        names.remove_prefix(std::min(names.size(), name.size() + 1));
-        if (!name.empty()) options_.host_names.emplace_back(name);
-    }
+    options_.host_names = listed_words(properties.get("tern.metrics.host.names", ""));
 }
 
 OwnMetrics::~OwnMetrics() = default;

@@ -9,12 +9,14 @@ import sqlite3
 import subprocess
 import sys
 import tempfile
-import time
 import urllib.request
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 import psycopg
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import processes
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 EXAMPLE = ROOT / "examples/exchange"
@@ -24,10 +26,7 @@ FENCED = 3  # the exit code of a consumer that has lost to a rival
 
 
 def wait_for(what: str, condition: Callable[[], object]) -> None:
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not condition():
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.02)
+    processes.wait_for(what, condition, PATIENCE_SECONDS)
 
 
 def shell(script: str) -> None:
@@ -65,44 +64,22 @@ def consumer_command(urls: Sequence[str], database: str, name: str) -> list[str]
     return [sys.executable, str(EXAMPLE / "consumer.py"), ",".join(urls), database, "--name", name]
 
 
-class Program:
-    """A process that can be killed and started again. Its output accumulates in one file."""
+class Program(processes.Program):
+    """Its output accumulates in one file, and it must not exit by itself."""
 
-    def __init__(self, log: pathlib.Path, command: Sequence[object], **options: Any) -> None:
-        self.log = log
-        self._command = [str(word) for word in command]
-        self._options = options
-        self.start()
-
-    def start(self) -> None:
-        with self.log.open("ab") as log:
-            options: dict[str, Any] = {"stdout": log, "stderr": log} | self._options
-            self.process = subprocess.Popen(self._command, **options)
+    log_mode = "ab"
+    patience = PATIENCE_SECONDS
 
     def kill(self) -> None:
         self.check_running()
-        self.process.kill()
-        self.process.wait()
+        super().kill()
 
     def check_running(self) -> None:
         code = self.process.poll()
         assert code is None, f"{self.log.stem} exited with code {code}"
 
-    def output(self) -> str:
-        return self.log.read_text(errors="replace")
-
-    def await_that(self, what: str, condition: Callable[[], object]) -> None:
-        def holds() -> object:
-            self.check_running()
-            return condition()
-
-        wait_for(f"{self.log.stem} to {what}", holds)
-
     def await_answer(self, url: str, query: bytes) -> None:
         self.await_that("answer", lambda: fetch(f"{url}/v1/query", query))
-
-    def await_output(self, text: str) -> None:
-        self.await_that(f"print {text!r}", lambda: text in self.output())
 
 
 class Rig:

@@ -8,12 +8,15 @@ import socket
 import ssl
 import struct
 import subprocess
-import time
+import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-PATIENCE = 60
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from processes import PATIENCE_SECONDS, Program, enter_own_machine, wait_for
+
+PATIENCE = PATIENCE_SECONDS
 BATCH = "application/vnd.tern.batch"
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 OPENAPI = json.loads((ROOT / "tern/node/gateway/openapi.json").read_text())
@@ -21,11 +24,12 @@ TYPES = {dict: "object", list: "array", str: "string", int: "integer", bool: "bo
 
 
 def until(condition: Callable[[], Any]) -> Any:
-    deadline = time.monotonic() + PATIENCE
-    while not (result := condition()):
-        assert time.monotonic() < deadline, "timed out"
-        time.sleep(0.02)
-    return result
+    return wait_for("the condition", condition)
+
+
+def enter_test_machine() -> None:
+    enter_own_machine()
+    subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/dev/shm"], check=True)
 
 
 def resolve(node: Any) -> Any:
@@ -81,8 +85,10 @@ class Reply:
         if self.status < 400:
             route = re.sub("consumers/.*", "consumers/{name}", path.split("?")[0])
             described = OPENAPI["paths"][route][method.lower()]["responses"][str(self.status)]
-        if self.status != 204 and (content := described["content"][self.headers["Content-Type"]]):
-            check_schema(self.json, content["schema"])
+        if self.status != 204:
+            content = described["content"][self.headers["Content-Type"]]
+            if self.headers["Content-Type"] == "application/json":
+                check_schema(self.json, content["schema"])
 
 
 class Caller:
@@ -113,17 +119,9 @@ class Caller:
         return self.send(f"POST /v1/{route}", body, content_type=BATCH, **headers)
 
 
-class Server:
+class Server(Program):
     def __init__(self, command: list[str], log: pathlib.Path) -> None:
-        self.log = log
-        with log.open("w") as output:
-            self.process = subprocess.Popen(command, stdout=output, stderr=output)
-
-    def await_log(self, pattern: str) -> Any:
-        until(lambda: self.process.poll() is not None or re.search(pattern, self.log.read_text()))
-        found = re.search(pattern, self.log.read_text())
-        assert found, self.log.read_text()
-        return found
+        super().__init__(log, command)
 
     @property
     def port(self) -> int:
@@ -148,7 +146,3 @@ class Server:
             assert self.process.wait(PATIENCE) == 0, self.log.read_text()
         finally:
             self.kill()
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()

@@ -19,11 +19,12 @@ import tempfile
 import unittest
 
 from events_test import EventsTest
-from http_rig import BATCH, OPENAPI, Caller, Server, until
+from http_rig import BATCH, OPENAPI, Caller, Server, enter_test_machine, until
+from proxies_test import ProxiesTest
 from repair_test import RepairTest
 from verdict_test import VerdictTest
 
-__all__ = ["EventsTest", "HttpTest", "RepairTest", "VerdictTest"]
+__all__ = ["EventsTest", "HttpTest", "ProxiesTest", "RepairTest", "VerdictTest"]
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 POST = b"POST /v1/call HTTP/1.1\r\nHost: localhost\r\n"
@@ -33,7 +34,6 @@ FORBIDDEN = "403 forbidden not_applied"
 INVALID = "400 invalid not_applied"
 METRICS = "-Dtern.metrics.listen=0"
 SHORT = "-Dtern.http.timeout=2s"
-SKIPPED = 77  # exit code
 STREAM = "text/event-stream"
 
 
@@ -202,6 +202,7 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(api.call(origin="http://page:2").error, FORBIDDEN)
         preflight = api.open("OPTIONS /v1/call", origin="http://page:1")
         self.assertIn("Idempotency-Key", preflight.headers["Access-Control-Allow-Headers"])
+        preflight.read()
         reply = api.call(origin="http://page:1")
         self.assertEqual(reply.headers["Access-Control-Allow-Origin"], "http://page:1")
         self.assertEqual(reply.body, b":4")
@@ -376,8 +377,11 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(nobody.call().status, 401)
         self.assertEqual(nobody.call(authorization=basic("shop:s1")).body, b"shop:2")
         self.assertIn(b"https://", Caller(member.port).call().body)
-        with self.assertRaises(OSError):
-            Caller(member.port, tls("other/ops")).call()
+        stranger = Caller(member.port, tls("other/ops"))
+        self.assertEqual(stranger.call().error, FORBIDDEN)
+        self.assertEqual(
+            stranger.send("POST /v1/query", authorization=basic("shop:s1")).body, b"shop:2"
+        )
         self.assertEqual(web.send("PUT /v1/consumers/db").error, FORBIDDEN)
         self.assertEqual(ops.send("PUT /v1/consumers/db").status, 204)
         self.assertEqual(ops.send("GET /v1/status").status, 200)
@@ -417,6 +421,11 @@ class HttpTest(unittest.TestCase):
             ("gateway --listen 0 --http-origin *", "wildcard"),
             ("node --data d --http http://localhost:8080", "HOST:PORT"),
             ("node --data d -Dtern.cluster.consumer.owners=db", "CONSUMER=NAME"),
+            ("gateway --listen 0 -Dtern.http.cert.file=c/web/cert.pem", "tern.http.key.file"),
+            (
+                "gateway --listen 0.0.0.0:0 -Dtern.http.cert.file=c/web/cert.pem -Dtern.http.key.file=c/web/key.pem",
+                "authenticate its callers",
+            ),
             ("gateway --listen 70000", "HOST:PORT"),
             ("gateway --listen 0 -Daeron.cluster.ingress.channel=x", "aeron:"),
             ("certs issue c web --host api", "members and operators"),
@@ -429,13 +438,7 @@ class HttpTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if os.getpid() != 1:
-        own = "unshare --net --pid --fork --kill-child --mount-proc sh -c"
-        setup = 'ip link set lo up && mount -t tmpfs tmpfs /dev/shm && exec "$@"'
-        if subprocess.run([*own.split(), "true"], check=False, capture_output=True).returncode:
-            print("skipped: this needs the rights of root, for a network of its own")
-            sys.exit(SKIPPED)
-        os.execvp("unshare", [*own.split(), setup, "sh", sys.executable, *sys.argv])
+    enter_test_machine()
     os.umask(0o077)
     resource.setrlimit(resource.RLIMIT_NOFILE, (4096, 4096))
     unittest.main(argv=sys.argv[1:], warnings="ignore")

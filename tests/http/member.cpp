@@ -22,10 +22,18 @@ class CallerEcho final : public tern::cluster::StateMachine {
     }
 
   private:
-    void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes command) override {
-        if (tern::as_text(command) == "throw") throw tern::Error("as requested");
-        while (tern::as_text(command) == "hold" && std::filesystem::exists("hold"))
+    static void hold() {
+        while (std::filesystem::exists("hold"))
             std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    }
+
+    void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes command) override {
+        if (tern::as_text(command) == "throw" ||
+            (tern::as_text(command) == "change" && std::filesystem::exists("changed")))
+            throw tern::Error("as requested");
+        if (tern::as_text(command) == "hold" || (tern::as_text(command) == "hold followers" &&
+                                                 cluster().role() != tern::cluster::Role::leader))
+            hold();
         emit(tern::as_text(command).substr(0, tern::cluster::kMaxEventLength));
         answer(sender, fmt::format("{}:{}", tern::as_text(sender->encoded_principal()), ++count_));
         set_metric("commands", count_);
@@ -37,6 +45,7 @@ class CallerEcho final : public tern::cluster::StateMachine {
         if (!query.empty()) reply.resize(std::stoul(std::string(tern::as_text(query))));
     }
     void save(tern::cluster::SnapshotWriter& snapshot) override {
+        hold();
         snapshot.write(std::to_string(count_));
     }
     void load(tern::ConstBytes record) override {

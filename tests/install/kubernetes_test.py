@@ -5,6 +5,7 @@ No Kubernetes is involved. Each pod gets its own network, host name, mounts and 
 /etc/hosts stands in for the cluster's DNS. This needs root.
 """
 
+import http.client
 import itertools
 import os
 import pathlib
@@ -25,7 +26,7 @@ ISOLATED = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "-
 NAMESPACE = "shop"
 SCRATCH = pathlib.Path("/run")  # a private tmpfs
 MANIFEST: dict[str, Any] = {
-    document["kind"]: document
+    document["kind"] + document["metadata"]["name"].removeprefix("tern"): document
     for document in yaml.safe_load_all((ROOT / "packaging/kubernetes.yaml").read_text())
 }
 STATEFUL_SET = MANIFEST["StatefulSet"]["spec"]
@@ -139,6 +140,8 @@ def check_objects() -> None:
     assert service["spec"]["clusterIP"] == "None" and service["spec"]["publishNotReadyAddresses"]
     assert service["spec"]["selector"] == budget["selector"]["matchLabels"] == labels
     assert STATEFUL_SET["podManagementPolicy"] == "Parallel"
+    assert STATEFUL_SET["updateStrategy"] == {"type": "OnDelete"}
+    assert MANIFEST["Service-http"]["spec"]["selector"] == labels
     assert 0 < 2 * budget["maxUnavailable"] < STATEFUL_SET["replicas"]
 
 
@@ -175,6 +178,13 @@ def main(tern: str) -> None:
         pod.await_probe("readinessProbe")
     endpoints = ",".join(f"{pod.dns_name}:9000" for pod in pods)
     run("tern", "kv", "put", "colour", "green", "--endpoints", endpoints)
+    (port,) = MANIFEST["Service-http"]["spec"]["ports"]
+    for pod, host in zip(
+        pods, ["tern-http", f"tern-http.{NAMESPACE}.svc", pods[2].dns_name], strict=True
+    ):
+        api = http.client.HTTPConnection(pod.address, port["port"], timeout=PATIENCE_S)
+        api.request("POST", "/v1/call", b"\x02\x06\x00colour", {"Host": host})  # get
+        assert api.getresponse().read().endswith(b"green")
 
     # A rolling update gives each pod a new address.
     for ordinal in reversed(range(len(pods))):

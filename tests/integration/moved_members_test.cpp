@@ -40,7 +40,7 @@ TEST_F(MovedMembers, ADeadHostOfADefaultClusterIsReplacedByOneCommand) {
 
     // The new list in the start command must not keep a member from repairing itself.
     stop(1);
-    shell("shred -xn1 1/data/cluster/tern-state.dat");
+    shell("shred -xn1 1/data/cluster/tern-state.dat 1/data/cluster/tern-spare.dat");
     start_counter(1, list);
     await_log(1, ": ready");
     await_health(1);

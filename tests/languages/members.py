@@ -8,26 +8,16 @@ import socket
 import subprocess
 import sys
 import tempfile
-import time
-from collections.abc import Callable, Iterator, Sequence
-from typing import TypeVar
+from collections.abc import Iterator, Sequence
 
-T = TypeVar("T")
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from processes import PATIENCE_SECONDS, Program, wait_for
+
+__all__ = ["PATIENCE_SECONDS", "Cluster", "Member", "running_cluster", "wait_for"]
 
 TERN = pathlib.Path(sys.executable).with_name("tern")  # the wheel installs it there
-PATIENCE_SECONDS = 90
 PORTS_PER_MEMBER = 30
 IMPATIENT = ["-Daeron.client.liveness.timeout=2s", "-Daeron.driver.timeout=2000"]
-
-
-def wait_for(what: str, condition: Callable[[], T | None]) -> T:
-    """Returns the first true result of the condition."""
-    deadline = time.monotonic() + PATIENCE_SECONDS
-    while not (result := condition()):
-        if time.monotonic() > deadline:
-            raise AssertionError(f"timed out waiting for {what}")
-        time.sleep(0.02)
-    return result
 
 
 @contextlib.contextmanager
@@ -43,25 +33,15 @@ def reserved_endpoints(count: int) -> Iterator[str]:
         yield ",".join(f"127.0.0.1:{first + 1 + n * PORTS_PER_MEMBER}" for n in range(count))
 
 
-class Member:
+class Member(Program):
     def __init__(
         self, member_id: int, command: Sequence[str], files: pathlib.Path, memory: pathlib.Path
     ) -> None:
         self.id = member_id
         self.data = files / f"member-{member_id}"
         self._driver = memory / f"driver-{member_id}"
-        self._output = files / f"member-{member_id}.log"
-        self._command = [*command, "--id", str(member_id), "--data", str(self.data)]
-        self._command.append(f"-Daeron.dir={self._driver}")
-        self.start()
-
-    def start(self) -> None:
-        with self._output.open("wb") as output:
-            self.process = subprocess.Popen(self._command, stdout=output, stderr=subprocess.STDOUT)
-
-    def kill(self) -> None:
-        self.process.kill()
-        self.process.wait()
+        flags = ["--id", str(member_id), "--data", str(self.data), f"-Daeron.dir={self._driver}"]
+        super().__init__(files / f"member-{member_id}.log", [*command, *flags])
 
     def force_restart(self) -> None:
         """Pauses an IMPATIENT member until its parts have timed out on each other."""
@@ -74,22 +54,6 @@ class Member:
     def wipe(self) -> None:
         shutil.rmtree(self.data)
         shutil.rmtree(self._driver)
-
-    def output(self) -> str:
-        """What the member has printed since its last start."""
-        return self._output.read_text(errors="replace")
-
-    def await_output(self, text: str) -> None:
-        def has_printed() -> bool:
-            is_running = self.process.poll() is None
-            found = text in self.output()
-            assert found or is_running, f"member {self.id} exited before it printed {text!r}"
-            return found
-
-        wait_for(f"member {self.id} to print {text!r}", has_printed)
-
-    def await_exit(self) -> int:
-        return self.process.wait(PATIENCE_SECONDS)
 
     def tool(self, *arguments: str) -> bool:
         """Runs `tern cluster-tool` and returns whether it succeeded."""
@@ -117,7 +81,10 @@ class Cluster:
 
 @contextlib.contextmanager
 def running_cluster(*commands: Sequence[str]) -> Iterator[Cluster]:
-    """Runs one member for each command. After a failure it prints what the members printed."""
+    """Runs one member for each command. After a failure it prints what the members printed.
+
+    The word {spare_port} stands for a reserved port of that member.
+    """
     with (
         reserved_endpoints(len(commands)) as endpoints,
         tempfile.TemporaryDirectory(prefix="tern-members-") as files,
@@ -127,7 +94,10 @@ def running_cluster(*commands: Sequence[str]) -> Iterator[Cluster]:
         directories = pathlib.Path(files), pathlib.Path(memory)
         try:
             for member_id, command in enumerate(commands):
-                member = Member(member_id, [*command, "--members", endpoints], *directories)
+                first = int(endpoints.split(",")[member_id].rpartition(":")[2])
+                spare = str(first + PORTS_PER_MEMBER - 1)
+                words = [spare if word == "{spare_port}" else word for word in command]
+                member = Member(member_id, [*words, "--members", endpoints], *directories)
                 cluster.members.append(member)
             for member in cluster.members:
                 member.await_output(": ready")

@@ -119,7 +119,7 @@ def check_server(port: int) -> None:
     assert head.endswith(b"\r\n\r\n") and b"nosniff" in head and b"Access-Control" not in head, head
     say("  who may not ask is told so")
 
-    # Those who never end their request, a byte now and then, keep others waiting for five seconds.
+    # Those who never end their request, a byte now and then, keep nobody waiting.
     slow = [socket.create_connection(("127.0.0.1", port)) for _ in range(40)]
     begin = time.monotonic()
     answers = []
@@ -133,12 +133,11 @@ def check_server(port: int) -> None:
                 client.send(b"G")
         asker.join(0.5)
     assert answers == [200], answers
-    assert time.monotonic() - begin > 2, "32 connections at a time"
     for client in slow:
-        client.close()
-    say(
-        f"  who does not end a request is hung up on: the next waited {time.monotonic() - begin:.0f} s"
-    )
+        client.settimeout(PATIENCE_S)
+        with client, contextlib.suppress(ConnectionResetError):
+            assert client.recv(1) == b""
+    say(f"  who does not end a request is hung up on after {time.monotonic() - begin:.0f} s")
 
 
 class Prometheus:

@@ -1,20 +1,18 @@
 """Nodes on a machine of their own, for the tests beside this file."""
 
 import contextlib
-import os
 import pathlib
 import re
 import shutil
-import signal
 import subprocess
 import sys
 import tempfile
-import time
 from collections.abc import Callable, Iterator, Sequence
 
-PATIENCE_S = 60.0  # a busy machine may need much of it
-SKIPPED = 77  # exit code
-ON_OWN_MACHINE = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"]
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+from processes import PATIENCE_SECONDS, Program, enter_own_machine, wait_for
+
+PATIENCE_S = PATIENCE_SECONDS
 
 
 def say(text: str) -> None:
@@ -22,27 +20,21 @@ def say(text: str) -> None:
 
 
 def await_that(what: str, is_so: Callable[[], bool]) -> None:
-    end = time.monotonic() + PATIENCE_S
-    while not is_so():
-        if time.monotonic() > end:
-            raise TimeoutError(f"waited {PATIENCE_S:.0f} s for {what}")
-        time.sleep(0.1)
+    wait_for(what, is_so)
     say(f"  {what}")
 
 
 @contextlib.contextmanager
 def running(*command: str, log: pathlib.Path) -> Iterator[subprocess.Popen[bytes]]:
     """The process, which is ended with the block."""
-    with log.open("wb") as output:
-        process = subprocess.Popen(command, stdout=output, stderr=subprocess.STDOUT)
+    program = Program(log, command)
     try:
-        yield process
+        yield program.process
     except BaseException:
-        say(f"-- {log.name}:\n{log.read_text(errors='replace')[-2000:]}")
+        say(f"-- {log.name}:\n{program.output()[-2000:]}")
         raise
     finally:
-        process.kill()
-        process.wait()
+        program.kill()
 
 
 def await_line(log: pathlib.Path, pattern: str) -> str:
@@ -108,15 +100,7 @@ def own_node(
 
 def run_on_own_machine(main: Callable[[Sequence[str]], None]) -> int:
     """This program's exit code; main() gets its arguments."""
-    if os.environ.get("TERN_OWN_MACHINE") is None:
-        if subprocess.run([*ON_OWN_MACHINE, "true"], check=False).returncode != 0:
-            say("skipped: this user may not make network namespaces")
-            return SKIPPED
-        environment = dict(os.environ, TERN_OWN_MACHINE="1")
-        command = [*ON_OWN_MACHINE, sys.executable, *sys.argv]
-        return subprocess.run(command, check=False, env=environment).returncode
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    enter_own_machine()
     main(sys.argv[1:])
     say("1 passed, 0 failed")
     return 0

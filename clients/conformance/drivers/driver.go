@@ -9,22 +9,25 @@ import (
 	"encoding/json"
 	"errors"
 	"log"
+	"net/http"
 	"os"
+	"strings"
 	"sync"
 	"time"
 
-	"ternhttp"
+	"tern.invalid/ternhttp"
 )
 
 type operation struct {
-	ID, Client, Target, Count              int
-	Op, Data, Name, CA, Cert, User, Secret string
-	Key                                    *string
-	Cursor                                 ternhttp.Cursor
-	Members                                []string
-	Timeout                                float64
-	AttemptTimeout                         float64 `json:"attempt_timeout"`
-	KeyLifetime                            float64 `json:"key_lifetime"`
+	ID, Client, Target, Count                     int
+	Op, Data, Name, CA, Cert, User, Secret, Until string
+	OwnTransport                                  bool `json:"own_transport"`
+	Key                                           *string
+	Cursor                                        ternhttp.Cursor
+	Members                                       []string
+	Timeout                                       float64
+	AttemptTimeout                                float64 `json:"attempt_timeout"`
+	KeyLifetime                                   float64 `json:"key_lifetime"`
 }
 
 var clients, cancels sync.Map
@@ -38,10 +41,34 @@ func must[T any](value T, err error) T {
 
 func seconds(count float64) time.Duration { return time.Duration(count * float64(time.Second)) }
 
+type ownTransport struct{}
+
+func (ownTransport) RoundTrip(request *http.Request) (*http.Response, error) {
+	request.Header.Set("X-Transport", "own")
+	return http.DefaultTransport.RoundTrip(request)
+}
+
+func consume(client *ternhttp.Client, name string) (count int, err error) {
+	err = client.Consume(context.Background(), name, func(_ context.Context, event ternhttp.Event) ([]byte, error) {
+		count++
+		if string(event.Data) == "throw" {
+			return nil, errors.New("the handler has failed")
+		}
+		if strings.HasPrefix(string(event.Data), "add") {
+			return event.Data, nil
+		}
+		return nil, nil
+	})
+	return count, err
+}
+
 func open(op operation) error {
 	config := ternhttp.Config{
 		Members: op.Members, User: op.User, Secret: op.Secret, Timeout: seconds(op.Timeout),
 		AttemptTimeout: seconds(op.AttemptTimeout), KeyLifetime: seconds(op.KeyLifetime),
+	}
+	if op.OwnTransport {
+		config.Transport = ownTransport{}
 	}
 	if op.CA != "" {
 		config.TLS = &tls.Config{RootCAs: x509.NewCertPool()}
@@ -87,9 +114,11 @@ func perform(ctx context.Context, op operation, data []byte) (_ any, err error) 
 		var events []ternhttp.Event
 		client.Events(ctx, op.Cursor)(func(event ternhttp.Event, failure error) bool {
 			events, err = append(events, event), failure
-			return len(events) < op.Count
+			return len(events) != op.Count && (op.Until == "" || hex.EncodeToString(event.Data) != op.Until)
 		})
 		return describe(events, err)
+	case "consume":
+		return consume(client, op.Name)
 	case "event_status":
 		return client.EventStatus(ctx)
 	case "add_consumer":

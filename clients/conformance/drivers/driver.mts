@@ -2,12 +2,14 @@
 
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
-import { Client, type ServiceEvent, TernError } from "tern-http";
+import { Client, type ServiceEvent, TernError, text } from "tern-http";
 
-type Texts = "op" | "data" | "key" | "cursor" | "name" | "ca" | "cert" | "user" | "secret";
+type Texts =
+  "op" | "data" | "key" | "cursor" | "name" | "ca" | "cert" | "user" | "secret" | "until";
 type Numbers =
   "id" | "client" | "target" | "count" | "timeout" | "attempt_timeout" | "key_lifetime";
-type Op = Record<Texts, string> & Record<Numbers, number> & { members: string[] };
+type Op = Record<Texts, string> &
+  Record<Numbers, number> & { members: string[]; own_transport?: boolean };
 
 const clients: Record<number, Client> = {};
 const controllers: Record<number, AbortController> = {};
@@ -16,6 +18,9 @@ const file = (path?: string) => path && readFileSync(path);
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString("hex");
 const describe = (events: ServiceEvent[]) =>
   events.map((it) => [it.cursor, it.sequence, it.position, it.timeMs, it.endsEntry, hex(it.data)]);
+
+const ownFetch = (url: string, init: RequestInit) =>
+  fetch(url, { ...init, headers: { ...(init.headers as object), "X-Transport": "own" } });
 
 async function perform(op: Op, data: Uint8Array): Promise<unknown> {
   const client = clients[op.client];
@@ -26,6 +31,7 @@ async function perform(op: Op, data: Uint8Array): Promise<unknown> {
       clients[op.client] = new Client(op.members, {
         tls: op.ca ? { ca: file(op.ca), cert: file(op.cert), key: file(op.key) } : undefined,
         auth: op.user ? op : undefined,
+        fetch: op.own_transport ? ownFetch : undefined,
         timeoutMs: ms(op.timeout),
         attemptTimeoutMs: ms(op.attempt_timeout),
         keyLifetimeMs: ms(op.key_lifetime),
@@ -44,9 +50,18 @@ async function perform(op: Op, data: Uint8Array): Promise<unknown> {
     case "events": {
       const events = [];
       for await (const event of client.events(op.cursor, options)) {
-        if (events.push(event) === op.count) break;
+        if (events.push(event) === op.count || hex(event.data) === op.until) break;
       }
       return describe(events);
+    }
+    case "consume": {
+      let count = 0;
+      await client.consume(op.name, ({ data }) => {
+        count++;
+        if (text(data) === "throw") throw new Error("the handler has failed");
+        if (text(data).startsWith("add")) return data;
+      });
+      return count;
     }
     case "event_status": {
       const { maxBytes, ...rest } = await client.eventStatus();

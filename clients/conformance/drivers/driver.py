@@ -1,17 +1,85 @@
 """Runs the suite's operations on the Python client. ../driven_client.py describes the protocol."""
 
+import asyncio
+import concurrent.futures
 import dataclasses
-import itertools
+import http.client
+import inspect
 import json
 import os
 import ssl
 import sys
 import threading
+import urllib.parse
 
 import tern_http
 
 clients = {}
+tasks = {}
+loop = asyncio.new_event_loop() if "--asyncio" in sys.argv else None
 output = threading.Lock()
+
+
+class Blocking:
+    """Runs each method of an AsyncClient as a task, and waits for it."""
+
+    def __init__(self, client):
+        self._client = client
+
+    def __getattr__(self, name):
+        method = getattr(self._client, "aclose" if name == "close" else name)
+        if inspect.isasyncgenfunction(method):
+            return lambda *given: self._iterate(method(*given))
+        return lambda *given, **named: self._wait(method(*given, **named))
+
+    def _iterate(self, source):
+        while True:
+            yield self._wait(anext(source))
+
+    def _wait(self, awaitable):
+        async def run():
+            return await awaitable
+
+        task = tasks[threading.current_thread().name] = asyncio.run_coroutine_threadsafe(
+            run(), loop
+        )
+        try:
+            return task.result()
+        except concurrent.futures.CancelledError:
+            raise tern_http.Error("cancelled", tern_http.Status.OUTCOME_UNKNOWN, "") from None
+
+
+def own_transport(request):
+    url = urllib.parse.urlsplit(request.url)
+    connection = http.client.HTTPConnection(url.netloc, timeout=request.timeout)
+    connection.request(
+        request.method, url.path, request.body, {**request.headers, "X-Transport": "own"}
+    )
+    response = connection.getresponse()
+    return tern_http.HttpResponse(response.status, response.headers, response.read())
+
+
+def consume(client, name):
+    handled = []
+
+    def handle(event):
+        handled.append(event)
+        if event.data == b"throw":
+            raise ValueError("the handler has failed")
+        return event.data if event.data.startswith(b"add") else None
+
+    async def handle_later(event):
+        return handle(event)
+
+    client.consume(name, handle_later if loop else handle)
+    return len(handled)
+
+
+def follow(client, op):
+    for count, event in enumerate(client.events(op.get("cursor")), 1):
+        yield event
+        if count == op.get("count") or event.data.hex() == op.get("until"):
+            return
 
 
 def open_client(op):
@@ -22,7 +90,10 @@ def open_client(op):
         options["tls"].load_cert_chain(op["cert"], op["key"])
     if "user" in op:
         options["auth"] = op["user"], op["secret"]
-    clients[op["client"]] = tern_http.Client(op["members"], **options)
+    if "own_transport" in op:
+        options["transport"] = own_transport
+    client = (tern_http.AsyncClient if loop else tern_http.Client)(op["members"], **options)
+    clients[op["client"]] = Blocking(client) if loop else client
 
 
 def describe(events):
@@ -58,7 +129,11 @@ def perform(op):
         case "read_events":
             return describe(client.read_events(op.get("cursor")))
         case "events":
-            return describe(itertools.islice(client.events(op.get("cursor")), op["count"]))
+            return describe(follow(client, op))
+        case "consume":
+            return consume(client, op["name"])
+        case "cancel":
+            tasks[str(op["target"])].cancel()
         case "event_status":
             return dataclasses.asdict(client.event_status())
         case "add_consumer":
@@ -87,6 +162,8 @@ def respond(op):
         print(json.dumps({"id": op["id"], **result}), flush=True)
 
 
+if loop:
+    threading.Thread(target=loop.run_forever, daemon=True).start()
 for line in sys.stdin:
     for each in json.loads(line):
-        threading.Thread(target=respond, args=[each], daemon=True).start()
+        threading.Thread(target=respond, args=[each], name=str(each["id"]), daemon=True).start()

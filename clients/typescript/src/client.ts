@@ -1,11 +1,13 @@
 // The public operations, and the checks of their arguments.
 
+import { consume } from "./consumer.js";
 import { Dispatcher } from "./dispatcher.js";
 import type { Platform, Response } from "./platform.js";
 import {
   type CallOptions,
   type ClientOptions,
   type EventStatus,
+  type Handler,
   type Reading,
   type RequestOptions,
   type ServiceEvent,
@@ -42,6 +44,15 @@ function consumer(name: string): string {
   return checked(name, wire.CONSUMER, rule);
 }
 
+/** It may come from a file that a person has edited. */
+function tidyCursor(cursor: string): string {
+  return checked(
+    typeof cursor === "string" ? cursor.trim().toLowerCase() : cursor,
+    wire.CURSOR,
+    "a cursor",
+  );
+}
+
 function memberUrl(address: string, requiresTls: boolean): string {
   const scheme = requiresTls ? "https:" : "http:";
   const url = new URL(address.includes("://") ? address : `${scheme}//${address}`);
@@ -62,7 +73,11 @@ export class BaseClient {
     { auth, timeoutMs = 30_000, attemptTimeoutMs = 5000, keyLifetimeMs = 600_000 }: ClientOptions,
     platform: Platform,
   ) {
-    const addresses = typeof members === "string" ? members.split(",") : members;
+    // As in a native client's list, an entry may be empty or begin with ID=.
+    const entries = String(members)
+      .split(",")
+      .map((entry) => entry.trim());
+    const addresses = entries.filter(Boolean).map((entry) => entry.replace(/^\d+\s*=\s*/, ""));
     if (addresses.length === 0) throw new TypeError("the list of members is empty");
     if (!(timeoutMs > 0 && attemptTimeoutMs > 0 && keyLifetimeMs > 0)) {
       throw new RangeError("the timeouts and keyLifetimeMs must be positive");
@@ -73,7 +88,7 @@ export class BaseClient {
       headers.Authorization = `Basic ${token}`;
     }
     const settings = {
-      members: addresses.map((address) => memberUrl(address.trim(), platform.requiresTls)),
+      members: addresses.map((address) => memberUrl(address, platform.requiresTls)),
       headers,
       timeoutMs,
       attemptTimeoutMs: Math.min(attemptTimeoutMs, keyLifetimeMs / 2),
@@ -135,7 +150,7 @@ export class BaseClient {
 
   /** Records that a consumer no longer needs the events up to the cursor. */
   async acknowledge(name: string, cursor: string, options?: RequestOptions): Promise<void> {
-    await this.#changeConsumer("PUT", name, checked(cursor, wire.CURSOR, "a cursor"), options);
+    await this.#changeConsumer("PUT", name, tidyCursor(cursor), options);
   }
 
   /**
@@ -148,9 +163,18 @@ export class BaseClient {
     cursor: string,
     options?: RequestOptions,
   ): Promise<Uint8Array> {
-    const parameters = `consumer=${consumer(name)}&cursor=${checked(cursor, wire.CURSOR, "a cursor")}`;
+    const parameters = `consumer=${consumer(name)}&cursor=${tidyCursor(cursor)}`;
     const request = withBody("POST", `/v1/call?${parameters}`, command, wire.MAX_BODY);
     return this.#dispatcher.run("singleCalls", { ...request, writes: true }, options);
+  }
+
+  /**
+   * Passes a consumer's events to the handler, in order, until the client is closed. It
+   * acknowledges them, and waits through outages. The handler may see an event again after a
+   * restart. The signal, an exception of the handler, or an error that waiting cannot cure ends it.
+   */
+  async consume(name: string, handler: Handler, options?: RequestOptions): Promise<void> {
+    await consume(this, name, handler, options);
   }
 
   /** Removes a consumer if it exists. */
@@ -170,14 +194,14 @@ export class BaseClient {
   }
 
   #readEvents(after?: string, options?: RequestOptions) {
+    if (after !== undefined) after = tidyCursor(after);
     const decode = (response: Response) => {
       const events = wire.decodeEvents(response.body, after);
       const cursor = events.at(-1)?.cursor ?? after ?? response.header("tern-cursor") ?? "";
       wire.expect(wire.CURSOR.test(cursor));
       return { events, cursor };
     };
-    let path = "/v1/events";
-    if (after !== undefined) path += `?after=${checked(after, wire.CURSOR, "a cursor")}`;
+    const path = after === undefined ? "/v1/events" : `/v1/events?after=${after}`;
     const headers = { Accept: wire.EVENTS_TYPE };
     const request = { method: "GET", path, headers, longPollMs: LONG_POLL_MS, decode };
     return this.#dispatcher.run("singles", request, options);

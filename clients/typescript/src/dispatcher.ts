@@ -13,6 +13,20 @@ const LONGEST_PAUSE_MS = 500;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const RETRIED_CODES = ["unavailable", "other_cluster", "too_old"];
 
+const PROXY_REFUSALS: Record<number, string | undefined> = {
+  401: "forbidden",
+  403: "forbidden",
+  407: "forbidden",
+  404: "invalid",
+  405: "invalid",
+  413: "invalid",
+  414: "invalid",
+  431: "invalid",
+};
+
+/** Something other than a member has refused the request, and will do so again. */
+class ProxyRefusal extends TernError {}
+
 export interface Request<T> {
   method: string;
   path: string;
@@ -26,6 +40,8 @@ export interface Request<T> {
 interface Pending extends Request<unknown> {
   /** An attempt may have applied it, or may yet do so. */
   inDoubt: boolean;
+  /** Its place in its batch. */
+  position: number;
   /** Takes a value or a TernError. The first result counts. */
   finish(result: unknown): void;
 }
@@ -33,6 +49,8 @@ interface Pending extends Request<unknown> {
 interface Lane {
   key?: string;
   sequence: number;
+  /** It asks again for replies that were left out of a response. */
+  isRepeating?: boolean;
 }
 
 interface Settings {
@@ -48,10 +66,25 @@ class Queue {
   readonly idleLanes: Lane[] = [];
   busyLanes = 0;
 
+  /** It is lower while the replies are long. */
+  maxItems: number;
+
   constructor(
     readonly maxLanes: number,
-    readonly maxItems: number,
-  ) {}
+    private readonly itemLimit: number,
+  ) {
+    this.maxItems = itemLimit;
+  }
+
+  /** Sizes the next batches by the longest of these replies. */
+  fitBatches(results: unknown[]): void {
+    const longest = results.reduce<number>(
+      (most, it) => (it instanceof Uint8Array ? Math.max(most, it.length + 1) : most),
+      0,
+    );
+    if (longest > 0)
+      this.maxItems = Math.min(Math.ceil(wire.BATCH_REPLY_BYTES / longest), this.itemLimit);
+  }
 
   takeBatch(): Pending[] {
     const batch = [];
@@ -70,11 +103,11 @@ const refusal = (code: string, message: string) => new TernError(code, "not_appl
 const closed = () => refusal("closed", "the client is closed");
 const isRefusal = (it: unknown) => it instanceof TernError && it.status === "not_applied";
 const needsRetry = (it: unknown): it is TernError =>
-  it instanceof TernError && RETRIED_CODES.includes(it.code);
+  it instanceof ProxyRefusal || (it instanceof TernError && RETRIED_CODES.includes(it.code));
 const after = (ms: number, action: () => void) =>
   setTimeout(action, Math.min(ms, LONGEST_TIMER_MS));
 
-function decode(response: Response, batch: Pending[]): unknown[] {
+function decode(response: Response, batch: Pending[], member: string): unknown[] {
   try {
     if (response.status >= 300 || response.header("tern-status") !== "ok") {
       const error = wire.decodeError(response.body);
@@ -83,6 +116,9 @@ function decode(response: Response, batch: Pending[]): unknown[] {
     if (batch.length > 1) return wire.decodeResults(response.body, batch.length);
     return [batch[0].decode(response)];
   } catch {
+    const code = PROXY_REFUSALS[response.status];
+    const message = `a proxy or another server at ${member} has refused the request with HTTP ${response.status}`;
+    if (code) return batch.map(() => new ProxyRefusal(code, "not_applied", message));
     throw new Error(`the response (HTTP ${response.status}) is malformed or not from Tern`);
   }
 }
@@ -122,7 +158,7 @@ export class Dispatcher {
         const status = isUnknown ? "outcome_unknown" : result.status;
         reject(new TernError(result.code, status, result.message, result.oldest));
       };
-      const pending: Pending = { ...request, inDoubt: false, finish };
+      const pending: Pending = { ...request, inDoubt: false, position: 0, finish };
       const cancel = () => finish(refusal("cancelled", "the request was cancelled"));
       signal?.addEventListener("abort", cancel);
       const timer = after(timeoutMs + (request.longPollMs ?? 0), () => finish(this.timedOut()));
@@ -155,32 +191,51 @@ export class Dispatcher {
     }
     queue.busyLanes++;
     await Promise.resolve(); // The caller's other requests join the batch.
-    while (queue.waiting.size > 0) await this.deliver(queue.takeBatch(), lane);
+    while (queue.waiting.size > 0) await this.deliver(queue, queue.takeBatch(), lane);
     queue.busyLanes--;
     queue.idleLanes.push(lane);
   }
 
-  private async deliver(batch: Pending[], lane: Lane): Promise<void> {
-    const { members, retryLimitMs } = this.settings;
+  private async deliver(queue: Queue, batch: Pending[], lane: Lane): Promise<void> {
     // The monotonic clock stops while the machine is suspended, but keys go on expiring.
     const [begin, wallBegin] = [performance.now(), Date.now()];
     const elapsedMs = () => Math.max(performance.now() - begin, Date.now() - wallBegin);
-    let isPinned = false;
+    lane.isRepeating = false;
+    await this.send(queue, batch, lane, elapsedMs);
+    lane.isRepeating = true;
+    while ((batch = batch.filter((request) => this.unfinished.has(request))).length > 0) {
+      await this.send(queue, batch.slice(0, queue.maxItems), lane, elapsedMs);
+    }
+  }
+
+  /** Finishes every request, except those whose replies are left out of the response. */
+  private async send(
+    queue: Queue,
+    batch: Pending[],
+    lane: Lane,
+    elapsedMs: () => number,
+  ): Promise<void> {
+    const { members, retryLimitMs } = this.settings;
+    let isPinned = !!lane.isRepeating;
     let isRestamped = false;
+    let refusals = 0;
     for (let attempts = 1, pauseMs = FIRST_PAUSE_MS; elapsedMs() <= retryLimitMs; attempts++) {
       const wanted = batch.filter((request) => this.unfinished.has(request));
       if (wanted.length === 0) return;
       if (!isPinned) {
         batch = wanted;
         lane.sequence++;
+        for (const [i, request] of batch.entries()) [request.position, request.inDoubt] = [i, true];
       }
-      for (const request of batch) request.inDoubt = true;
       const member = this.preferred;
       const results = await this.attempt(members[member], batch, lane, elapsedMs());
-      const failure = results.find(needsRetry);
+      refusals = results[0] instanceof ProxyRefusal ? refusals + 1 : 0;
+      const failure = refusals < members.length ? results.find(needsRetry) : undefined;
+      queue.fitBatches(results);
       isPinned ||= this.platform.resendsSilently || (!!failure && !results.every(isRefusal));
       for (const [i, result] of results.entries()) {
-        batch[i].inDoubt = isPinned;
+        batch[i].inDoubt = isPinned || result === wire.BATCH_FULL;
+        if (result === wire.BATCH_FULL) continue;
         if (!failure || !(needsRetry(result) || isRefusal(result))) batch[i].finish(result);
       }
       this.lastFailure = failure ? `; ${members[member]}: ${failure.message}` : "";
@@ -205,13 +260,14 @@ export class Dispatcher {
     lane: Lane,
     ageMs: number,
   ): Promise<unknown[]> {
-    const { method, path, longPollMs = 0 } = batch[0];
+    const { method, longPollMs = 0 } = batch[0];
     const headers = { ...this.settings.headers, ...batch[0].headers };
     this.platform.stamp(headers, this.stamps.before(ageMs));
-    let body = batch[0].body;
+    let { path, body } = batch[0];
     if (lane.key) {
       headers["Idempotency-Key"] = lane.key;
       headers["Tern-Sequence"] = String(lane.sequence);
+      if (lane.isRepeating) path += `?positions=${batch.map((it) => it.position).join()}`;
     }
     if (batch.length > 1) {
       headers["Content-Type"] = wire.BATCH_TYPE;
@@ -228,7 +284,7 @@ export class Dispatcher {
         () => (wasSent = true),
       );
       this.stamps.learn(response.header("tern-stamp"));
-      return decode(response, batch);
+      return decode(response, batch, member);
     } catch (cause) {
       const message = limit.signal.aborted ? "timed out" : String(cause);
       const error = new TernError(

@@ -1,12 +1,15 @@
 // The entry point for Node, whose fetch() cannot present a client certificate.
 
 import { randomUUID } from "node:crypto";
-import http from "node:http";
-import https from "node:https";
-import { type ConnectionOptions, createSecureContext } from "node:tls";
+import * as http from "node:http";
+import * as https from "node:https";
+import type { Duplex } from "node:stream";
+import { type ConnectionOptions, type TLSSocket, connect, createSecureContext } from "node:tls";
 
 import { BaseClient } from "./client.js";
-import { type Platform, readBody } from "./platform.js";
+import { fetchPlatform } from "./fetch.js";
+import { type Exchange, type Platform, readBody } from "./platform.js";
+import { TunnelRefusal, openTunnel, proxyFor } from "./proxy.js";
 import type { ClientOptions } from "./types.js";
 
 export * from "./types.js";
@@ -17,10 +20,72 @@ export interface NodeClientOptions extends ClientOptions {
   tls?: ConnectionOptions;
 }
 
+/** The proxy for a request, and the signal that ends it. */
+interface Tunnel {
+  proxy: http.RequestOptions;
+  target: string;
+  signal: AbortSignal;
+}
+
+/** With a tunnel in a request's options, it runs TLS through that. */
+class SecureAgent extends https.Agent {
+  createConnection(
+    options: https.RequestOptions & { tunnel?: Tunnel },
+    done: (error: Error | null, socket?: Duplex) => void,
+  ): Duplex | undefined {
+    const { tunnel } = options;
+    if (!tunnel) return connect(options as ConnectionOptions);
+    openTunnel(tunnel.proxy, tunnel.target, tunnel.signal).then(
+      (socket) => done(null, connect({ ...(options as ConnectionOptions), socket })),
+      done,
+    );
+    return undefined;
+  }
+}
+
 function nodePlatform(tls?: ConnectionOptions): Platform {
-  const plain = new http.Agent({ keepAlive: true });
+  // A name may list the addresses of several members, some of which are silent.
+  const common = { keepAlive: true, autoSelectFamily: true };
+  const plain = new http.Agent(common);
   const secureContext = tls && createSecureContext(tls);
-  const secure = new https.Agent({ keepAlive: true, secureContext, ...tls });
+  const secure = new SecureAgent({ ...common, secureContext, ...tls });
+
+  function send(url: URL, { body, ...options }: Exchange, onSend: () => void) {
+    const isSecure = url.protocol === "https:";
+    const proxy = proxyFor(url);
+    const route = isSecure
+      ? {
+          agent: secure,
+          tunnel: proxy && {
+            proxy,
+            target: `${url.hostname}:${url.port || 443}`,
+            signal: options.signal,
+          },
+        }
+      : {
+          agent: plain,
+          ...(proxy && {
+            ...proxy,
+            path: url.href,
+            headers: { ...options.headers, ...proxy.headers, Host: url.host },
+          }),
+        };
+    return new Promise<http.IncomingMessage>((resolve, reject) => {
+      const request = (isSecure ? https : http).request(url, { ...options, ...route }, resolve);
+      request
+        .on("socket", (socket) => {
+          const isOpen = isSecure
+            ? (socket as TLSSocket).getFinished() !== undefined
+            : !socket.pending;
+          if (isOpen) onSend();
+          else socket.once(isSecure ? "secureConnect" : "connect", onSend);
+        })
+        .on("error", reject)
+        .on("close", () => reject(new Error("the connection was closed")))
+        .end(body);
+    });
+  }
+
   return {
     requiresTls: tls !== undefined,
     resendsSilently: false,
@@ -28,21 +93,20 @@ function nodePlatform(tls?: ConnectionOptions): Platform {
     stamp(headers, stamp) {
       headers["Tern-Stamp"] = stamp;
     },
-    async exchange(url, { body, ...options }, onSend) {
-      const isSecure = url.startsWith("https:");
-      const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
-        (isSecure ? https : http)
-          .request(url, { ...options, agent: isSecure ? secure : plain }, resolve)
-          .on("socket", (socket) => {
-            if (socket.pending) socket.once(isSecure ? "secureConnect" : "connect", onSend);
-            else onSend();
-          })
-          .on("error", reject)
-          .on("close", () => reject(new Error("the connection was closed")))
-          .end(body);
-      });
-      const header = (name: string) => response.headers[name]?.toString();
-      return { status: response.statusCode ?? 0, header, body: await readBody(response) };
+    async exchange(url, exchange, onSend) {
+      try {
+        const response = await send(new URL(url), exchange, onSend);
+        const header = (name: string) => response.headers[name]?.toString();
+        return { status: response.statusCode ?? 0, header, body: await readBody(response) };
+      } catch (error) {
+        if (error instanceof TunnelRefusal && [403, 407].includes(error.status)) {
+          return { status: error.status, header: () => undefined, body: new Uint8Array() };
+        }
+        // If the host has died, each idle connection would cost a timeout.
+        const idle = [plain, secure].flatMap((agent) => Object.values(agent.freeSockets).flat());
+        for (const socket of idle) socket?.destroy();
+        throw error;
+      }
     },
     close() {
       plain.destroy();
@@ -55,6 +119,12 @@ function nodePlatform(tls?: ConnectionOptions): Platform {
 export class Client extends BaseClient {
   /** `members` are HOST:PORT or URLs of the HTTP API, in a list or separated by commas. */
   constructor(members: string | readonly string[], options: NodeClientOptions = {}) {
-    super(members, options, nodePlatform(options.tls));
+    super(
+      members,
+      options,
+      options.fetch
+        ? { ...fetchPlatform(options, !!options.tls), randomKey: randomUUID }
+        : nodePlatform(options.tls),
+    );
   }
 }

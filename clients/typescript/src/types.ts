@@ -23,6 +23,17 @@ export class TernError extends Error {
   }
 }
 
+/** What the client needs of a response from fetch(). */
+export interface FetchResponse {
+  status: number;
+  headers: { get(name: string): string | null };
+  body: { getReader(): { read(): Promise<{ value?: Uint8Array }> } } | null;
+}
+
+/** What a handler returns is a command, which is applied exactly once for its event. */
+export type Handler = (event: ServiceEvent) => Result | Promise<Result>;
+type Result = Uint8Array | string | undefined | void;
+
 export interface ClientOptions {
   /** For Basic authentication. */
   auth?: { user: string; secret: string };
@@ -32,6 +43,10 @@ export interface ClientOptions {
   attemptTimeoutMs?: number;
   /** How long the service keeps a key, by default 10 minutes. Retries stop after half of it. */
   keyLifetimeMs?: number;
+  /** For fetch(). With "include", a browser presents its certificate to other origins. */
+  credentials?: "include" | "omit" | "same-origin";
+  /** A fetch() that replaces the client's connections, and its use of TLS and of proxy variables. */
+  fetch?(this: void, url: string, init: object): Promise<FetchResponse>;
 }
 
 export interface RequestOptions {

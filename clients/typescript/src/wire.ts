@@ -7,6 +7,10 @@ export const EVENTS_TYPE = "application/vnd.tern.events";
 export const MAX_BODY = 1 << 20;
 export const MAX_QUERY = 64 << 10;
 export const MAX_BATCH_ITEMS = 1024;
+/** A batch aims at half of the limit for its replies. */
+export const BATCH_REPLY_BYTES = 8 << 20;
+/** The result of an item whose reply did not fit the response to its batch. */
+export const BATCH_FULL = Symbol("batch full");
 export const ITEM_HEADER = 4;
 const RESULT_HEADER = 6;
 const EVENT_HEADER = 40;
@@ -56,9 +60,14 @@ export function decodeError(body: Uint8Array): TernError {
   return new TernError(it.error, status, String(it.message), it.oldest);
 }
 
-export function decodeResults(body: Uint8Array, count: number): (Uint8Array | TernError)[] {
+function decodeFailedItem(body: Uint8Array): unknown {
+  const error = decodeError(body);
+  return (JSON.parse(text(body)) as { batch_full?: boolean }).batch_full ? BATCH_FULL : error;
+}
+
+export function decodeResults(body: Uint8Array, count: number): unknown[] {
   const results = Array.from(records(body, RESULT_HEADER, 0), ({ header, data }) =>
-    header.getUint16(4, true) === 200 ? data : decodeError(data),
+    header.getUint16(4, true) === 200 ? data : decodeFailedItem(data),
   );
   expect(results.length === count);
   return results;

@@ -128,7 +128,8 @@ class AsyncClusterClient::Impl {
 
     client::AsyncResource<client::Subscription> egress_;
     std::shared_ptr<client::Image> egress_image_;  // of the leader, once connected
-    IngressMembers members_;                       // while connecting
+    bool prefers_others_ = false;  // to the members in `unanswered_`, for the next question
+    IngressMembers members_;       // while connecting
     std::unique_ptr<IngressPublication> ingress_;
     std::int32_t ingress_member_id_ = -1;  // while connecting
     std::int64_t redirect_deadline_ns_ = INT64_MAX;

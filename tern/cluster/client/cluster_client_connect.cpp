@@ -22,6 +22,8 @@ constexpr std::int64_t kRedirectPatienceNs = kNanosPerSecond;
 /// How long a member may take to answer until all are asked again. Then twice as long, and so on:
 /// a slow authenticator is to have a few sessions to decide upon, not many.
 constexpr std::int64_t kAnswerPatienceNs = kNanosPerSecond;
+/// How long only the members that have not been asked yet are tried.
+constexpr std::int64_t kOthersPatienceNs = 250 * kNanosPerMilli;
 /// When the cluster does not tell its own.
 constexpr std::int64_t kDefaultLeaderHeartbeatTimeoutNs = 10 * kNanosPerSecond;
 
@@ -74,10 +76,16 @@ int AsyncClusterClient::Impl::create_egress_subscription() {
 int AsyncClusterClient::Impl::create_ingress_publications() {
     if (!context_.ingress_endpoints.empty()) {
         auto endpoints = parse_ingress_endpoints(context_.ingress_endpoints);
-        std::ranges::stable_partition(endpoints, [&](const IngressEndpoint& member) {
-            return std::ranges::find(unanswered_, member.member_id, &Question::member_id) ==
-                   unanswered_.end();
-        });
+        const auto silent =
+            std::ranges::stable_partition(endpoints, [&](const IngressEndpoint& member) {
+                return std::ranges::find(unanswered_, member.member_id, &Question::member_id) ==
+                       unanswered_.end();
+            });
+        // A silent member, such as a former leader, may again be the first to connect.
+        if (std::exchange(prefers_others_, false) && silent.size() < endpoints.size()) {
+            endpoints.erase(silent.begin(), silent.end());
+            redirect_deadline_ns_ = clock_.nano_time() + kOthersPatienceNs;
+        }
         members_.set(endpoints);
         set_state(State::await_publication_connected);
         return 1;
@@ -137,6 +145,7 @@ int AsyncClusterClient::Impl::await_answer() {
 
 void AsyncClusterClient::Impl::ask_anew() {
     unanswered_.push_back({correlation_id_, ingress_member_id_, std::move(ingress_)});
+    prefers_others_ = true;
     redirect_deadline_ns_ = INT64_MAX;
     set_state(State::create_ingress_publications);
 }

@@ -331,7 +331,11 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     is_refused_ = reason == EndReason::authentication_rejected || reason == EndReason::aeron_closed;
     const std::string error = session_->error();
     must_seal_ = error == kSealText;
-    connect_ns_ = now_ns + (must_seal_ ? 0 : connect_delay_.next(now_ns));
+    // A member with a users file admits this client only if it shows its certificate.
+    const bool tries_certificate = reason == EndReason::authentication_rejected &&
+                                   withholds_certificate_ && !std::exchange(needs_own_role_, true);
+    is_refused_ = is_refused_ && !tries_certificate;
+    connect_ns_ = now_ns + (must_seal_ || tries_certificate ? 0 : connect_delay_.next(now_ns));
     if (error == kNoSpaceText) obstacle_ = error;
     if (window_.is_foreign()) sole_member_ = sole_member_.value_or(0);
     if (sole_member_) obstacle_ = describe_refusal(CallRefusal::other_cluster);

@@ -407,6 +407,7 @@ void ConsensusModule::Impl::report_each_second() {
     if (core_.now_ns() < mark_file_deadline_ns_) return;
     mark_file_deadline_ns_ = core_.now_ns() + kMarkFileUpdateIntervalNs;
     core_.files.update_activity();
+    if (const auto problem = core_.callers.reload(); !problem.empty()) core_.errors.event(problem);
     const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
     if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
     save_committed_position();

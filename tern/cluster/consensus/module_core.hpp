@@ -54,7 +54,7 @@ class ModuleCore : public ReplicaState {
     ModuleCore(ConsensusModuleContext context, platform::Platform host)
         : ReplicaState(std::move(context), host) {}
 
-    const Callers callers{ctx.auth_file, platform.storage};
+    Callers callers{ctx.auth_file, platform.storage};
     const EventRights event_rights{ctx, callers};
     MemberStanding standing{*this};
     LogExtent log_extent{*this};

@@ -7,6 +7,8 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/client/peer_channels.hpp"
+#include "tern/cluster/client/caller_notice.hpp"
 #include "tern/cluster/client/ingress_members.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
@@ -129,20 +131,24 @@ void StatusPoll::ask(Target& target, const std::string& response_channel, std::i
     if (now_ns < target.next_request_ns) return;
     try {
         if (target.publication.is_idle()) {
+            const auto channel = member_ingress_channel(context_.ingress_channel, target.endpoint);
             target.publication.begin(
-                aeron_, aeron_.async_add_publication(
-                            member_ingress_channel(context_.ingress_channel, target.endpoint),
-                            target.stream_id));
+                aeron_,
+                aeron_.async_add_publication(target.is_sealed ? sealed_channel(channel) : channel,
+                                             target.stream_id));
         }
         auto* publication = target.publication.poll();
         if (publication == nullptr || !publication->is_connected()) return;
         const auto credentials = context_.credentials.encoded_credentials
                                      ? context_.credentials.encoded_credentials()
                                      : std::vector<std::byte>();
-        const MemberStatusRequest request{aeron_.next_correlation_id(), context_.egress_stream_id,
+        target.correlation_id = aeron_.next_correlation_id();
+        const MemberStatusRequest request{target.correlation_id, context_.egress_stream_id,
                                           response_channel, credentials};
         std::vector<std::byte> bytes(wire::encoded_length(request));
         (void)wire::encode(bytes, request);
+        CallerNotice{.offers_certificate = static_cast<std::uint8_t>(target.offers_certificate)}
+            .append_to(bytes);
         if (publication->offer(ConstBytes(bytes)) > 0)
             target.next_request_ns = now_ns + kStatusRetryNs;
     } catch (const client::RegistrationException&) {
@@ -150,10 +156,23 @@ void StatusPoll::ask(Target& target, const std::string& response_channel, std::i
     }
 }
 
-void StatusPoll::on_message(ConstBytes message) {
-    if (const auto event = wire::decode<wire::cluster::SessionEvent>(message)) {
-        rejection_ = fmt::format("{} {}", wire::cluster::to_string(event->code), event->detail);
+/// In mode accept, a driver shows its certificate only to a member that asks for it, and a member
+/// asks only if the request offers one.
+void StatusPoll::on_rejection(const wire::cluster::SessionEvent& event) {
+    if (client::withholds_certificate(aeron_.counters_reader())) {
+        const auto target =
+            std::ranges::find(targets_, event.correlation_id, &Target::correlation_id);
+        if (target == targets_.end()) return;
+        target->next_request_ns = 0;
+        if (!std::exchange(target->offers_certificate, true)) return;
+        if (event.detail == kSealText && !std::exchange(target->is_sealed, true))
+            return target->publication.close();
     }
+    rejection_ = fmt::format("{} {}", wire::cluster::to_string(event.code), event.detail);
+}
+
+void StatusPoll::on_message(ConstBytes message) {
+    if (const auto event = wire::decode<wire::cluster::SessionEvent>(message)) on_rejection(*event);
     auto status = read_member_status(message);
     if (!status || statuses_.size() == kMaxMembers) return;
     std::erase_if(statuses_, [&](const MemberStatus& known) {

@@ -18,6 +18,7 @@
 #include "tern/cluster/client/cluster_client_context.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/status_messages.hpp"
+#include "tern/wire/cluster_client_messages.hpp"
 
 namespace tern::cluster {
 
@@ -60,12 +61,16 @@ class StatusPoll {
         std::string endpoint;  // where the request goes
         std::int32_t stream_id = 0;
         std::int64_t next_request_ns = 0;
+        std::int64_t correlation_id = -1;  // of the latest request
+        bool offers_certificate = false;
+        bool is_sealed = false;
         client::AsyncResource<client::Publication> publication{};
     };
     void add_member(const std::string& ingress, const std::string& consensus, std::int64_t now_ns);
     void ask(Target& target, const std::string& response_channel, std::int64_t now_ns);
     [[nodiscard]] bool has_reply_from(std::int32_t member_id) const;
     void on_message(ConstBytes message);
+    void on_rejection(const wire::cluster::SessionEvent& event);
 
     client::Aeron& aeron_;
     ClusterClientContext context_;

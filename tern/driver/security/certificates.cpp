@@ -102,13 +102,17 @@ std::string read_certificate_file(const std::string& directory, std::string_view
             "`tern certs issue` creates one",
             path));
     }
+    return read_pem_file(path, name == kKeyFileName, storage);
+}
+
+std::string read_pem_file(const std::string& path, bool is_key, platform::Storage& storage) {
     const auto file = storage.open(path, platform::Access::read_only);
     const auto protection = file->protection();
     if (!protection.is_regular || file->size() > kMaxCertificateFileLength) {
         throw ConfigurationError(fmt::format("{} must be a regular file of at most {} bytes", path,
                                              kMaxCertificateFileLength));
     }
-    if (name == kKeyFileName && !protection.is_private()) {
+    if (is_key && !protection.is_private()) {
         throw ConfigurationError(
             fmt::format("other users have access to {} (mode {:04o}); run chmod 600 on it, or "
                         "mount its Secret with defaultMode 0400",

@@ -38,6 +38,8 @@ struct Validity {
                                                             std::string_view source);
 
 /// These refuse a key that other users have access to.
+[[nodiscard]] std::string read_pem_file(const std::string& path, bool is_key,
+                                        platform::Storage& storage);
 [[nodiscard]] std::string read_certificate_file(const std::string& directory, std::string_view name,
                                                 platform::Storage& storage);
 [[nodiscard]] CertificateFiles read_certificate_files(const std::string& directory,

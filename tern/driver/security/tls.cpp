@@ -63,6 +63,20 @@ int verification_error_of_alert(int reason) {
 
 TlsContext::TlsContext(const CertificateFiles& files, const std::string& directory,
                        OSSL_LIB_CTX* library)
+    : TlsContext(files,
+                 CertificateFiles{platform::join_path(directory, kAuthorityFileName),
+                                  platform::join_path(directory, kCertificateFileName),
+                                  platform::join_path(directory, kKeyFileName)},
+                 library) {
+    if (name_.empty()) {
+        throw ConfigurationError(fmt::format(
+            "{} needs exactly one common name (CN), or none and a URI or DNS alternative name; {}",
+            platform::join_path(directory, kCertificateFileName), kPeerNameRule));
+    }
+}
+
+TlsContext::TlsContext(const CertificateFiles& files, const CertificateFiles& paths,
+                       OSSL_LIB_CTX* library)
     : library_(library), context_(SSL_CTX_new_ex(library, nullptr, TLS_method())) {
     SSL_CTX* const context = context_.get();
     // Larger groups would make a handshake several times slower.
@@ -82,16 +96,15 @@ TlsContext::TlsContext(const CertificateFiles& files, const std::string& directo
     SSL_CTX_set_mode(context, SSL_MODE_NO_AUTO_CHAIN | SSL_MODE_RELEASE_BUFFERS);
     SSL_CTX_set_security_level(context, std::max(2, SSL_CTX_get_security_level(context)));
 
-    const auto path = [&](std::string_view name) { return platform::join_path(directory, name); };
     X509_STORE* const store = SSL_CTX_get_cert_store(context);
     X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
-    for (const auto& authority :
-         openssl::read_certificates(files.authority, path(kAuthorityFileName), library)) {
+    if (!paths.authority.empty())
+        authorities_ = openssl::read_certificates(files.authority, paths.authority, library);
+    for (const auto& authority : authorities_) {
         openssl::check(X509_STORE_add_cert(store, authority.get()) == 1, "trust an authority");
     }
-    const auto chain =
-        openssl::read_certificates(files.certificate, path(kCertificateFileName), library);
-    const auto key = openssl::read_key(files.key, path(kKeyFileName), library);
+    const auto chain = openssl::read_certificates(files.certificate, paths.certificate, library);
+    const auto key = openssl::read_key(files.key, paths.key, library);
     bool is_usable = SSL_CTX_use_certificate(context, chain.front().get()) == 1 &&
                      SSL_CTX_use_PrivateKey(context, key.get()) == 1 &&
                      SSL_CTX_check_private_key(context) == 1;
@@ -99,16 +112,11 @@ TlsContext::TlsContext(const CertificateFiles& files, const std::string& directo
         is_usable = is_usable && SSL_CTX_add1_chain_cert(context, intermediate.get()) == 1;
     }
     if (!is_usable) {
-        throw ConfigurationError(fmt::format("{} cannot be used with {}: {}",
-                                             path(kCertificateFileName), kKeyFileName,
-                                             openssl::take_error()));
+        throw ConfigurationError(fmt::format("{} cannot be used with {}: {}", paths.certificate,
+                                             paths.key, openssl::take_error()));
     }
     name_ = openssl::name_of(*chain.front());
-    if (name_.empty()) {
-        throw ConfigurationError(fmt::format(
-            "{} needs exactly one common name (CN), or none and a URI or DNS alternative name; {}",
-            path(kCertificateFileName), kPeerNameRule));
-    }
+
     expiry_s_ = verify_own(X509_PURPOSE_SSL_SERVER, std::nullopt).expiry_s;
 }
 

@@ -20,6 +20,8 @@ class TlsContext {
   public:
     /// Throws ConfigurationError that names the file in `directory`.
     TlsContext(const CertificateFiles& files, const std::string& directory, OSSL_LIB_CTX* library);
+    /// For a server that is no peer. It needs no name, and no authorities if they have no path.
+    TlsContext(const CertificateFiles& files, const CertificateFiles& paths, OSSL_LIB_CTX* library);
 
     [[nodiscard]] const std::string& name() const noexcept { return name_; }
     /// When the first certificate of the own chain expires, in seconds since 1970.
@@ -40,6 +42,7 @@ class TlsContext {
 
     OSSL_LIB_CTX* library_;
     openssl::Owned<SSL_CTX, SSL_CTX_free> context_;
+    std::vector<openssl::Certificate> authorities_;
     std::string name_;
     std::int64_t expiry_s_ = 0;
 };

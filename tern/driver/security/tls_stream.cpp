@@ -14,14 +14,22 @@ constexpr std::size_t kTlsPieceLength = 8192;
 
 }  // namespace
 
-TlsStream::TlsStream(const TlsContext& context) : ssl_(SSL_new(context.context_.get())) {
+TlsStream::TlsStream(const TlsContext& context, const TlsContext* other)
+    : ssl_(SSL_new(context.context_.get())) {
     openssl::reseed(context.library_);
     openssl::Bio input(BIO_new(BIO_s_mem()));
     openssl::Bio output(BIO_new(BIO_s_mem()));
     openssl::check(ssl_ && input && output, "accept a connection");
     SSL_set_bio(ssl_.get(), input.release(), output.release());
     SSL_set_options(ssl_.get(), SSL_OP_ENABLE_MIDDLEBOX_COMPAT);
-    SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, nullptr);
+    for (const TlsContext* const trusted : {&context, other}) {
+        if (trusted == nullptr) continue;
+        for (const auto& authority : trusted->authorities_) {
+            openssl::check(SSL_add_client_CA(ssl_.get(), authority.get()) == 1,
+                           "name an authority");
+            SSL_set_verify(ssl_.get(), SSL_VERIFY_PEER, [](int, X509_STORE_CTX*) { return 1; });
+        }
+    }
     SSL_set_accept_state(ssl_.get());
 }
 
@@ -73,17 +81,23 @@ bool TlsStream::has_peer_certificate() const {
     return SSL_get0_peer_certificate(ssl_.get()) != nullptr;
 }
 
-std::string_view TlsStream::peer_name(const std::shared_ptr<const TlsContext>& current,
-                                      std::int64_t epoch_s) {
+std::pair<std::string_view, bool> TlsStream::peer(const std::shared_ptr<const TlsContext>& first,
+                                                  const std::shared_ptr<const TlsContext>& second,
+                                                  std::int64_t epoch_s) {
     X509* const certificate = SSL_get0_peer_certificate(ssl_.get());
-    if (certificate != nullptr && verified_by_ != current) {
-        const auto verdict = current->verify(certificate, SSL_get_peer_cert_chain(ssl_.get()),
-                                             X509_PURPOSE_SSL_CLIENT, epoch_s);
-        peer_name_ = verdict.error == X509_V_OK ? openssl::name_of(*certificate) : "";
-        expiry_s_ = verdict.expiry_s;
-        verified_by_ = current;
+    if (certificate != nullptr && (verified_by_[0] != first || verified_by_[1] != second)) {
+        verified_by_ = {first, second};
+        peer_name_.clear();
+        for (const auto& context : verified_by_) {
+            if (!context || !peer_name_.empty()) continue;
+            const auto verdict = context->verify(certificate, SSL_get_peer_cert_chain(ssl_.get()),
+                                                 X509_PURPOSE_SSL_CLIENT, epoch_s);
+            if (verdict.error == X509_V_OK) peer_name_ = openssl::name_of(*certificate);
+            expiry_s_ = verdict.expiry_s;
+            is_of_first_ = context == first;
+        }
     }
-    return epoch_s <= expiry_s_ ? peer_name_ : std::string_view();
+    return {epoch_s <= expiry_s_ ? peer_name_ : std::string_view(), is_of_first_};
 }
 
 }  // namespace tern::driver

@@ -25,16 +25,20 @@ struct Access {
     std::optional<cluster::Callers> users{};
     /// What a caller without credentials counts as, if it is admitted.
     std::optional<Caller> anonymous{};
+    bool is_anonymous_with_tls = true;  ///< If false, only plain connections admit such a caller.
 
     /// Refuses requests that a stranger's web page could have caused.
     [[nodiscard]] std::optional<Response> check_page(const Request& request, bool is_tls,
                                                      bool is_host_certified) const;
-    [[nodiscard]] std::string cors_headers(const Request& request) const;
+    void add_cors_headers(const Request& request, Headers& headers) const;
     /// For a caller without a certificate.
-    [[nodiscard]] std::expected<Caller, Response> identify(const Request& request) const;
+    [[nodiscard]] std::expected<Caller, Response> identify(const Request& request, bool is_tls,
+                                                           std::int64_t epoch_s) const;
+    /// A ticket lets a user read events without a header, which an EventSource cannot send.
+    [[nodiscard]] Response issue_ticket(const Request& request, std::int64_t epoch_s) const;
 };
 
 /// The response to a browser's OPTIONS request.
-[[nodiscard]] Response preflight_response();
+[[nodiscard]] Response preflight_response(const Request& request);
 
 }  // namespace tern::node::gateway

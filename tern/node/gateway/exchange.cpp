@@ -1,4 +1,5 @@
 #include "tern/node/gateway/exchange.hpp"
+#include "tern/driver/security/peers_file.hpp"
 
 #include <fmt/format.h>
 
@@ -31,15 +32,17 @@ void Exchange::enter(State state) {
 
 void Exchange::receive(std::string_view bytes) {
     if (state_ == State::closing) return;
-    if (!site_.policy) {
-        input_ += bytes;
-        return;
+    if (!tls_ && !is_plain_ && bytes.starts_with(kTlsHandshakeRecord) &&
+        (site_.own_tls || site_.policy)) {
+        const auto cluster = site_.policy ? site_.policy()->tls : nullptr;
+        tls_.emplace(site_.own_tls ? *site_.own_tls : *cluster,
+                     site_.own_tls ? cluster.get() : nullptr);
+        deadline_ns_ = site_.clock.nano_time() + site_.transfer_timeout_ns;
     }
     if (!tls_) {
-        if (!bytes.starts_with(kTlsHandshakeRecord))
-            return refuse(error_response(400, "invalid", "this port needs https://"));
-        tls_.emplace(*site_.policy()->tls);
-        deadline_ns_ = site_.clock.nano_time() + site_.transfer_timeout_ns;
+        is_plain_ = is_plain_ || !bytes.empty();
+        input_ += bytes;
+        return;
     }
     const bool was_established = tls_->is_established();
     has_input_ended_ = !tls_->decrypt(bytes, input_, output_);
@@ -70,22 +73,26 @@ std::optional<Operation> Exchange::advance() {
 }
 
 std::optional<Operation> Exchange::read_request() {
-    using enum RequestParser::Progress;
+    using enum observe::web::RequestParser::Progress;
     if (!parser_) {
-        parser_.emplace(request_);
+        parser_.emplace(request_,
+                        observe::web::RequestParser::Limits{kMaxHeaderBytes, kMaxBodyBytes});
         deadline_ns_ = site_.clock.nano_time() + site_.transfer_timeout_ns;
     }
     auto progress = parser_->parse(input_);
     if (progress == has_header) {
-        auto refusal = check_header();
-        progress = refusal ? std::unexpected(std::move(*refusal)) : parser_->parse(input_);
+        if (auto refusal = check_header()) {
+            refuse(std::move(*refusal));
+            return std::nullopt;
+        }
+        progress = parser_->parse(input_);
         if (progress == needs_input && parser_->expects_continue())
             send("HTTP/1.1 100 Continue\r\n\r\n");
     }
     input_.shrink_to_fit();
     if (progress == complete) return begin_operation();
     if (!progress) {
-        refuse(std::move(progress.error()));
+        refuse(error_response(progress.error().status, "invalid", progress.error().message));
     } else if (!share_.resize(input_.size() + request_.body.size())) {
         refuse(busy_response(request_.key ? "outcome_unknown" : "not_applied"));
     }
@@ -93,13 +100,18 @@ std::optional<Operation> Exchange::read_request() {
 }
 
 std::optional<Response> Exchange::check_header() {
+    caller_ = {};
+    if (is_probe(request_) && !parser_->has_body()) return std::nullopt;
     const bool is_certified =
         tls_ && request_.host &&
         tls_->is_valid_for_host(request_.host->substr(0, request_.host->find(':')));
     if (auto refusal = site_.access.check_page(request_, tls_.has_value(), is_certified))
         return refusal;
-    if (request_.method == "OPTIONS") return preflight_response();
-    if (site_.is_stopping) return busy_response(request_.key ? "outcome_unknown" : "not_applied");
+    if (request_.method == "OPTIONS")
+        return parser_->has_body() ? std::optional(preflight_response(request_)) : std::nullopt;
+    // An EventSource gives up after any status but 200, so its stream begins and then ends.
+    if (site_.is_stopping && request_.path != kEventsPath)
+        return busy_response(request_.key ? "outcome_unknown" : "not_applied");
     auto caller = identify();
     if (!caller) return std::move(caller.error());
     caller_ = std::move(*caller);
@@ -107,53 +119,118 @@ std::optional<Response> Exchange::check_header() {
 }
 
 std::expected<Caller, Response> Exchange::identify() {
-    if (!tls_ || !tls_->has_peer_certificate()) return site_.access.identify(request_);
-    const auto policy = site_.policy();
-    if (auto peer = policy->find(tls_->peer_name(policy->tls, site_.clock.epoch_ms() / 1'000)))
-        return Caller{std::move(peer->name), peer->role};
-    return std::unexpected(error_response(
-        403, "forbidden",
-        "the client certificate is revoked, no longer valid, or not listed in the peers file"));
+    if (!tls_ && site_.accepts_plain && !site_.accepts_plain())
+        return std::unexpected(error_response(400, "invalid", "this port needs https://"));
+    const std::int64_t epoch_s = site_.clock.epoch_ms() / 1'000;
+    if (!tls_ || !tls_->has_peer_certificate())
+        return site_.access.identify(request_, tls_.has_value(), epoch_s);
+    const auto policy = site_.policy ? site_.policy() : nullptr;
+    const auto [name, is_of_cluster] =
+        tls_->peer(policy ? policy->tls : nullptr, site_.own_tls, epoch_s);
+    const auto listed = policy ? policy->find(name) : std::nullopt;
+    if (is_of_cluster && listed) return Caller{listed->name, listed->role};
+    // Members grant rights by name, so HTTP's authorities may vouch only for names of their own.
+    const bool is_taken = listed || (policy && policy->peers.is_revoked(name)) ||
+                          (site_.access.users && site_.access.users->role_of_user(name));
+    if (!is_of_cluster && !name.empty() && !is_taken) return Caller{std::string(name)};
+    // The certificate may be meant for another service.
+    if (auto user = site_.access.identify(request_, true, epoch_s)) return user;
+    return std::unexpected(
+        error_response(403, "forbidden",
+                       "the client certificate is revoked, no longer valid, from an unknown "
+                       "authority, or has a name that its authority may not give"));
 }
 
 std::optional<Operation> Exchange::begin_operation() {
     parser_.reset();
     share_.release();
     enter(State::serving);
+    if (request_.method == "OPTIONS") {
+        respond(preflight_response(request_));
+        return std::nullopt;
+    }
     auto operation = read_operation(request_, caller_);
     if (!operation) {
         respond(std::move(operation.error()));
-    } else if (operation->content_type == kStreamType) {
-        respond(
-            {.content_type = kStreamType, .headers = "X-Accel-Buffering: no\r\n", .body = ":\n\n"});
-        stream_ = std::move(*operation);
-    } else {
+    } else if (operation->route == Route::ticket) {
+        respond(site_.access.issue_ticket(request_, site_.clock.epoch_ms() / 1'000));
+    } else if (operation->content_type != kStreamType) {
         return std::move(*operation);
+    } else if (request_.method == "HEAD") {
+        refuse({.content_type = kStreamType});
+    } else {
+        stream_ = std::move(*operation);
+        // If the error is still there, its status stops the reader from connecting again.
+        if (stream_->has_failed_before) return stream_;
+        begin_stream();
+        enter(State::writing);
     }
     return std::nullopt;
 }
 
+void Exchange::serve(Resume resume) {
+    site_.submit(std::exchange(next_, {}).value(),
+                 [this, resume = std::move(resume)](Response response) {
+                     resume([&] { respond(std::move(response)); });
+                 });
+}
+
 void Exchange::respond(Response response) {
     if (!share_.resize(response.body.size())) response = busy_response("outcome_unknown");
-    if (stream_) return continue_stream(response);
+    if (stream_ && !is_streaming_ && (response.status == 200 || response.status == 503))
+        begin_stream();
+    if (is_streaming_) return continue_stream(response);
+    stream_.reset();
+    const bool keeps_alive = request_.keeps_alive && !site_.is_stopping;
+    send_head(response, keeps_alive);
+    if (request_.method != "HEAD") send(response.body);
+    enter(keeps_alive ? State::writing : State::closing);
+}
+
+void Exchange::send_head(Response& response, bool keeps_alive) {
+    constexpr std::size_t kUsualHeaders = 6;
     ++site_.counters.responses.at(static_cast<std::size_t>(response.status));
-    const bool is_stream = response.content_type == kStreamType;
-    const bool keeps_alive = request_.keeps_alive && !site_.is_stopping && !is_stream;
-    response.headers += site_.access.cors_headers(request_);
-    std::string text = response_head(response, keeps_alive);
-    if (request_.method != "HEAD") text += response.body;
-    send(text);
-    enter(keeps_alive || is_stream ? State::writing : State::closing);
+    has_responded_ = true;
+    Headers& headers = response.headers;
+    headers.reserve(headers.size() + kUsualHeaders);
+    headers.emplace_back("Tern-Status", response.outcome);
+    if (response.status != 204) headers.emplace_back("Content-Type", response.content_type);
+    if (response.content_type == kStreamType) {
+        if (request_.is_http_1_1) headers.emplace_back("Transfer-Encoding", "chunked");
+    } else if (response.status != 204) {
+        headers.emplace_back("Content-Length", std::to_string(response.body.size()));
+    }
+    if (response.status == 429 || response.status == 503) headers.emplace_back("Retry-After", "1");
+    if (!response.cursor.empty()) headers.emplace_back("Tern-Cursor", response.cursor);
+    if (response.stamp.cluster != 0) headers.emplace_back("Tern-Stamp", response.stamp.to_string());
+    if (!keeps_alive) headers.emplace_back("Connection", "close");
+    site_.access.add_cors_headers(request_, headers);
+    send(observe::web::response_head(response.status, headers, site_.clock.epoch_ms()));
+}
+
+void Exchange::begin_stream() {
+    Response head{.content_type = kStreamType, .headers = {{"X-Accel-Buffering", "no"}}};
+    send_head(head, false);
+    is_streaming_ = true;
+    send_to_stream(":\n\n");
 }
 
 void Exchange::continue_stream(const Response& response) {
     if (response.status == 200) {
-        send(response.body);
+        send_to_stream(response.body);
         stream_->cursor = cluster::EventCursor::parse(response.cursor);
-        return enter(stream_->cursor ? State::writing : State::closing);
+        if (stream_->cursor) return enter(State::writing);
+    } else if (response.status != 503) {
+        send_to_stream(fmt::format("event: error\ndata: {}\nid: {}{}\n\n", response.body,
+                                   stream_->cursor ? stream_->cursor->to_string() : "",
+                                   kFailedMark));
     }
-    if (response.status != 503) send(fmt::format("event: error\ndata: {}\n", response.body));
+    send_to_stream("");
     enter(State::closing);
+}
+
+void Exchange::send_to_stream(std::string_view text) {
+    request_.is_http_1_1 ? send(observe::web::chunk(text)) : send(text);
 }
 
 void Exchange::refuse(Response response) {

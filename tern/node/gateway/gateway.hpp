@@ -23,6 +23,12 @@ class Gateway {
     void abandon();
 
   private:
+    struct StatusReader {
+        Caller caller;
+        bool is_probe;
+        Respond respond;
+    };
+
     int poll_status();
     /// Returns false while it waits for members. Throws Error if one rejects the request.
     bool refresh_status(std::int64_t now_ns);
@@ -33,7 +39,8 @@ class Gateway {
     Lane queries_{link_};
     Lane events_{link_};  // Its queries wait for events, and would fill the others' window.
 
-    std::vector<std::pair<Caller, Respond>> status_readers_;
+    std::vector<StatusReader> status_readers_;
+    std::int64_t next_watch_ns_ = INT64_MIN;
     std::optional<cluster::StatusPoll> status_poll_;
     std::vector<cluster::MemberStatus> statuses_;
     std::int64_t status_asked_ns_ = 0;

@@ -4,8 +4,9 @@
 #include <algorithm>
 
 #include "tern/node/client_driver.hpp"
+#include "tern/node/gateway/exchange.hpp"
 #include "tern/node/gateway/gateway.hpp"
-#include "tern/node/gateway/tcp_server.hpp"
+#include "tern/node/gateway/own_certificate.hpp"
 #include "tern/node/private_driver.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
@@ -19,6 +20,9 @@ namespace {
 constexpr std::int64_t kGatewayStopNs = 500 * kNanosPerMilli;
 /// The driver does not look at everything in every duty cycle.
 constexpr int kIdleCyclesBeforeSleep = 3;
+constexpr std::int64_t kReloadIntervalNs = 500 * kNanosPerMilli;
+/// A gateway outside a member asks this often who the members are, so that it outlives them all.
+constexpr std::int64_t kMemberWatchNs = 5 * kNanosPerSecond;
 
 std::size_t connection_limit(const GatewaySettings& settings) {
     constexpr std::int64_t kMemberDescriptors = 8192;
@@ -37,10 +41,11 @@ Access access_for(const GatewaySettings& settings, platform::Storage& storage) {
     Access access{.host_names = settings.host_names, .origins = settings.origins};
     if (!settings.users_file.empty()) {
         access.users.emplace(settings.users_file, storage);
-    } else if (!settings.is_cluster_secured()) {
+    } else if (!settings.has_callers_to_check()) {
         access.anonymous = Caller{.role = PeerRole::operator_};
-    } else if (settings.is_insecure) {
+    } else {
         access.anonymous = Caller{.principal = ""};
+        access.is_anonymous_with_tls = settings.is_insecure;
     }
     return access;
 }
@@ -52,6 +57,7 @@ class GatewayThread final : private Agent {
         : clock_(platform.clock),
           errors_(platform.clock, tools::fallback_logger(Properties())),
           driver_(settings.driver, client_context(), platform),
+          certificate_(settings.certificate_paths, platform.storage),
           budget_{.limit = static_cast<std::size_t>(settings.max_buffered_bytes)},
           site_{access_for(settings, platform.storage),
                 {},
@@ -65,8 +71,7 @@ class GatewayThread final : private Agent {
                             "certificate, not that of {}",
                             own->describe()));
         }
-        if (settings.uses_tls())
-            site_.policy = [this] { return driver_.driver().security_policy(); };
+        set_up_tls(settings, address);
         auto context = settings.client;
         choose_default_channels(context, platform.network);
         context.listener.on_message = [](const cluster::EgressMessage&) {};
@@ -77,13 +82,16 @@ class GatewayThread final : private Agent {
                                              throw TimeoutError("the session did not close");
                                      },
                                      settings.timeout_ns, settings.consensus_stream_id,
-                                     static_cast<std::size_t>(settings.max_sessions)},
+                                     static_cast<std::size_t>(settings.max_sessions),
+                                     settings.is_in_member ? 0 : kMemberWatchNs},
                          budget_);
-        server_.emplace(address, connection_limit(settings), site_,
-                        [this](Operation operation, Respond respond) {
-                            is_active_ = true;
-                            gateway_->submit(std::move(operation), std::move(respond));
-                        });
+        site_.submit = [this](Operation operation, Respond respond) {
+            is_active_ = true;
+            gateway_->submit(std::move(operation), std::move(respond));
+        };
+        server_.emplace(observe::web::TcpServer::Options{
+            address, connection_limit(settings), clock_, counters,
+            [this] { return std::make_unique<Exchange>(site_); }, /*wakes_for_datagrams=*/true});
         counters.port = server_->port();
         tools::say("HTTP API at {}://{}", settings.uses_tls() ? "https" : "http",
                    address.with_port(server_->port()).to_string());
@@ -97,6 +105,31 @@ class GatewayThread final : private Agent {
     }
 
   private:
+    /// On the loopback interface, callers that began without certificates keep working until the
+    /// cluster requires them.
+    void set_up_tls(const GatewaySettings& settings, const platform::SocketAddress& address) {
+        if (settings.driver.security.is_enabled())
+            site_.policy = [this] { return driver_.driver().security_policy(); };
+        site_.own_tls = certificate_.context();
+        if (!settings.uses_tls()) return;
+        site_.accepts_plain = [this, is_local = address.is_loopback()] {
+            return is_local && !site_.own_tls &&
+                   site_.policy()->peers.mode() != driver::SecurityMode::require;
+        };
+    }
+
+    void reload_files() {
+        const std::int64_t now_ns = clock_.nano_time();
+        if (now_ns < next_reload_ns_) return;
+        next_reload_ns_ = now_ns + kReloadIntervalNs;
+        site_.counters.buffered_bytes = static_cast<std::int64_t>(budget_.used);
+        certificate_.reload(clock_.epoch_ms() / 1'000);
+        site_.own_tls = certificate_.context();
+        if (const auto problem = site_.access.users ? site_.access.users->reload() : "";
+            !problem.empty())
+            tools::warn("{}", tools::one_line(problem));
+    }
+
     client::Context client_context() {
         client::Context context;
         context.wake_driver = [this] { is_active_ = true; };
@@ -107,6 +140,7 @@ class GatewayThread final : private Agent {
     [[nodiscard]] std::string_view role_name() const override { return "tern-http"; }
 
     int do_work() override {
+        reload_files();
         int work = gateway_->poll();
         work += driver_.invoke();
         if (driver_.has_received_data()) {
@@ -150,11 +184,13 @@ class GatewayThread final : private Agent {
     int idle_cycles_ = 0;
     std::int64_t active_ns_ = 0;
     std::int64_t stop_ns_ = 0;
+    std::int64_t next_reload_ns_ = INT64_MIN;
     tools::ErrorLines errors_;
     PrivateDriver driver_;
+    OwnCertificate certificate_;
     BufferBudget budget_;
     Site site_;
-    std::optional<TcpServer> server_;
+    std::optional<observe::web::TcpServer> server_;
     std::optional<Gateway> gateway_;
     platform::AgentRunner runner_{*this, platform::make_idle_strategy("noop"), std::ref(errors_)};
 };

@@ -1,5 +1,6 @@
 #include "tern/node/gateway/job.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "tern/node/gateway/results.hpp"
@@ -9,6 +10,16 @@ namespace {
 
 /// Each item has this much set aside, which covers a short reply or an error.
 constexpr std::size_t kItemAllowance = 256;
+
+/// The limit for a batch's queries in flight rises from the first number to the second.
+constexpr std::size_t kFirstQueryWindow = 64;
+constexpr std::size_t kLargestQueryWindow = 256;
+
+Response batch_full_response() {
+    return error_response(500, "reply_lost",
+                          "the batch's replies exceed 16 MiB; ask for this one again", "reply_lost",
+                          R"(,"batch_full":true)");
+}
 
 }  // namespace
 
@@ -24,6 +35,19 @@ bool Job::admit() {
     return true;
 }
 
+bool Job::may_send() const noexcept {
+    const std::size_t window = std::min({kFirstQueryWindow + 4 * finished_, kLargestQueryWindow,
+                                         kMaxBatchReplyBytes / longest_reply_ + 1});
+    return has_unsent() && (operation_.route != Route::query || next_index_ - finished_ < window);
+}
+
+void Job::cut_short() {
+    const std::string result = batch_result(batch_full_response());
+    std::ranges::replace(results_, std::string(), result);
+    next_index_ = static_cast<std::uint32_t>(results_.size());
+    finished_ = results_.size();
+}
+
 std::string_view Job::next_item() const {
     std::string_view rest = unsent_;
     return operation_.is_batch() ? take_batch_item(rest).value() : rest;
@@ -36,18 +60,21 @@ std::uint32_t Job::advance() {
 
 void Job::finish(std::uint32_t index, Response response) {
     if (operation_.is_batch()) {
+        if (finished_ == results_.size()) return;
         const std::size_t length = response.body.size();
+        longest_reply_ = std::max(longest_reply_, length);
         const bool is_long = response.status == 200 && length > kItemAllowance;
-        if (is_long && result_bytes_ + length > kMaxBatchReplyBytes) {
-            response = error_response(500, "reply_lost",
-                                      "the batch's replies exceed 16 MiB; send smaller batches",
-                                      "reply_lost");
+        const bool is_full = is_long && result_bytes_ + length > kMaxBatchReplyBytes;
+        if (is_full) {
+            response = batch_full_response();
         } else if (is_long && !share_.resize(share_.size() + length)) {
             response = busy_response("outcome_unknown");
         }
         results_[index] = batch_result(response);
         result_bytes_ += results_[index].size();
-        if (++finished_ < results_.size()) return;
+        ++finished_;
+        if (is_full && operation_.route == Route::query) cut_short();
+        if (finished_ < results_.size()) return;
         response = {.content_type = kBatchType, .stamp = response.stamp};
         response.body.reserve(result_bytes_);
         for (const std::string& result : results_) response.body += result;

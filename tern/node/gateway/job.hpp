@@ -20,13 +20,22 @@ class Job {
     [[nodiscard]] bool admit();
 
     [[nodiscard]] bool has_unsent() const noexcept { return next_index_ < operation_.item_count; }
-    [[nodiscard]] std::uint32_t next_index() const noexcept { return next_index_; }
+    /// Whether the next item may be sent now. A batch of queries has only some in flight, so that
+    /// the service computes few replies that do not fit the response.
+    [[nodiscard]] bool may_send() const noexcept;
+    /// The place of the next item under the call's key.
+    [[nodiscard]] std::uint32_t next_position() const {
+        return operation_.positions.empty() ? next_index_ : operation_.positions.at(next_index_);
+    }
     [[nodiscard]] std::string_view next_item() const;
     /// Moves past the next item, and returns its index.
     std::uint32_t advance();
     void finish(std::uint32_t index, Response response);
 
   private:
+    /// Gives up the queries that have no result yet.
+    void cut_short();
+
     Operation operation_;
     Respond respond_;
     BufferShare share_;
@@ -35,6 +44,7 @@ class Job {
     std::vector<std::string> results_;
     std::size_t finished_ = 0;
     std::size_t result_bytes_ = 0;
+    std::size_t longest_reply_ = 1;
 };
 
 }  // namespace tern::node::gateway

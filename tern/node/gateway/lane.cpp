@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "tern/cluster/client/ingress_members.hpp"
 #include "tern/node/gateway/results.hpp"
 
 namespace tern::node::gateway {
@@ -17,14 +18,15 @@ std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, cons
          operation.action == cluster::CallOperation::acknowledge))
         principal.reset();
     if (operation.route == Route::call) {
-        return client.call_async(item, {.key = operation.key,
-                                        .key_sequence = operation.sequence,
-                                        .key_index = operation.key.empty() ? 0 : job.next_index(),
-                                        .principal = principal,
-                                        .operation = operation.action,
-                                        .cursor = operation.cursor.value_or(cluster::EventCursor{}),
-                                        .stamp = operation.stamp,
-                                        .consumer = operation.consumer});
+        return client.call_async(item,
+                                 {.key = operation.key,
+                                  .key_sequence = operation.sequence,
+                                  .key_index = operation.key.empty() ? 0 : job.next_position(),
+                                  .principal = principal,
+                                  .operation = operation.action,
+                                  .cursor = operation.cursor.value_or(cluster::EventCursor{}),
+                                  .stamp = operation.stamp,
+                                  .consumer = operation.consumer});
     }
     cluster::ServiceQuery query{.request = item,
                                 .after = operation.cursor,
@@ -36,6 +38,30 @@ std::optional<std::uint64_t> offer_item(cluster::ExactlyOnceClient& client, cons
 }
 
 }  // namespace
+
+void KnownMembers::learn(std::string_view latest) {
+    if (latest == endpoints) return;
+    endpoints = latest;
+    ++revision;
+}
+
+/// The listed members stay first, because queries prefer the first.
+cluster::ClusterClientContext ClusterLink::current_context() const {
+    auto current = context;
+    if (current.ingress_endpoints.empty()) return current;
+    try {
+        const auto listed = cluster::parse_ingress_endpoints(context.ingress_endpoints);
+        for (const auto& member : cluster::parse_member_endpoints(members->endpoints)) {
+            if (std::ranges::count(listed, member.endpoint, &cluster::IngressEndpoint::endpoint) ==
+                0)
+                current.ingress_endpoints += "," + member.endpoint;
+        }
+        static_cast<void>(cluster::parse_ingress_endpoints(current.ingress_endpoints));
+        return current;
+    } catch (const ConfigurationError&) {  // The list has come from the network.
+        return context;
+    }
+}
 
 void Lane::add(std::shared_ptr<Job> job) {
     waiting_.push_back({std::move(job), link_.platform.clock.nano_time() + link_.timeout_ns});
@@ -50,7 +76,11 @@ void Lane::connect() {
             }
         };
     };
-    auto context = link_.context;
+    auto context = link_.current_context();
+    members_revision_ = link_.members->revision;
+    context.listener.on_new_leader = [members = link_.members](const auto& event) {
+        members->learn(event.ingress_endpoints);
+    };
     context.session_principal = principal_;
     client_.emplace(std::move(context),
                     cluster::CallOptions{.on_result = finish_with(call_response),
@@ -62,17 +92,17 @@ void Lane::connect() {
 
 int Lane::poll(bool may_send) {
     int work = 0;
-    while (!waiting_.empty()) {
-        const auto& [job, deadline_ns] = waiting_.front();
-        if (link_.platform.clock.nano_time() > deadline_ns) {
-            refuse_first();
-            continue;
-        }
-        if (!may_send) break;
-        if (!client_) connect();
-        while (job->has_unsent() && send_item(job)) ++work;
-        if (job->has_unsent()) break;
-        waiting_.pop_front();
+    // A client that is not connected would go on asking members that have been replaced.
+    if (members_revision_ != link_.members->revision && !has_sent() && !is_connected())
+        client_.reset();
+    for (auto next = waiting_.begin(); next != waiting_.end();) {
+        const auto& [job, deadline_ns] = *next;
+        if (link_.platform.clock.nano_time() > deadline_ns) refuse(*job);
+        if (job->has_unsent() && !may_send) break;
+        if (job->has_unsent() && !client_) connect();
+        while (job->may_send() && send_item(job)) ++work;
+        if (job->may_send()) break;  // The client's window is full.
+        next = job->has_unsent() ? std::next(next) : waiting_.erase(next);
     }
     return client_ ? work + client_->poll() : work;
 }
@@ -88,15 +118,13 @@ bool Lane::send_item(const std::shared_ptr<Job>& job) {
     return true;
 }
 
-void Lane::refuse_first() {
-    const auto job = std::move(waiting_.front().job);
-    waiting_.pop_front();
-    const Response refusal = busy_response(unsent_outcome(job->operation()));
-    while (job->has_unsent()) job->finish(job->advance(), refusal);
+void Lane::refuse(Job& job) {
+    const Response refusal = busy_response(unsent_outcome(job.operation()));
+    while (job.has_unsent()) job.finish(job.advance(), refusal);
 }
 
 void Lane::abandon() {
-    while (!waiting_.empty()) refuse_first();
+    for (const auto& waiting : std::exchange(waiting_, {})) refuse(*waiting.job);
     for (const auto& [id, sent] : std::exchange(sent_, {})) {
         const bool is_call = sent.job->operation().route == Route::call;
         sent.job->finish(sent.index, busy_response(is_call ? "outcome_unknown" : "not_applied"));

@@ -11,6 +11,14 @@
 
 namespace tern::node::gateway {
 
+/// The members as the cluster has last named them.
+struct KnownMembers {
+    std::string endpoints;  ///< ID=HOST:PORT, separated by commas
+    std::uint64_t revision = 0;
+
+    void learn(std::string_view latest);
+};
+
 /// How a gateway reaches its cluster.
 struct ClusterLink {
     cluster::ClusterClientContext context;
@@ -20,7 +28,13 @@ struct ClusterLink {
     std::int64_t timeout_ns = 0;
     std::int32_t consensus_stream_id = cluster::kConsensusStreamId;
     std::size_t max_sessions = 1;
+    /// How often to ask for the members although no caller does, or 0 for never.
+    std::int64_t watch_interval_ns = 0;
+    std::shared_ptr<KnownMembers> members = std::make_shared<KnownMembers>();
     std::shared_ptr<std::uint64_t> cluster = std::make_shared<std::uint64_t>();  ///< its identity
+
+    /// The context, with the members that have joined since it was made.
+    [[nodiscard]] cluster::ClusterClientContext current_context() const;
 };
 
 class Lane {
@@ -56,11 +70,12 @@ class Lane {
     void connect();
     /// Returns false if the window is full.
     bool send_item(const std::shared_ptr<Job>& job);
-    void refuse_first();
+    static void refuse(Job& job);
 
     const ClusterLink& link_;
     std::optional<std::string> principal_;
     std::deque<Waiting> waiting_;
+    std::uint64_t members_revision_ = 0;  // when the client was made
     std::unordered_map<std::uint64_t, Sent> sent_;
     std::optional<cluster::ExactlyOnceClient> client_;  // It is made for the first job.
 };

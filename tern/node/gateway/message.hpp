@@ -7,6 +7,7 @@
 #include <string_view>
 
 #include "tern/cluster/client/cluster_stamp.hpp"
+#include "tern/observe/http_message.hpp"
 
 namespace tern::node::gateway {
 
@@ -20,30 +21,20 @@ inline constexpr std::string_view kBytesType = "application/octet-stream";
 inline constexpr std::string_view kBatchType = "application/vnd.tern.batch";
 inline constexpr std::string_view kRecordsType = "application/vnd.tern.events";
 inline constexpr std::string_view kStreamType = "text/event-stream";
+inline constexpr std::string_view kEventsPath = "/v1/events";
+/// It follows the cursor in the last id of a stream that has ended with an error.
+inline constexpr char kFailedMark = '!';
 
-struct Request {
-    using Header = std::optional<std::string>;
-
-    std::string method{};
-    std::string target{};
-    Header host{};
-    Header origin{};
-    Header authorization{};
-    Header content_type{};
-    Header accept{};
-    Header key{};
-    Header sequence{};
-    Header stamp{};
-    Header last_event_id{};
-    std::string body{};
-    bool keeps_alive = false;
-};
+using observe::web::Headers;
+using observe::web::lower_case;
+using observe::web::Request;
+using observe::web::take_item;
 
 struct Response {
     int status = 200;
     std::string_view outcome = "ok";  ///< for Tern-Status
     std::string_view content_type = kJsonType;
-    std::string headers{};  ///< further lines, each with its CRLF
+    Headers headers{};
     std::string body{};
     std::string cursor{};
     cluster::ClusterStamp stamp{};
@@ -54,12 +45,5 @@ struct Response {
                                       std::string_view outcome = "not_applied",
                                       std::string_view more_fields = {});
 [[nodiscard]] Response busy_response(std::string_view outcome = "not_applied");
-
-/// A stream of events has no length, and ends with its connection.
-[[nodiscard]] std::string response_head(const Response& response, bool keeps_alive);
-
-[[nodiscard]] std::string lower_case(std::string_view text);
-/// Removes the text up to and including the separator, and returns it without blanks around it.
-std::string_view take_item(std::string_view& list, char separator);
 
 }  // namespace tern::node::gateway

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <tuple>
 #include <utility>
 
 namespace tern::node::gateway {
@@ -13,6 +14,8 @@ namespace {
 using Refusal = std::optional<Response>;
 
 constexpr std::string_view kConsumerPath = "/v1/consumers/";
+constexpr std::string_view kLivePath = "/v1/live";
+constexpr std::string_view kReadyPath = "/v1/ready";
 
 struct RouteRow {
     std::string_view path;
@@ -23,20 +26,21 @@ struct RouteRow {
 constexpr auto kRouteRows = std::to_array<RouteRow>({
     {"/v1/call", "POST", Route::call},
     {"/v1/query", "POST", Route::query},
-    {"/v1/events", "GET", Route::events},
-    {"/v1/consumers", "GET", Route::consumers},
+    {kEventsPath, "GET, HEAD", Route::events},
+    {"/v1/consumers", "GET, HEAD", Route::consumers},
     {kConsumerPath, "PUT, DELETE", Route::call},
+    {"/v1/ticket", "POST", Route::ticket},
     {"/v1/status", "GET, HEAD", Route::status},
-    {"/v1/openapi.json", "GET", Route::description},
+    {kLivePath, "GET, HEAD", Route::live},
+    {kReadyPath, "GET, HEAD", Route::ready},
+    {"/v1/openapi.json", "GET, HEAD", Route::description},
 });
 
 Response bad_request(std::string_view message) { return error_response(400, "invalid", message); }
 
-/// Ignores the parameters of a media type.
-bool header_lists(std::string_view list, std::string_view wanted) {
-    while (!list.empty()) {
-        auto item = take_item(list, ',');
-        if (take_item(item, ';') == wanted) return true;
+bool allows_method(std::string_view methods, std::string_view method) {
+    while (!methods.empty()) {
+        if (take_item(methods, ',') == method) return true;
     }
     return false;
 }
@@ -82,13 +86,9 @@ Refusal read_idempotency_key(const Request& request, Operation& operation) {
 
 /// A web page puts the stamp into Accept, because an older gateway would not allow it the header.
 Refusal read_stamp(const Request& request, Operation& operation) {
-    constexpr std::string_view kParameter = "tern-stamp=";
-    std::optional<std::string_view> text = request.stamp;
-    if (!text && request.accept && request.accept->contains(kParameter)) {
-        text = *request.accept;
-        text->remove_prefix(text->find(kParameter) + kParameter.size());
-        text = text->substr(0, text->find_first_of(",; "));
-    }
+    auto text = request.stamp;
+    if (!text && request.accept)
+        text = observe::web::media_parameter(*request.accept, "tern-stamp");
     if (!text) return {};
     operation.stamp = cluster::ClusterStamp::parse(*text);
     if (!operation.stamp) return bad_request("a stamp is 0, or CLUSTER-TIME as in Tern-Stamp");
@@ -96,7 +96,7 @@ Refusal read_stamp(const Request& request, Operation& operation) {
 }
 
 Refusal read_items(const Request& request, Operation& operation) {
-    if (!header_lists(lower_case(request.content_type.value_or("")), kBatchType)) return {};
+    if (observe::web::quality_of(request.content_type.value_or(""), kBatchType) == 0) return {};
     operation.content_type = kBatchType;
     operation.item_count = 0;
     std::string_view rest = operation.body;
@@ -110,49 +110,69 @@ Refusal read_items(const Request& request, Operation& operation) {
     return {};
 }
 
-Refusal read_event_options(const Request& request, std::string_view parameters,
-                           Operation& operation) {
-    const std::string accepted = lower_case(request.accept.value_or(""));
+Refusal read_event_options(const Request& request, Operation& operation) {
     operation.content_type = kJsonType;
-    for (const auto type : {kRecordsType, kStreamType}) {
-        if (header_lists(accepted, type)) operation.content_type = type;
+    double best = 0;
+    for (const auto type : {kStreamType, kRecordsType, kJsonType}) {
+        const double quality = observe::web::quality_of(request.accept.value_or(""), type);
+        if (quality > best) std::tie(best, operation.content_type) = std::pair(quality, type);
     }
-    while (!parameters.empty()) {
-        auto value = take_item(parameters, '&');
-        const auto name = take_item(value, '=');
+    for (const auto& [name, value] : request.parameters) {
         if (name == "after") {
             if (auto refusal = read_cursor(value, operation)) return refusal;
         } else if (name == "max_bytes") {
             operation.max_bytes = static_cast<std::uint32_t>(
                 std::min<std::uint64_t>(positive_number(value), cluster::kMaxEventBatchBytes));
             if (operation.max_bytes == 0) return bad_request("max_bytes must be a positive number");
-        } else {
-            return bad_request("the only parameters are after and max_bytes");
+        } else if (name != "ticket") {
+            return bad_request("the only parameters are after, max_bytes and ticket");
         }
     }
-    if (request.last_event_id.value_or("").empty()) return {};
-    return read_cursor(*request.last_event_id, operation);
+    std::string last = request.last_event_id.value_or("");
+    operation.has_failed_before = last.ends_with(kFailedMark);
+    if (operation.has_failed_before) last.pop_back();
+    return last.empty() ? Refusal() : read_cursor(last, operation);
 }
 
-Refusal read_acknowledgement(const Request& request, std::string_view parameters,
-                             Operation& operation) {
+Refusal read_positions(std::string_view list, Operation& operation) {
     constexpr std::string_view kUsage =
-        "this path takes no parameters, except consumer=NAME and cursor=CURSOR together; use the "
-        "body and the headers";
-    while (!parameters.empty()) {
-        auto value = take_item(parameters, '&');
-        const auto name = take_item(value, '=');
-        if (name == "consumer" && operation.consumer.empty() && cluster::is_consumer_name(value)) {
-            operation.consumer = value;
-        } else if (name != "cursor" || operation.cursor) {
+        "positions needs an Idempotency-Key, and a number below 1,024 for each item";
+    while (!list.empty()) {
+        const auto text = take_item(list, ',');
+        const auto position = positive_number(text);
+        if (position >= kMaxBatchItems || (position == 0 && text != "0"))
             return bad_request(kUsage);
-        } else if (auto refusal = read_cursor(value, operation)) {
-            return refusal;
-        }
+        operation.positions.push_back(static_cast<std::uint32_t>(position));
     }
-    if (operation.consumer.empty() || !operation.cursor) return bad_request(kUsage);
+    const bool is_valid =
+        !operation.key.empty() && operation.positions.size() == operation.item_count;
+    return is_valid ? Refusal() : bad_request(kUsage);
+}
+
+Refusal read_call(const Request& request, Operation& operation) {
+    constexpr std::string_view kUsage =
+        "this path takes no parameters, except consumer=NAME and cursor=CURSOR together, or "
+        "positions; use the "
+        "body and the headers";
+    if (auto refusal = read_idempotency_key(request, operation)) return refusal;
     if (auto refusal = read_items(request, operation)) return refusal;
-    return operation.is_batch() ? bad_request("a batch cannot acknowledge events") : Refusal();
+    for (const auto& [name, value] : request.parameters) {
+        Refusal refusal;
+        if (name == "positions") {
+            refusal = read_positions(value, operation);
+        } else if (name == "consumer" && operation.consumer.empty() &&
+                   cluster::is_consumer_name(value)) {
+            operation.consumer = value;
+        } else {
+            refusal = name == "cursor" && !operation.cursor ? read_cursor(value, operation)
+                                                            : bad_request(kUsage);
+        }
+        if (refusal) return refusal;
+    }
+    if (operation.consumer.empty() == operation.cursor.has_value()) return bad_request(kUsage);
+    return operation.cursor && operation.is_batch()
+               ? bad_request("a batch cannot acknowledge events")
+               : Refusal();
 }
 
 Refusal read_consumer_change(const Request& request, std::string_view name, Operation& operation) {
@@ -174,37 +194,36 @@ Refusal read_consumer_change(const Request& request, std::string_view name, Oper
 }
 
 Refusal read_route(const Request& request, Operation& operation) {
-    std::string_view parameters = request.target;
-    const auto path = take_item(parameters, '?');
+    const std::string_view path = request.path;
     const bool names_consumer = path.starts_with(kConsumerPath);
     const auto* const row =
         std::ranges::find(kRouteRows, names_consumer ? kConsumerPath : path, &RouteRow::path);
     if (row == kRouteRows.end())
         return error_response(404, "invalid", "unknown path; /v1/openapi.json lists the routes");
-    if (!header_lists(row->methods, request.method)) {
+    if (!allows_method(row->methods, request.method)) {
         Response refusal =
             error_response(405, "invalid", fmt::format("this path allows only {}", row->methods));
-        refusal.headers = fmt::format("Allow: {}\r\n", row->methods);
+        refusal.headers = {{"Allow", std::string(row->methods)}};
         return refusal;
     }
     // An ignored `?key=` or `?cursor=` would change the request's meaning.
-    if (!parameters.empty() && (names_consumer || row->route == Route::query))
+    if (!request.parameters.empty() && (names_consumer || row->route == Route::query))
         return bad_request("this path takes no parameters; use the body and the headers");
     operation.route = row->route;
     if (auto refusal = read_stamp(request, operation)) return refusal;
     if (names_consumer)
         return read_consumer_change(request, path.substr(kConsumerPath.size()), operation);
-    if (row->route == Route::call) {
-        if (auto refusal = read_idempotency_key(request, operation)) return refusal;
-        if (!parameters.empty()) return read_acknowledgement(request, parameters, operation);
-    }
-    if (request.method == "POST") return read_items(request, operation);
+    if (row->route == Route::call) return read_call(request, operation);
+    if (row->route == Route::query) return read_items(request, operation);
     if (!operation.body.empty()) return bad_request("this request must not have a body");
-    return row->route == Route::events ? read_event_options(request, parameters, operation)
-                                       : Refusal();
+    return row->route == Route::events ? read_event_options(request, operation) : Refusal();
 }
 
 }  // namespace
+
+bool is_probe(const Request& request) {
+    return request.path == kLivePath || request.path == kReadyPath;
+}
 
 std::expected<Operation, Response> read_operation(Request& request, Caller caller) {
     Operation operation{.caller = std::move(caller), .body = std::exchange(request.body, {})};

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <expected>
+#include <vector>
 
 #include "tern/cluster/client/call_options.hpp"
 #include "tern/node/gateway/access.hpp"
@@ -9,7 +10,17 @@
 
 namespace tern::node::gateway {
 
-enum class Route : std::uint8_t { call, query, events, consumers, status, description };
+enum class Route : std::uint8_t {
+    call,
+    query,
+    events,
+    consumers,
+    status,
+    description,
+    live,
+    ready,
+    ticket
+};
 
 struct Operation {
     Route route = Route::call;
@@ -21,13 +32,19 @@ struct Operation {
     cluster::CallOperation action = cluster::CallOperation::command;
     std::string key{};
     std::uint64_t sequence = 0;
+    /// Where the items were in an earlier batch with this key, if this one repeats a part of it.
+    std::vector<std::uint32_t> positions{};
     std::optional<cluster::ClusterStamp> stamp{};
     std::optional<cluster::EventCursor> cursor{};
     std::string consumer{};  ///< for which a command acknowledges the cursor
     std::uint32_t max_bytes = cluster::kDefaultEventBatchBytes;
+    bool has_failed_before = false;  ///< The reader's last stream has ended with an error.
 
     [[nodiscard]] bool is_batch() const noexcept { return content_type == kBatchType; }
 };
+
+/// Whether it asks a route that needs no credentials.
+[[nodiscard]] bool is_probe(const Request& request);
 
 /// Takes the request's body.
 [[nodiscard]] std::expected<Operation, Response> read_operation(Request& request, Caller caller);

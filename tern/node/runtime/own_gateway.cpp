@@ -4,23 +4,44 @@
 
 #include <algorithm>
 
+#include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/access/callers.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/security_settings.hpp"
+#include "tern/observe/host_names.hpp"
+#include "tern/observe/http_message.hpp"
 #include "tern/observe/metrics_service.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::node {
 namespace {
 
-std::vector<std::string> listed_words(std::string_view list) {
-    std::vector<std::string> words;
-    while (!list.empty()) {
-        const auto word = list.substr(0, list.find_first_of(", \t"));
-        list.remove_prefix(std::min(word.size() + 1, list.size()));
-        if (!word.empty()) words.emplace_back(word);
+/// Browsers write an origin in lower case, and without its scheme's port.
+std::string origin_of(const std::string& word) {
+    std::string origin = observe::web::lower_case(word);
+    if (origin.ends_with('/')) origin.pop_back();
+    if (!origin.contains("://") || std::ranges::count(origin, '/') != 2 || origin.contains('*')) {
+        throw ConfigurationError(
+            fmt::format("--http-origin {}: expected an origin without a path or "
+                        "wildcard, such as http://localhost:3000",
+                        word));
     }
-    return words;
+    if (origin.ends_with(origin.starts_with("https:") ? ":443" : ":80"))
+        origin.resize(origin.rfind(':'));
+    return origin;
+}
+
+driver::CertificateFiles read_certificate_paths(const Properties& properties) {
+    driver::CertificateFiles paths{.authority = properties.get("tern.http.client.ca.file", ""),
+                                   .certificate = properties.get("tern.http.cert.file", ""),
+                                   .key = properties.get("tern.http.key.file", "")};
+    if (paths.certificate.empty() != paths.key.empty() ||
+        (paths.key.empty() && !paths.authority.empty())) {
+        throw ConfigurationError(
+            "HTTP's own certificate needs both tern.http.cert.file and tern.http.key.file, and so "
+            "does tern.http.client.ca.file");
+    }
+    return paths;
 }
 
 void read_http_settings(GatewaySettings& settings, const Properties& properties,
@@ -43,20 +64,13 @@ void read_http_settings(GatewaySettings& settings, const Properties& properties,
                                                      2 * kNanosPerSecond, kLongestNs);
     settings.transfer_timeout_ns = properties.get_duration_ns(
         "tern.http.transfer.timeout", settings.transfer_timeout_ns, kNanosPerMilli, kLongestNs);
-    settings.host_names = listed_words(properties.get("tern.http.host.names", ""));
+    settings.host_names =
+        observe::host_patterns(observe::listed_words(properties.get("tern.http.host.names", "")));
     settings.host_names.push_back(platform.system.host_name());
     settings.host_names.push_back(settings.address.substr(0, settings.address.rfind(':')));
-    settings.origins = listed_words(properties.get(kHttpOriginFlag.setting, ""));
-    for (std::string& origin : settings.origins) {
-        if (origin.ends_with('/')) origin.pop_back();
-        if (!origin.contains("://") || std::ranges::count(origin, '/') != 2 ||
-            origin.contains('*')) {
-            throw ConfigurationError(
-                fmt::format("--http-origin {}: expected an origin without a path or "
-                            "wildcard, such as http://localhost:3000",
-                            origin));
-        }
-    }
+    for (const auto& word : observe::listed_words(properties.get(kHttpOriginFlag.setting, "")))
+        settings.origins.push_back(origin_of(word));
+    settings.certificate_paths = read_certificate_paths(properties);
     settings.users_file = properties.get(kUsersFlag.setting, "");
     settings.client.client_name = "tern-http";
     if (properties.get(kCredentialsFlag.setting, "").empty() || settings.address.empty()) return;
@@ -135,12 +149,21 @@ void OwnGateway::start(const platform::Platform& platform) {
     if (!address.is_loopback() && !settings_.uses_tls()) {
         if (!settings_.is_insecure) {
             throw ConfigurationError(
-                fmt::format("other machines can reach {}, so the HTTP API needs --certs for TLS. "
+                fmt::format("other machines can reach {}, so the HTTP API needs --certs or "
+                            "tern.http.cert.file for TLS. "
                             "Use 127.0.0.1 instead, or --http-insecure if you trust the network",
                             settings_.address));
         }
         tools::warn("the HTTP API on {} is not encrypted{}", settings_.address,
                     settings_.users_file.empty() ? ", and admits everybody" : "");
+    }
+    if (!address.is_loopback() && settings_.uses_tls() && settings_.users_file.empty() &&
+        !settings_.has_callers_to_check()) {
+        throw ConfigurationError(
+            fmt::format("other machines can reach {}, so the HTTP API needs --users, --certs or "
+                        "tern.http.client.ca.file to authenticate its callers, or --http-insecure "
+                        "to admit everybody",
+                        settings_.address));
     }
     thread_ = gateway::start_thread(settings_, address, counters_, platform);
 }

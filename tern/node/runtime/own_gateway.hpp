@@ -11,6 +11,7 @@
 #include "tern/cluster/service/program_arguments.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/observe/metric_set.hpp"
+#include "tern/observe/tcp_server.hpp"
 
 namespace tern::node {
 
@@ -30,6 +31,7 @@ struct GatewaySettings {
     std::int64_t timeout_ns = 5 * kNanosPerSecond;
     std::int64_t transfer_timeout_ns = 10 * kNanosPerSecond;
     std::string users_file;
+    driver::CertificateFiles certificate_paths;  ///< of HTTP's own files, which are optional
 
     bool is_in_member = false;
     driver::DriverContext driver;
@@ -43,16 +45,21 @@ struct GatewaySettings {
     [[nodiscard]] static GatewaySettings standalone(const Properties& properties,
                                                     const platform::Platform& platform);
 
-    [[nodiscard]] bool uses_tls() const { return driver.security.is_enabled() && !is_insecure; }
-    [[nodiscard]] bool is_cluster_secured() const {
-        return driver.security.is_enabled() || client.credentials.encoded_credentials;
+    /// Whether callers need TLS. With --http-insecure, they may use it if there is a certificate.
+    [[nodiscard]] bool uses_tls() const {
+        return (driver.security.is_enabled() || !certificate_paths.certificate.empty()) &&
+               !is_insecure;
+    }
+    /// Whether a caller without credentials is less than an operator, even without a users file.
+    [[nodiscard]] bool has_callers_to_check() const {
+        return driver.security.is_enabled() || client.credentials.encoded_credentials ||
+               !certificate_paths.authority.empty();
     }
 };
 
-struct GatewayCounters {
+struct GatewayCounters : observe::web::TcpCounters {
     std::array<std::atomic<std::int64_t>, 600> responses{};  ///< by HTTP status
-    std::atomic<std::int64_t> connections{0};
-    std::atomic<std::int64_t> dropped_connections{0};
+
     std::atomic<std::int64_t> buffered_bytes{0};
     std::uint16_t port = 0;  ///< It is set when the server starts.
 };

@@ -10,6 +10,7 @@
 #include "tern/base/error.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/node/member_list.hpp"
 
 namespace tern::tools::bench {
 namespace {
@@ -40,13 +41,17 @@ std::vector<std::string> production_settings(int sync_level) {
 ClusterProcesses::ClusterProcesses(ClusterSetup setup, platform::Platform platform)
     : setup_(std::move(setup)), platform_(platform) {
     for (std::size_t id = 0; id < kSize; ++id) {
-        const auto own =
-            free_member_endpoints(setup_.hosts, id, kEndpointsOfOne, platform_.network);
+        auto own = free_member_endpoints(
+            setup_.hosts, id, setup_.data_arguments ? node::kPortsPerMember : kEndpointsOfOne,
+            platform_.network);
+        own.resize(kEndpointsOfOne);
         endpoints_.insert(endpoints_.end(), own.begin(), own.end());
         members_text_ += fmt::format("{}{},{}", id == 0 ? "" : "|", id, fmt::join(own, ","));
         ScratchProcess& process = *members_.emplace_back(make_member_process(
             fmt::format("{} member {}", to_string(setup_.kind), id), setup_.hosts, id, platform));
-        if (setup_.data_directory.empty()) {
+        if (setup_.data_arguments) {
+            data_directories_.push_back(process.make_data_directory(setup_.data_directory));
+        } else if (setup_.data_directory.empty()) {
             data_directories_.push_back(process.directory());
         } else if (setup_.hosts.empty()) {
             data_directories_.push_back(fmt::format("{}/member-{}", setup_.data_directory, id));
@@ -112,7 +117,20 @@ std::vector<std::string> ClusterProcesses::command(std::int32_t id) {
     return arguments;
 }
 
-void ClusterProcesses::start(std::int32_t id) { member(id).start(command(id)); }
+std::vector<std::string> ClusterProcesses::data_command(std::int32_t id) {
+    std::vector<std::string> command = setup_.data_arguments.value();
+    command.insert(command.begin(), setup_.program);
+    command.insert(command.end(),
+                   {"--data", data_directories_.at(static_cast<std::size_t>(id)), "--members",
+                    ingress_endpoints(), fmt::format("-Dtern.node.id={}", id),
+                    "-Daeron.dir=" + aeron_directory(id)});
+    for (const auto& setting : setup_.settings) command.push_back("-D" + setting);
+    return command;
+}
+
+void ClusterProcesses::start(std::int32_t id) {
+    member(id).start(setup_.data_arguments ? data_command(id) : command(id));
+}
 
 void ClusterProcesses::await_in_office(std::int32_t id, const std::function<void()>& beside) {
     const auto is_there = [&] {

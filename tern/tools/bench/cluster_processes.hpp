@@ -32,6 +32,8 @@ struct ClusterSetup {
     std::string program = "/proc/self/exe";  ///< `tern`, for Tern's members
     std::vector<std::string> certs{};        ///< each member's certificate directory, or none
     RemoteHosts hosts{};
+    /// The arguments of `program` that run a member with --data, which then has its own defaults.
+    std::optional<std::vector<std::string>> data_arguments{};
 };
 
 /// The default heartbeat timeout, which survives a slow disk, the IPC terms of `--data`, and the
@@ -68,6 +70,7 @@ class ClusterProcesses {
 
   private:
     [[nodiscard]] std::vector<std::string> command(std::int32_t id);
+    [[nodiscard]] std::vector<std::string> data_command(std::int32_t id);
     [[nodiscard]] std::string aeron_directory(std::int32_t id);
 
     ClusterSetup setup_;

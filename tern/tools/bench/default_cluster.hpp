@@ -7,60 +7,46 @@
 #include <list>
 
 #include "tern/cluster/client/async_cluster_client.hpp"
+#include "tern/cluster/cluster_types.hpp"
+#include "tern/memory/counter_types.hpp"
 #include "tern/node/client_driver.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
+#include "tern/tools/bench/cluster_processes.hpp"
 #include "tern/tools/bench/member_ports.hpp"
 #include "tern/tools/bench/remote_host.hpp"
 
 namespace tern::tools::bench {
 
-class DefaultCluster {
+class DefaultCluster : public ClusterProcesses {
   public:
     using Crowd = std::list<cluster::AsyncClusterClient>;
 
     /// `program` has the arguments of `binary` that run a member. Each setting is NAME=VALUE.
     DefaultCluster(const std::vector<std::string>& program, const std::string& directory,
                    const std::vector<std::string>& settings = {}, RemoteHosts hosts = {},
-                   const std::string& binary = "/proc/self/exe") {
-        for (std::size_t id = 0; id < 3; ++id) {
-            if (id > 0) context_.ingress_endpoints += ',';
-            context_.ingress_endpoints +=
-                free_member_endpoints(hosts, id, node::kPortsPerMember, platform_.network).front();
-        }
+                   const std::string& binary = "/proc/self/exe")
+        : ClusterProcesses({.settings = settings,
+                            .data_directory = directory,
+                            .program = binary,
+                            .hosts = std::move(hosts),
+                            .data_arguments = program},
+                           platform::posix::make_platform()) {
+        context_.ingress_endpoints = ingress_endpoints();
         context_.listener.on_message = [](const cluster::EgressMessage&) {};
-        for (const std::string id : {"0", "1", "2"}) {
-            ScratchProcess& member = *members_.emplace_back(
-                make_member_process("member " + id, hosts, members_.size(), platform_));
-            std::vector<std::string> command{binary};
-            command.insert(command.end(), program.begin(), program.end());
-            command.insert(command.end(),
-                           {"--data", member.make_data_directory(directory), "--members",
-                            context_.ingress_endpoints, "-Dtern.node.id=" + id,
-                            "-Daeron.dir=" + member.directory() + "/aeron"});
-            for (const auto& setting : settings) command.push_back("-D" + setting);
-            member.start(std::move(command));
-        }
-        for (auto& member : members_)
-            member->await([&] { return member->has_logged(": ready"); }, "an election");
     }
 
     [[nodiscard]] const cluster::ClusterClientContext& context() const { return context_; }
-    /// The first member that has led.
     [[nodiscard]] ScratchProcess& leader() {
-        return **std::ranges::max_element(members_, {},
-                                          [](auto& each) { return each->has_logged("LEADER in"); });
-    }
-    [[nodiscard]] std::int64_t cpu_time_ns() const {
-        return members_[0]->cpu_time_ns() + members_[1]->cpu_time_ns() + members_[2]->cpu_time_ns();
-    }
-    [[nodiscard]] std::int64_t resident_bytes() {
-        return std::max({members_[0]->resident_bytes(), members_[1]->resident_bytes(),
-                         members_[2]->resident_bytes()});
+        std::int32_t id = 0;
+        while (id < kSize - 1 && counter(id, memory::counter_type::kClusterNodeRole) !=
+                                     std::to_underlying(cluster::Role::leader))
+            ++id;
+        return member(id);
     }
     /// The lowest value that any member has.
     [[nodiscard]] std::int64_t least(const std::function<std::int64_t(ScratchProcess&)>& value) {
-        return std::min({value(*members_[0]), value(*members_[1]), value(*members_[2])});
+        return std::min({value(member(0)), value(member(1)), value(member(2))});
     }
 
     [[nodiscard]] Crowd connect(const node::ClientDriver& driver, int count) const {
@@ -88,7 +74,6 @@ class DefaultCluster {
 
   private:
     platform::Platform platform_ = platform::posix::make_platform();
-    std::vector<std::unique_ptr<ScratchProcess>> members_;
     cluster::ClusterClientContext context_;
 };
 

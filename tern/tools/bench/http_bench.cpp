@@ -20,8 +20,8 @@
 namespace tern::tools::bench {
 namespace {
 
-/// The commands are `add NAME` and `emit DATA`. `get NAME`, `who` and `throw` also work as queries.
-/// Anything else is echoed.
+/// The commands are `add NAME` and `emit DATA`. `get NAME`, `long TEXT`, `who` and `throw` also
+/// work as queries. Anything else is echoed.
 class TallyMachine final : public cluster::StateMachine {
   public:
     TallyMachine(const cluster::EventOptions& events, std::int64_t key_seconds) {
@@ -48,6 +48,9 @@ class TallyMachine final : public cluster::StateMachine {
         if (query.starts_with("get ")) {
             const auto found = counts_.find(std::string(query.substr(4)));
             reply = line(query.substr(4), found == counts_.end() ? 0 : found->second);
+        } else if (query.starts_with("long ")) {
+            reply = query;
+            reply.resize(kLongReplyBytes);
         } else {
             reply = query == "who" ? caller : query;
         }
@@ -62,6 +65,8 @@ class TallyMachine final : public cluster::StateMachine {
     }
 
   private:
+    static constexpr std::size_t kLongReplyBytes = 400'000;
+
     static std::string line(std::string_view name, std::int64_t count) {
         return fmt::format("{}={}", name, count);
     }

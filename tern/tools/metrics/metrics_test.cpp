@@ -20,6 +20,7 @@
 #include "tern/observe/counter_metrics.hpp"
 #include "tern/observe/counter_names.hpp"
 #include "tern/observe/exposition.hpp"
+#include "tern/observe/host_names.hpp"
 #include "tern/observe/http_server.hpp"
 #include "tern/observe/socket_drops.hpp"
 #include "tern/tools/metrics/alerts.hpp"
@@ -288,6 +289,16 @@ TEST(Metrics, AStrangersNameForThisMachineIsNotItsOwn) {
                              "node-1.evil.example:80", "2130706433", "127.1", "[::1", "0x7f.1",
                              "evil.example:127.0.0.1"}) {
         EXPECT_FALSE(observe::is_own_host(host, names)) << host;
+    }
+}
+
+TEST(Metrics, HostNamesMayBeWrittenInTheUsualWays) {
+    for (const char* list :
+         {"api.example.com:8080", R"("API.example.com")", "a, https://api.example.com/v1",
+          "api.example.com.", "*.example.com"}) {
+        const auto patterns = observe::host_patterns(observe::listed_words(list));
+        EXPECT_TRUE(observe::is_own_host("api.example.com.:80", patterns)) << list;
+        EXPECT_FALSE(observe::is_own_host("api.notexample.com", patterns)) << list;
     }
 }
 

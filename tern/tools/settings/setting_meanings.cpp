@@ -811,7 +811,16 @@ constexpr SettingMeaning kHttpApi[] = {
     {"tern.http.address", "Serves the HTTP API on this HOST:PORT, as --http does.", "no HTTP API"},
     {"tern.http.insecure", "Serves it without TLS on any address, as --http-insecure does."},
     {"tern.http.origins", "Lists the origins of web pages that may use it, separated by commas."},
-    {"tern.http.host.names", "Lists further names for the Host header, separated by commas."},
+    {"tern.http.host.names",
+     "Lists further names for the Host header, separated by commas. *.example.com matches its "
+     "subdomains, and * every name."},
+    {"tern.http.cert.file",
+     "Names a PEM file with HTTP's own certificate, followed by any intermediates.",
+     "the certificate of --certs"},
+    {"tern.http.key.file", "Names a PEM file with the private key of that certificate."},
+    {"tern.http.client.ca.file",
+     "Names a PEM file with authorities whose certificates identify HTTP callers, with the role "
+     "client."},
     {"tern.http.max.connections", "Limits the open connections."},
     {"tern.http.max.sessions",
      "Limits the cluster sessions that a gateway keeps, one for each caller. Further callers take "

@@ -13,6 +13,7 @@ EVENTS_TYPE = "application/vnd.tern.events"
 MAX_BODY = 1 << 20
 MAX_QUERY = 64 << 10
 MAX_BATCH_ITEMS = 1024
+BATCH_REPLY_BYTES = 8 << 20  # A batch aims at half of the limit for its replies.
 MALFORMED = (ValueError, KeyError, TypeError, OverflowError, RecursionError, struct.error)
 
 CURSOR = re.compile(r"0|[0-9]{1,20}-[0-9a-f]{16}")
@@ -52,6 +53,10 @@ class Error(Exception):
 
     def __str__(self) -> str:
         return f"{self.message} ({self.code}, {self.status})"
+
+
+BATCH_FULL = object()
+"""The result of an item whose reply did not fit the response to its batch."""
 
 
 class Reading(NamedTuple):
@@ -102,14 +107,18 @@ def decode_error(body: bytes) -> Error:
     return Error(str(it["error"]), Status(it["status"]), str(it["message"]), it.get("oldest"))
 
 
-def decode_results(body: bytes, count: int) -> list[bytes | Error]:
-    results: list[bytes | Error] = []
+def decode_results(body: bytes, count: int) -> list[object]:
+    results: list[object] = []
     end = 0
     for _ in range(count):
         length, status = _RESULT_HEADER.unpack_from(body, end)
         end += _RESULT_HEADER.size + length
         item = body[end - length : end]
-        results.append(item if status == 200 else decode_error(item))
+        if status == 200:
+            results.append(item)
+        else:
+            error = decode_error(item)
+            results.append(BATCH_FULL if json.loads(item).get("batch_full") else error)
     if end != len(body):
         raise ValueError("the batch of results has the wrong length")
     return results

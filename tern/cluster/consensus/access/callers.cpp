@@ -27,8 +27,26 @@ std::string_view source_host_of(const client::Image& image) {
 
 }  // namespace
 
-Callers::Callers(const std::string& users_file, platform::Storage& storage) {
-    if (!users_file.empty()) users_ = archive::Users::load(users_file, storage, kUserRoles);
+Callers::Callers(std::string users_file, platform::Storage& storage)
+    : path_(std::move(users_file)), storage_(&storage) {
+    if (!path_.empty()) load();
+}
+
+void Callers::load() {
+    std::string text = archive::Users::read(path_, *storage_, kUserRoles);
+    if (users_ && text == text_) return;
+    users_ = archive::Users::parse(text, path_, kUserRoles);
+    text_ = std::move(text);
+}
+
+std::string Callers::reload() {
+    std::string problem;
+    try {
+        if (users_) load();
+    } catch (const ConfigurationError& error) {
+        problem = std::string("keeping the previous users: ") + error.what();
+    }
+    return std::exchange(problem_, problem) == problem ? "" : problem;
 }
 
 std::optional<PeerIdentity> Callers::identify(const client::Image* image,

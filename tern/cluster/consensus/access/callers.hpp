@@ -19,19 +19,32 @@ class Callers {
   public:
     Callers() = default;
     /// An empty `users_file` means that there is none. Throws ConfigurationError.
-    Callers(const std::string& users_file, platform::Storage& storage);
+    Callers(std::string users_file, platform::Storage& storage);
+    /// Reads the users file again. If that cannot be used, it keeps the previous users, and returns
+    /// the reason the first time.
+    [[nodiscard]] std::string reload();
 
     /// A certificate takes precedence over credentials. Returns nothing if there is a users file
     /// and the credentials do not match it. The role is `none` if nothing has been checked.
     [[nodiscard]] std::optional<PeerIdentity> identify(const client::Image* image,
                                                        ConstBytes credentials) const;
     [[nodiscard]] std::optional<PeerRole> role_of_user(std::string_view name) const;
+    /// A key that only the user and the holders of the file know.
+    [[nodiscard]] std::string_view digest_of_user(std::string_view name) const {
+        return users_ ? users_->hash_of_user(name) : "";
+    }
     /// The role for a later request of a session whose caller had the role `opened_as`.
     [[nodiscard]] PeerRole role_in_session(const client::Image* image, PeerRole opened_as) const;
     /// The host that a new session is tied to, if only the users file vouches for its client.
     [[nodiscard]] std::string host_to_bind(const client::Image* image) const;
 
   private:
+    void load();
+
+    std::string path_;
+    platform::Storage* storage_ = nullptr;
+    std::string text_;
+    std::string problem_;
     std::optional<archive::Users> users_;
 };
 

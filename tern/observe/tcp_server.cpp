@@ -1,4 +1,4 @@
-#include "tern/node/gateway/tcp_server.hpp"
+#include "tern/observe/tcp_server.hpp"
 
 #include <fmt/format.h>
 
@@ -14,10 +14,12 @@
 #include <boost/asio/posix/stream_descriptor.hpp>
 #include <boost/asio/post.hpp>
 
+#include "tern/base/duration.hpp"
+#include "tern/base/error.hpp"
 #include "tern/platform/posix/close_on_exec.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 
-namespace tern::node::gateway {
+namespace tern::observe::web {
 namespace {
 
 namespace asio = boost::asio;
@@ -40,16 +42,16 @@ struct TcpServer::Loop {
     void admit(Socket socket);
     void sweep(std::int64_t now_ns);
 
-    Site& site;
-    Submit submit;
-    std::size_t max_connections;
+    Options options;
     asio::io_context io{1};
     asio::executor_work_guard<Executor> keeps_running{io.get_executor()};
     asio::basic_socket_acceptor<tcp, Executor> acceptor{io};
     asio::posix::basic_stream_descriptor<Executor> datagrams{io};  // borrowed from the WakeSet
     Connections serving{};
-    Connections others{};  // The one that has waited longest for its caller comes first.
-    std::array<char, kMaxHeaderBytes> buffer{};  // Idle connections have none of their own.
+    // In these two, the connection that has waited longest for its caller comes first.
+    Connections transferring{};
+    Connections idle{};
+    std::array<char, 16 << 10> buffer{};  // Idle connections have none of their own.
     bool is_accepting = false;
     bool awaits_datagrams = false;
     std::int64_t next_sweep_ns = 0;
@@ -58,11 +60,11 @@ struct TcpServer::Loop {
 class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
   public:
     Connection(Loop& loop, Socket socket)
-        : loop_(loop), socket_(std::move(socket)), exchange_(loop.site) {}
+        : loop_(loop), socket_(std::move(socket)), conversation_(loop.options.converse()) {}
 
     void start() {
         place_ = list_->insert(list_->end(), shared_from_this());
-        ++loop_.site.counters.connections;
+        ++loop_.options.counters.connections;
         proceed();
     }
 
@@ -70,27 +72,28 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
         if (!socket_.is_open()) return;
         error_code ignored;
         std::ignore = socket_.close(ignored);
-        --loop_.site.counters.connections;
+        --loop_.options.counters.connections;
         const auto self = std::move(*place_);
         list_->erase(place_);
     }
 
     [[nodiscard]] bool is_overdue(std::int64_t now_ns) const {
-        return now_ns > exchange_.deadline_ns();
+        return now_ns > conversation_->deadline_ns();
     }
-    void time_out() { exchange_.time_out() ? proceed() : close(); }
+    void time_out() { conversation_->time_out() ? proceed() : close(); }
 
   private:
-    using State = Exchange::State;
+    using State = Conversation::State;
 
     void proceed() {
         if (!flush()) return;
-        auto operation = exchange_.advance();
-        if (operation) return submit(std::move(*operation));
-        if (!flush() || exchange_.state() == State::serving) return;
-        if (exchange_.state() == State::writing) return proceed_later();
+        if (conversation_->proceed()) return serve();
+        if (!flush() || conversation_->state() == State::serving) return;
+        if (conversation_->state() == State::writing) return proceed_later();
+        if (auto& list = conversation_->is_idle() ? loop_.idle : loop_.transferring; list_ != &list)
+            move_to(list);
         // Closing with unread input would reset the connection, and could destroy the response.
-        if (error_code ignored; exchange_.state() == State::closing)
+        if (error_code ignored; conversation_->state() == State::closing)
             std::ignore = socket_.shutdown(Socket::shutdown_send, ignored);
         await(Socket::wait_read, awaits_input_, &Connection::read);
     }
@@ -111,16 +114,16 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
         error_code error;
         const std::size_t length = socket_.read_some(asio::buffer(loop_.buffer), error);
         if (error && error != asio::error::would_block) return close();
-        if (length > 0) exchange_.receive({loop_.buffer.data(), length});
+        if (length > 0) conversation_->receive({loop_.buffer.data(), length});
         proceed();
     }
 
     /// Returns true if everything has been sent.
     bool flush() {
         error_code error;
-        while (!error && !exchange_.output().empty()) {
-            const auto output = exchange_.output();
-            exchange_.on_sent(
+        while (!error && !conversation_->output().empty()) {
+            const auto output = conversation_->output();
+            conversation_->on_sent(
                 socket_.write_some(asio::buffer(output.data(), output.size()), error));
         }
         if (error == asio::error::would_block) {
@@ -131,13 +134,13 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
         return !error && socket_.is_open();
     }
 
-    void submit(Operation operation) {
+    void serve() {
         move_to(loop_.serving);
-        loop_.submit(std::move(operation), [weak = weak_from_this()](Response response) {
+        conversation_->serve([weak = weak_from_this()](const std::function<void()>& respond) {
             const auto self = weak.lock();
             if (!self || !self->socket_.is_open()) return;
-            self->move_to(self->loop_.others);
-            self->exchange_.respond(std::move(response));
+            self->move_to(self->loop_.transferring);
+            respond();
             if (self->flush()) self->proceed_later();
         });
     }
@@ -148,8 +151,8 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
 
     Loop& loop_;
     Socket socket_;
-    Exchange exchange_;
-    Loop::Connections* list_ = &loop_.others;
+    std::unique_ptr<Conversation> conversation_;
+    Loop::Connections* list_ = &loop_.transferring;
     Loop::Connections::iterator place_;
     bool awaits_input_ = false;
     bool awaits_room_ = false;
@@ -173,10 +176,10 @@ void TcpServer::Loop::admit(Socket socket) {
         asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(kMaxUnsentBytes),
         error);
     platform::posix::close_on_exec(socket.native_handle());
-    if (serving.size() + others.size() >= max_connections) {
-        ++site.counters.dropped_connections;
-        if (others.empty()) return;
-        others.front()->close();
+    if (serving.size() + transferring.size() + idle.size() >= options.max_connections) {
+        ++options.counters.dropped_connections;
+        if (idle.empty() && transferring.empty()) return;
+        (idle.empty() ? transferring : idle).front()->close();
     }
     std::make_shared<Connection>(*this, std::move(socket))->start();
 }
@@ -185,22 +188,22 @@ void TcpServer::Loop::sweep(std::int64_t now_ns) {
     next_sweep_ns = now_ns + kSweepIntervalNs;
     accept();
     Connections overdue;
-    for (const auto& connection : others) {
-        if (connection->is_overdue(now_ns)) overdue.push_back(connection);
+    for (const auto* const list : {&transferring, &idle}) {
+        for (const auto& connection : *list) {
+            if (connection->is_overdue(now_ns)) overdue.push_back(connection);
+        }
     }
     for (const auto& connection : overdue) connection->time_out();
-    site.counters.buffered_bytes = static_cast<std::int64_t>(site.budget.used);
 }
 
-TcpServer::TcpServer(const platform::SocketAddress& address, std::size_t max_connections,
-                     Site& site, Submit submit)
-    : loop_(new Loop{site, std::move(submit), max_connections}) {
+TcpServer::TcpServer(Options options) : loop_(new Loop{std::move(options)}) {
+    const auto& address = loop_->options.address;
     try {
         loop_->acceptor = {loop_->io,
                            tcp::endpoint(asio::ip::make_address(address.host()), address.port())};
     } catch (const boost::system::system_error& error) {
-        throw Error(fmt::format("cannot serve HTTP on {}: {}", address.to_string(),
-                                error.code().message()));
+        throw Error(
+            fmt::format("cannot listen on {}: {}", address.to_string(), error.code().message()));
     }
     platform::posix::close_on_exec(loop_->acceptor.native_handle());
 }
@@ -209,7 +212,7 @@ TcpServer::~TcpServer() { close(); }
 
 void TcpServer::close() {
     loop_->datagrams.release();
-    for (auto* const list : {&loop_->serving, &loop_->others}) {
+    for (auto* const list : {&loop_->serving, &loop_->transferring, &loop_->idle}) {
         while (!list->empty()) list->front()->close();
     }
 }
@@ -217,7 +220,7 @@ void TcpServer::close() {
 std::uint16_t TcpServer::port() const { return loop_->acceptor.local_endpoint().port(); }
 
 int TcpServer::poll() {
-    if (const auto now_ns = loop_->site.clock.nano_time(); now_ns >= loop_->next_sweep_ns)
+    if (const auto now_ns = loop_->options.clock.nano_time(); now_ns >= loop_->next_sweep_ns)
         loop_->sweep(now_ns);
     int work = 0;
     while (work < kHandlersPerPoll && loop_->io.poll_one() > 0) ++work;
@@ -227,7 +230,8 @@ int TcpServer::poll() {
 void TcpServer::wait(std::int64_t timeout_ns) {
     Loop& loop = *loop_;
     const auto& sockets = platform::posix::WakeSet::of_this_thread();
-    if (sockets.has_sockets() && !std::exchange(loop.awaits_datagrams, true)) {
+    if (loop.options.wakes_for_datagrams && sockets.has_sockets() &&
+        !std::exchange(loop.awaits_datagrams, true)) {
         if (!loop.datagrams.is_open()) loop.datagrams.assign(sockets.descriptor());
         loop.datagrams.async_wait(asio::posix::descriptor_base::wait_read,
                                   [&loop](error_code) { loop.awaits_datagrams = false; });
@@ -241,4 +245,4 @@ void TcpServer::wake() {
 
 void TcpServer::stop_listening() { loop_->acceptor.close(); }
 
-}  // namespace tern::node::gateway
+}  // namespace tern::observe::web
