@@ -48,7 +48,8 @@ class Exchange:
             headers = {name: it for name, it in self.headers.items() if name.lower() != "host"}
             member.request(self.handler.command, self.handler.path, self.body, headers)
             response = member.getresponse()
-            return response.status, dict(response.headers), response.read()
+            fields = {name.title(): it for name, it in response.headers.items()}
+            return response.status, fields, response.read()
 
     def send(self, status, headers, body):
         self.handler.close_connection = False

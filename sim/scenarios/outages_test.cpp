@@ -20,7 +20,7 @@ TEST(OutagesScenario, IsGood) {
 }
 
 TEST(OutagesRegressions, AFormerLeaderThatOnlyClientsCanReach) {
-    for (const std::uint64_t seed : {2083U, 3211U, 900'611U, 900'765U, 921'008U})
+    for (const std::uint64_t seed : {2083U, 3211U, 900'611U, 900'765U, 921'008U, 930'471U})
         kOutagesRuns.expect_good(seed);
 }
 

@@ -223,6 +223,9 @@ void AsyncClusterClient::Impl::on_connect_event(const msg::SessionEvent& event,
         case msg::EventCode::authentication_rejected:
             return end(EndReason::authentication_rejected, std::string(event.detail));
         case msg::EventCode::closed:
+            // Only the first time, because the others may redirect the client to the same member.
+            if (unanswered_.empty()) answer_deadline_ns_ = clock_.nano_time();
+            return;
         case msg::EventCode::null:
             return;
     }

@@ -49,6 +49,7 @@ struct ClusterSession {
     std::int64_t time_of_last_activity_ns = 0;
     std::int64_t ingress_image_correlation_id = -1;  ///< -1: not linked
 
+    bool is_warned = false;  ///< that this leader has no quorum
     bool is_open_event_pending = false;
     bool is_new_leader_event_pending = false;
 

@@ -278,6 +278,16 @@ int SessionManager::process_pending(const ClusterNow& now) {
     return work;
 }
 
+int SessionManager::warn_pending(const ClusterNow& now) {
+    int work = 0;
+    for (const auto& session : pending_) {
+        if (session->is_warned || !poll_response(*session, now)) continue;
+        session->is_warned = send_event(*session, EventCode::closed, "no quorum");
+        work += session->is_warned ? 1 : 0;
+    }
+    return work;
+}
+
 int SessionManager::process_one_pending(ClusterSession& session, const ClusterNow& now) {
     const bool has_response = poll_response(session, now);
     if (session.state == State::invalid) return 1;

@@ -95,7 +95,10 @@ class SessionManager {
     // Slow tick; all return work done.
     int process_turned_away(const ClusterNow& now);  ///< always
     int process_pending(const ClusterNow& now);      ///< leader, active
-    int check_sessions(const ClusterNow& now);       ///< leader, active
+    /// Tells each waiting client once that it may find another leader. Its request stays pending,
+    /// because Aeron's clients ignore that.
+    int warn_pending(const ClusterNow& now);
+    int check_sessions(const ClusterNow& now);  ///< leader, active
 
     // Log replay.
     void on_replay_open(std::int64_t log_position, std::int64_t correlation_id,

@@ -135,10 +135,10 @@ int Leader::slow_tick(const ClusterNow& now) {
     if (core_.state() == ModuleState::active && core_.has_quorum()) {
         // After this much silence a successor may have been elected, and clients ask every member.
         const auto silence_ns = core_.ctx.suspicion_timeout_ns;
-        if (silence_ns == 0 || core_.is_single_member() ||
-            has_active_quorum(core_.voters(), now.monotonic_ns, silence_ns) ||
-            planted(Fault::deposed_leader_accepts_clients))
-            work += core_.sessions.process_pending(now);
+        const bool may_accept = silence_ns == 0 || core_.is_single_member() ||
+                                has_active_quorum(core_.voters(), now.monotonic_ns, silence_ns) ||
+                                planted(Fault::deposed_leader_accepts_clients);
+        work += may_accept ? core_.sessions.process_pending(now) : core_.sessions.warn_pending(now);
         // All of them: not in each tick while many are being opened.
         if (now.monotonic_ns >= session_check_deadline_ns_) {
             const int checked = core_.sessions.check_sessions(now);
