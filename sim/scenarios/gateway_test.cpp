@@ -288,6 +288,33 @@ TEST(Gateway, ModeAcceptTrustsOnlyAPeerWithACertificate) {
     });
 }
 
+TEST(Gateway, ACertificateServesInPlaceOfASecretInModeAccept) {
+    expect_to_depend_on(Fault::certificate_not_offered, [](sim::Run& run) {
+        Sealing sealing(run, driver::SecurityMode::accept);
+        CountingCluster members(run, 3, kUsers);
+        SimulatedGateway edge(members, "edge");
+        sealing.set_role(edge.host(), "operator");
+        NodeActor& leader = members.start();
+        edge.as_itself().expect(kCall, "first", "edge:1", 1);
+        edge.expect("GET /v1/ready", "-", "200 OK");
+        leader.kill();
+        edge.expect(kCall, "second", "edge:2");
+    });
+}
+
+TEST(Gateway, APartOfABatchIsFetchedAgainAfterAFailover) {
+    expect_to_depend_on(Fault::batch_position_ignored, [](sim::Run& run) {
+        CountingCluster members(run, 3);
+        SimulatedGateway edge(members, "edge");
+        NodeActor& leader = members.start();
+        edge.expect(kCall, "lane", "ada:1");
+        edge.expect("POST /v1/call?positions=7", "lane", "ada:2");
+        leader.kill();
+        edge.expect("POST /v1/call?positions=7", "lane", "ada:2");
+        edge.expect("POST /v1/call?positions=0", "lane", "ada:1");
+    });
+}
+
 /// The gateway may keep one session, so its callers take turns.
 TEST(Gateway, ASessionBelongsToItsCaller) {
     expect_to_depend_on(Fault::session_keeps_gateway_name, [](sim::Run& run) {

@@ -330,6 +330,8 @@
     X(uncommitted_range_withheld, "cluster", "a peer supplies only frames known as committed")     \
     X(small_file_costs_data, "cluster", "a member gives up its data for a damaged small file")     \
     X(deposed_leader_accepts_clients, "cluster", "a leader without a quorum opens sessions")       \
+    X(batch_position_ignored, "cluster", "a repeated part of a batch loses its positions")         \
+    X(certificate_not_offered, "cluster", "a refused client keeps its certificate to itself")      \
     X(damaged_snapshot_costs_vote, "cluster", "a member gives up its vote for a damaged snapshot") \
     X(gap_in_log_awaited, "cluster", "a service waits for ever for entries that it has missed")    \
     X(catchup_chases_leader, "cluster", "a follower with a slow disk never ends its catch-up")     \

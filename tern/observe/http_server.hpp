@@ -45,7 +45,7 @@ struct HttpServerOptions {
 class HttpServer {
   public:
     static constexpr std::size_t kMaxHeader = 8 * 1024;  ///< bytes, with the first line
-    static constexpr std::size_t kMaxConnections = 32;   ///< a further one displaces the slowest
+    static constexpr std::size_t kMaxConnections = 256;  ///< a further one displaces the slowest
     static constexpr int kRequestSeconds = 5;            ///< to send a request
     static constexpr int kAnswerSeconds = 10;            ///< to take the answer
 

@@ -7,6 +7,7 @@
 #include <map>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/base/retry_delay.hpp"
 #include "tern/client/aeron.hpp"
 #include "tern/client/peer_channels.hpp"
@@ -332,8 +333,9 @@ int ExactlyOnceClient::Impl::keep_session(std::int64_t now_ns) {
     const std::string error = session_->error();
     must_seal_ = error == kSealText;
     // A member with a users file admits this client only if it shows its certificate.
-    const bool tries_certificate = reason == EndReason::authentication_rejected &&
-                                   withholds_certificate_ && !std::exchange(needs_own_role_, true);
+    const bool tries_certificate =
+        reason == EndReason::authentication_rejected && withholds_certificate_ &&
+        !std::exchange(needs_own_role_, true) && !planted(Fault::certificate_not_offered);
     is_refused_ = is_refused_ && !tries_certificate;
     connect_ns_ = now_ns + (must_seal_ || tries_certificate ? 0 : connect_delay_.next(now_ns));
     if (error == kNoSpaceText) obstacle_ = error;

@@ -608,7 +608,7 @@ void ConsensusModule::Impl::close() {
     closing_.attempt("member state", [&] {
         save_committed_position();
         core_.standing.close();
-        refresh_spare();
+        if (phase_ == Phase::running) refresh_spare();
     });
     core_.files.close();
     core_.aeron.reset();

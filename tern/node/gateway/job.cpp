@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/node/gateway/results.hpp"
 
 namespace tern::node::gateway {
@@ -39,6 +40,11 @@ bool Job::may_send() const noexcept {
     const std::size_t window = std::min({kFirstQueryWindow + 4 * finished_, kLargestQueryWindow,
                                          kMaxBatchReplyBytes / longest_reply_ + 1});
     return has_unsent() && (operation_.route != Route::query || next_index_ - finished_ < window);
+}
+
+std::uint32_t Job::next_position() const {
+    const bool is_repeat = !operation_.positions.empty() && !planted(Fault::batch_position_ignored);
+    return is_repeat ? operation_.positions.at(next_index_) : next_index_;
 }
 
 void Job::cut_short() {

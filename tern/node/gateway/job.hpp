@@ -24,9 +24,7 @@ class Job {
     /// the service computes few replies that do not fit the response.
     [[nodiscard]] bool may_send() const noexcept;
     /// The place of the next item under the call's key.
-    [[nodiscard]] std::uint32_t next_position() const {
-        return operation_.positions.empty() ? next_index_ : operation_.positions.at(next_index_);
-    }
+    [[nodiscard]] std::uint32_t next_position() const;
     [[nodiscard]] std::string_view next_item() const;
     /// Moves past the next item, and returns its index.
     std::uint32_t advance();
