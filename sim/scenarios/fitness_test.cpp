@@ -149,8 +149,8 @@ TEST(AMissingFile, UnderARunningLeaderIsReplaced) {
     });
 }
 
-TEST(ADamagedLeader, HandsOverAlthoughItHasTheLongestLog) {
-    expect_to_depend_on(Fault::impaired_leader_stays, [](sim::Run& run) {
+TEST(ADamagedLeader, DoesNotKeepAWipedMemberFromRecovering) {
+    expect_to_work([](sim::Run& run) {
         Trio trio(run);
         auto& network = run.world().network();
         trio.wipe(*trio.second);

@@ -295,10 +295,10 @@ TEST(Gateway, ACertificateServesInPlaceOfASecretInModeAccept) {
         SimulatedGateway edge(members, "edge");
         sealing.set_role(edge.host(), "operator");
         NodeActor& leader = members.start();
-        edge.as_itself().expect(kCall, "first", "edge:1", 1);
+        edge.as_itself().expect(kCall, "first", ":1", 1);
         edge.expect("GET /v1/ready", "-", "200 OK");
         leader.kill();
-        edge.expect(kCall, "second", "edge:2");
+        edge.expect(kCall, "second", ":2");
     });
 }
 

@@ -179,6 +179,8 @@ TEST(AMajorityWithDamage, InTheEntriesOfItsLastSecondKeepsItsData) {
             flip(member, "cluster/tern-state.dat", 4096);  // It forgets what is committed.
             if (&member != trio.second) flip(member, "archive/0-0.rec", position + 40);
         }
+        // The other two meet the damage first, so they elect no leader that could tell it.
+        trio.second->next_start_ns = run.now_ns() + 20 * kNanosPerSecond;
         expect_all_data_kept(trio);
     });
 }

@@ -43,9 +43,9 @@ std::unexpected<Refusal> unreadable(const boost::beast::error_code& error,
 bool is_only(const Request::Header& list, std::string_view token) {
     if (!list) return true;
     const http::opt_token_list tokens(for_beast(*list));
-    auto first = tokens.begin();
+    const auto first = tokens.begin();
     return http::validate_list(tokens) && first != tokens.end() &&
-           boost::beast::iequals(*first, for_beast(token)) && ++first == tokens.end();
+           boost::beast::iequals(*first, for_beast(token)) && std::next(first) == tokens.end();
 }
 
 /// A percent sign that begins no escape stands for itself.

@@ -60,8 +60,8 @@ int Gateway::poll_status() {
     status_poll_.reset();
     next_watch_ns_ = now_ns + link_.watch_interval_ns;
     for (const auto& [caller, is_probe, respond] : std::exchange(status_readers_, {})) {
-        Response response = rejection ? *rejection : status_response(statuses_, caller);
-        respond(is_probe ? probe_response(response.status == 200) : std::move(response));
+        const Response response = rejection ? *rejection : status_response(statuses_, caller);
+        respond(is_probe ? probe_response(response.status == 200) : response);
     }
     return 1;
 }

@@ -49,11 +49,10 @@ ClusterProcesses::ClusterProcesses(ClusterSetup setup, platform::Platform platfo
         members_text_ += fmt::format("{}{},{}", id == 0 ? "" : "|", id, fmt::join(own, ","));
         ScratchProcess& process = *members_.emplace_back(make_member_process(
             fmt::format("{} member {}", to_string(setup_.kind), id), setup_.hosts, id, platform));
-        if (setup_.data_arguments) {
-            data_directories_.push_back(process.make_data_directory(setup_.data_directory));
-        } else if (setup_.data_directory.empty()) {
-            data_directories_.push_back(process.directory());
-        } else if (setup_.hosts.empty()) {
+        if (setup_.data_directory.empty()) {
+            data_directories_.push_back(process.directory() +
+                                        (setup_.data_arguments ? "/data" : ""));
+        } else if (setup_.hosts.empty() && !setup_.data_arguments) {
             data_directories_.push_back(fmt::format("{}/member-{}", setup_.data_directory, id));
         } else {
             data_directories_.push_back(process.make_data_directory(setup_.data_directory));

@@ -29,7 +29,7 @@ class DefaultCluster : public ClusterProcesses {
         : ClusterProcesses({.settings = settings,
                             .data_directory = directory,
                             .program = binary,
-                            .hosts = std::move(hosts),
+                            .hosts = hosts,
                             .data_arguments = program},
                            platform::posix::make_platform()) {
         context_.ingress_endpoints = ingress_endpoints();
