@@ -31,6 +31,9 @@ tern_node_objects(tern_gateway tern/node/gateway/*.cpp)
 tern_without_lto(tern_gateway)
 tern_texts(tern_gateway tern/node/gateway/openapi.hpp ${TERN_ROOT}/tern/node/gateway/openapi.json)
 
+tern_node_objects(tern_web tern/observe/web/*.cpp)  # Every request of the gateway passes through it.
+tern_without_lto(tern_web)
+
 tern_node_objects(tern_runtime tern/node/runtime/*.cpp tern/observe/*.cpp ${runtime_tool_paths})
 tern_quick_to_build(tern_runtime)
 if(XDP_FOUND)

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "tern/observe/http_message.hpp"
+#include "tern/observe/web/http_message.hpp"
 #include "tern/platform/socket_address.hpp"
 #include "tern/tools/text.hpp"
 

@@ -5,7 +5,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/observe/host_names.hpp"
-#include "tern/observe/http_message.hpp"
+#include "tern/observe/web/http_message.hpp"
 
 namespace tern::observe {
 

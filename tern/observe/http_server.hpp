@@ -20,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tern/observe/tcp_server.hpp"
+#include "tern/observe/web/tcp_server.hpp"
 #include "tern/platform/socket_address.hpp"
 
 namespace tern::observe {

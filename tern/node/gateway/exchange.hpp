@@ -9,7 +9,7 @@
 #include "tern/driver/security/tls_stream.hpp"
 #include "tern/node/gateway/job.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
-#include "tern/observe/tcp_server.hpp"
+#include "tern/observe/web/tcp_server.hpp"
 
 namespace tern::node::gateway {
 

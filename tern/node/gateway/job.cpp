@@ -13,8 +13,8 @@ namespace {
 constexpr std::size_t kItemAllowance = 256;
 
 /// The limit for a batch's queries in flight rises from the first number to the second.
-constexpr std::size_t kFirstQueryWindow = 64;
-constexpr std::size_t kLargestQueryWindow = 256;
+constexpr std::size_t kFirstQueryWindow = 128;
+constexpr std::size_t kLargestQueryWindow = 512;
 
 Response batch_full_response() {
     return error_response(500, "reply_lost",

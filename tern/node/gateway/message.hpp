@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "tern/cluster/client/cluster_stamp.hpp"
-#include "tern/observe/http_message.hpp"
+#include "tern/observe/web/http_message.hpp"
 
 namespace tern::node::gateway {
 

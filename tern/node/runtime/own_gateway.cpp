@@ -9,8 +9,8 @@
 #include "tern/driver/configuration.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/observe/host_names.hpp"
-#include "tern/observe/http_message.hpp"
 #include "tern/observe/metrics_service.hpp"
+#include "tern/observe/web/http_message.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::node {

@@ -11,7 +11,7 @@
 #include "tern/cluster/service/program_arguments.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/observe/metric_set.hpp"
-#include "tern/observe/tcp_server.hpp"
+#include "tern/observe/web/tcp_server.hpp"
 
 namespace tern::node {
 

@@ -1,4 +1,4 @@
-#include "tern/observe/http_message.hpp"
+#include "tern/observe/web/http_message.hpp"
 
 #include <fmt/format.h>
 

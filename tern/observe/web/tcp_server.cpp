@@ -1,4 +1,4 @@
-#include "tern/observe/tcp_server.hpp"
+#include "tern/observe/web/tcp_server.hpp"
 
 #include <fmt/format.h>
 
