@@ -156,15 +156,16 @@ class VerdictTest(unittest.TestCase):
             gateway.stop()
         self.expect(None)
 
-        with self.holding(member.port, b""):
-            self.start("tern cluster-tool d0 shutdown")
+        with self.holding(member.port, b"hold"):
+            self.expect("service_stalled")
+            self.start("tern cluster-tool d0 abort")
             self.expect("stopping")
 
     def test_all_reports_name_the_causes_in_the_network(self) -> None:
         members = self.cluster(3, f"{APPOINTED} {PATIENT}")
         self.api.call(b"change")
         with (
-            self.dropping("udp dport { 9102, 9202 } udp length > 1000"),
+            self.dropping("udp dport 9100-9299 udp length > 1000"),
             self.holding(members[0].port, bytes(1200)),
         ):
             self.expect("commit_stalled")
