@@ -12,6 +12,8 @@
 
 namespace tern::cluster {
 
+/// A leader sends it to a client whose request it keeps waiting, and the client asks the others.
+inline constexpr std::string_view kNoQuorumText = "no quorum";
 /// The client connects again through sealed_channel() when a member refuses it with this text.
 inline constexpr std::string_view kSealText = "connect with ats=true to present the certificate";
 

@@ -81,7 +81,7 @@ int AsyncClusterClient::Impl::create_ingress_publications() {
                 return std::ranges::find(unanswered_, member.member_id, &Question::member_id) ==
                        unanswered_.end();
             });
-        // A silent member, such as a former leader, may again be the first to connect.
+        // A former leader would again be the first to connect.
         if (std::exchange(prefers_others_, false) && silent.size() < endpoints.size()) {
             endpoints.erase(silent.begin(), silent.end());
             redirect_deadline_ns_ = clock_.nano_time() + kOthersPatienceNs;
@@ -145,7 +145,6 @@ int AsyncClusterClient::Impl::await_answer() {
 
 void AsyncClusterClient::Impl::ask_anew() {
     unanswered_.push_back({correlation_id_, ingress_member_id_, std::move(ingress_)});
-    prefers_others_ = true;
     redirect_deadline_ns_ = INT64_MAX;
     set_state(State::create_ingress_publications);
 }
@@ -224,7 +223,8 @@ void AsyncClusterClient::Impl::on_connect_event(const msg::SessionEvent& event,
             return end(EndReason::authentication_rejected, std::string(event.detail));
         case msg::EventCode::closed:
             // Only the first time, because the others may redirect the client to the same member.
-            if (unanswered_.empty()) answer_deadline_ns_ = clock_.nano_time();
+            prefers_others_ = event.detail == kNoQuorumText && unanswered_.empty();
+            if (prefers_others_) answer_deadline_ns_ = clock_.nano_time();
             return;
         case msg::EventCode::null:
             return;

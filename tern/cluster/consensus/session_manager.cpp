@@ -282,7 +282,7 @@ int SessionManager::warn_pending(const ClusterNow& now) {
     int work = 0;
     for (const auto& session : pending_) {
         if (session->is_warned || !poll_response(*session, now)) continue;
-        session->is_warned = send_event(*session, EventCode::closed, "no quorum");
+        session->is_warned = send_event(*session, EventCode::closed, kNoQuorumText);
         work += session->is_warned ? 1 : 0;
     }
     return work;

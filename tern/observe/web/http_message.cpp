@@ -87,7 +87,7 @@ std::string http_date(std::int64_t epoch_ms) {
     using namespace std::chrono;
     constexpr std::string_view kDays = "SunMonTueWedThuFriSat";
     constexpr std::string_view kMonths = "JanFebMarAprMayJunJulAugSepOctNovDec";
-    const sys_seconds now(seconds(epoch_ms / 1'000));
+    const sys_seconds now(std::chrono::seconds(epoch_ms / 1'000));
     const auto midnight = floor<days>(now);
     const year_month_day date(midnight);
     const hh_mm_ss time(now - midnight);
