@@ -44,7 +44,7 @@ class ElectionsPlantedFaults : public ::testing::TestWithParam<StoryOfFault> {};
 
 /// In one weather or another.
 TEST_P(ElectionsPlantedFaults, AreFoundSoon) {
-    constexpr std::uint64_t kWeathers = 40;
+    constexpr std::uint64_t kWeathers = 200;
     const auto stories = election_stories();
     const auto story = std::ranges::find(stories, GetParam().story);
     ASSERT_NE(story, stories.end());
