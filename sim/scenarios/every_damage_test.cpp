@@ -136,9 +136,8 @@ INSTANTIATE_TEST_SUITE_P(Each, EveryDamage,
                          });
 
 TEST(ARecordingLogThatLostTerms, KeepsItsMemberFromVoting) {
-    expect_to_depend_on(Fault::lost_terms_unnoticed, [](sim::Run& run) {
-        damage_one_file(run, "recording.log", "last sector zeroed");
-    });
+    expect_to_depend_on(Fault::lost_terms_unnoticed,
+                        [](sim::Run& run) { damage_one_file(run, "recording.log", "cut short"); });
 }
 
 }  // namespace

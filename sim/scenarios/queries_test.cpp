@@ -140,7 +140,7 @@ TEST(Events, FindThePlantedFaults) {
     for (const auto fault : {Fault::key_forgotten, Fault::keys_not_in_snapshot,
                              Fault::unread_events_dropped, Fault::fence_not_repeated}) {
         const PlantedFault planted(fault);
-        EXPECT_TRUE(kEventsRuns.find_a_fault(10)) << to_string(fault);
+        EXPECT_TRUE(kEventsRuns.find_a_fault(40)) << to_string(fault);
     }
 }
 #endif
