@@ -284,7 +284,7 @@ class HttpTest(unittest.TestCase):
                     self.expect_eventually(Caller(server.port), key, reply)
             api = Caller(gateway.port)
             if key == "a":
-                members[api.send("GET /v1/status").json["leader_member_id"]].kill()
+                members[self.await_leader(api)].kill()
         self.assertGreater(gateway.metric('aeron_http_responses_total{code="200"}'), 2)
         for member in members:
             member.kill()
@@ -292,6 +292,11 @@ class HttpTest(unittest.TestCase):
         until(lambda: api.send("GET /v1/status").status == 503)
         gateway.stop()
         self.assertRegex(unfinished.makefile().read(), "(?s)^HTTP/1.1 503.*outcome_unknown")
+
+    def await_leader(self, api: Caller) -> int:
+        """A gateway's status can be half a second old."""
+        until(lambda: api.send("GET /v1/status").status == 200)
+        return int(api.send("GET /v1/status").json["leader_member_id"])
 
     def expect_eventually(self, api: Caller, key: str, reply: bytes) -> None:
         until(lambda: api.call(idempotency_key=key).status != 503)

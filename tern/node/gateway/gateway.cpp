@@ -59,6 +59,7 @@ int Gateway::poll_status() {
     }
     status_poll_.reset();
     next_watch_ns_ = now_ns + link_.watch_interval_ns;
+    if (status_readers_.empty()) status_expiry_ns_ = now_ns;  // The next caller gets a fresh one.
     for (const auto& [caller, is_probe, respond] : std::exchange(status_readers_, {})) {
         const Response response = rejection ? *rejection : status_response(statuses_, caller);
         respond(is_probe ? probe_response(response.status == 200) : response);
