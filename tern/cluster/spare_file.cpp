@@ -16,7 +16,7 @@ constexpr std::uint32_t kSpareVersion = 1;
 
 /// The copy of recording.log follows it, and then that of tern-state.dat.
 struct SpareHeader {
-    std::int32_t checksum = 0;  // of the rest of the file
+    std::int32_t checksum = 0;  // It covers the rest of the file.
     std::uint32_t version = kSpareVersion;
     std::uint64_t recording_log_length = 0;
 };

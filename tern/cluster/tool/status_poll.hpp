@@ -61,7 +61,7 @@ class StatusPoll {
         std::string endpoint;  // where the request goes
         std::int32_t stream_id = 0;
         std::int64_t next_request_ns = 0;
-        std::int64_t correlation_id = -1;  // of the latest request
+        std::int64_t correlation_id = -1;  // It identifies the latest request.
         bool offers_certificate = false;
         bool is_sealed = false;
         client::AsyncResource<client::Publication> publication{};
