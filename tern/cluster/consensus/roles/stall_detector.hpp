@@ -5,6 +5,7 @@
 // Stepping down helps only if the other members can form a quorum by themselves. A stall therefore
 // counts only while enough of them are in contact and ready to take more of the log.
 // A member that is silent may still reach the others, so it counts too, but after a longer time.
+// So does one that abstains: it says that it has recovered only when the leader's query reaches it.
 //
 // Pure: time is passed in. Thread safety: none.
 
@@ -34,14 +35,14 @@ class StallDetector {
     [[nodiscard]] bool is_stalled(const Sample& sample, std::span<const ClusterMember> members);
 
   private:
-    static constexpr std::int64_t kExtraTimeoutsWithSilentMembers = 4;
+    static constexpr std::int64_t kExtraTimeoutsInDoubt = 4;
 
     std::int32_t leader_id_;
     std::int64_t heartbeat_timeout_ns_;
     std::int64_t stall_timeout_ns_;
     std::int64_t quorum_position_ = 0;
     std::optional<std::int64_t> stalled_since_ns_;
-    std::optional<std::int64_t> doubtful_since_ns_;  // also counting the silent members
+    std::optional<std::int64_t> doubtful_since_ns_;  // also counting silent and abstaining members
 };
 
 }  // namespace tern::cluster

@@ -40,6 +40,10 @@ TEST(StallDetector, WaitsLongerIfTheOthersNeedASilentMember) {
     EXPECT_EQ(time_of_step_down([](auto&, auto& m) { m[1].time_of_last_append_ns = 0; }), 61);
 }
 
+TEST(StallDetector, WaitsLongerIfTheOthersNeedAMemberThatLastAbstained) {
+    EXPECT_EQ(time_of_step_down([](auto&, auto& m) { m[1].abstains = true; }), 61);
+}
+
 TEST(StallDetector, KeepsALeaderThatTheOthersCouldNotReplace) {
     EXPECT_EQ(time_of_step_down([](auto&, auto& m) { m.resize(2); }), -1);
     EXPECT_EQ(time_of_step_down([](auto& s, auto& m) { m[2].is_busy = s.now_ns < 50; }), 70);
