@@ -1,14 +1,24 @@
 #!/usr/bin/env python3
-"""The slow checks, and those with fresh seeds: ./dev release-check [PART...]
+"""Runs the slow checks, and those with fresh seeds. By default, it runs the parts that have not passed
+since the last change to what they test.
 
 TERN_FIRST_SEED repeats the seeds of an earlier run. Keep each failing seed as a test.
 """
 
+import argparse
+import json
 import os
 import secrets
 import subprocess
 import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import partial
 
+from build_ahead import BuildAhead
+from release_record import Record, Step
+from test_programs import Counts, Program
 from tiers import (
     CPU_TIMED,
     JOBS,
@@ -24,6 +34,8 @@ from tiers import (
 
 FIRST_SEED = os.environ.pop("TERN_FIRST_SEED", None) or str(secrets.randbelow(2**31))
 SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "500")
+NEWER_AERON = "1.49.3"
+RECORD = ROOT / "release-record.json"
 
 # With the address sanitizer the simulator's many stacks take twice the time when those that were
 # left are watched, too.
@@ -155,7 +167,7 @@ def seeds(tier: Tier) -> None:
     for line in subprocess.check_output([*simulator, "--list"], text=True).splitlines():
         scenario = line.split()[0]
         print(f"   {SEEDS_PER_SCENARIO} seeds of {scenario}", flush=True)
-        tier.step(scenario, *simulator, "--scenario", scenario, *chosen)
+        tier.step(f"{scenario} {SEEDS_PER_SCENARIO}", *simulator, "--scenario", scenario, *chosen)
 
 
 def scripts(tier: Tier) -> None:
@@ -221,30 +233,117 @@ def soaks(tier: Tier) -> None:
     tier.step("repair of a 1 GiB log", "env", "TERN_REPAIR_MIB=1024", *repair)
 
 
-PARTS = [
-    scaling,
-    prove,
-    scripts,
-    files,
-    repetitions,
-    sanitizers,
-    same,
-    packages,
-    artifacts,
-    rollback,
-    git,
-    bare,
-    nat,
-    linearizable,
-    generated,
-    bench,
-    seeds,
-    soaks,
-]
+def newer(tier: Tier) -> None:
+    """The interop tests against a later release of Aeron than the one that `./dev test` uses."""
+    jar = ROOT / "build/java/lib" / f"aeron-all-{NEWER_AERON}.jar"
+    if not jar.exists():
+        copy = "org.apache.maven.plugins:maven-dependency-plugin:3.6.1:copy"
+        artifact = f"-Dartifact=io.aeron:aeron-all:{NEWER_AERON}"
+        java()  # This installs Maven.
+        fetch = ["mvn", "-B", "-q", copy, artifact, f"-DoutputDirectory={jar.parent}"]
+        subprocess.run(fetch, cwd=ROOT, check=True)
+    tier.step(NEWER_AERON, "env", f"TERN_AERON_JAR={jar}", "./dev", "test", "interop")
+
+
+# What each part tests, as git pathspecs. A change to any other file leaves its result valid.
+PRODUCT = ["tern", "apps", "cmake", "CMake*", "scripts/release_check.py", "scripts/tiers.py"]
+SIMULATED = [*PRODUCT, "sim", "examples"]
+PROCESSES = [*SIMULATED, "tests/support", "tests/interop", "tests/faults", "tests/integration"]
+HTTP = [*PRODUCT, "examples", "clients", "tests/support", "tests/http", "tests/metrics"]
+INSTALLED = [*SIMULATED, "dev", "packaging", "tests/install", "LICENSE", "README.md", "docs/api.md"]
+RELEASED = [*INSTALLED, "bindings", "clients", "scripts/release.sh", "scripts/check_licences.py"]
+PARTS = {
+    scaling: PROCESSES,
+    prove: [*PROCESSES, "tests/plant*"],
+    scripts: PROCESSES,
+    files: PROCESSES,
+    repetitions: [*PROCESSES, "tests/cost"],
+    sanitizers: [*PROCESSES, "tests/fuzz", "tests/golden"],
+    newer: [*PROCESSES, "tests/golden", "tests/metrics"],
+    same: SIMULATED,
+    packages: INSTALLED,
+    artifacts: RELEASED,
+    rollback: [*PROCESSES, "scripts/rollback.sh"],
+    git: [*PRODUCT, "bindings"],
+    bare: [
+        *RELEASED,
+        "scripts",
+        "tests",
+        "*.md",
+    ],  # It runs `./dev test`, which includes the manual.
+    nat: [*HTTP, "tests/application"],
+    linearizable: [*HTTP, "tests/application"],
+    generated: HTTP,
+    bench: [*PRODUCT, "clients", "scripts/bench_*"],
+    seeds: SIMULATED,
+    soaks: [*PROCESSES, "tests/http"],
+}
+
+
+class RecordedTier(Tier):
+    """Records each step that passes, and leaves out those that an interrupted run has passed."""
+
+    def __init__(self, record: Record, name: str, ahead: BuildAhead) -> None:
+        super().__init__(name, ahead)
+        self._record = record
+        record.begin(name)
+
+    def run(self, *programs: Program, jobs: int = JOBS) -> None:
+        name = " ".join(dict.fromkeys(str(one.path.relative_to(ROOT)) for one in programs))
+        self._once(name, partial(super().run, *programs, jobs=jobs))
+
+    def step(self, name: str, *command: str) -> None:
+        self._once(name, partial(super().step, name, *command))
+
+    def steps(self, commands: Mapping[str, Sequence[str]], jobs: int) -> None:
+        self._once(" ".join(commands), partial(super().steps, commands, jobs))
+
+    def finish(self) -> None:
+        if not self.counts.failed:
+            self._record.complete(self.name)
+
+    def _once(self, name: str, run: Callable[[], None]) -> None:
+        if step := self._record.find(self.name, name):
+            print(f"   passed earlier on the same sources: {name}")
+            self.counts.add(Counts(passed=step["passed"], skipped=step["skipped"]))
+            return
+        before, begin = replace(self.counts), time.monotonic()
+        run()
+        if self.counts.failed == before.failed:
+            step = Step(
+                passed=self.counts.passed - before.passed,
+                skipped=self.counts.skipped - before.skipped,
+                seconds=round(time.monotonic() - begin),
+                first_seed=FIRST_SEED,
+            )
+            self._record.add(self.name, name, step)
+
+
+def main() -> int:
+    inputs = {part.__name__: paths for part, paths in PARTS.items()}
+    parser = argparse.ArgumentParser(prog="./dev release-check", description=__doc__)
+    parser.add_argument("parts", nargs="*", metavar="PART", help=" ".join(inputs))
+    parser.add_argument("--status", action="store_true", help="run nothing; exit 1 if any is due")
+    parser.add_argument("--json", action="store_true", help="print the status as JSON")
+    arguments = parser.parse_args()
+    if unknown := [name for name in arguments.parts if name not in inputs]:
+        parser.error(f"unknown part: {unknown[0]}; the parts are: {' '.join(inputs)}")
+    record = Record(ROOT, RECORD, inputs)
+    states = {name: record.status(name) for name in arguments.parts or inputs}
+    due = [name for name, (state, _) in states.items() if state != "passed"]
+    if arguments.json:
+        print(json.dumps({name: {"state": a, "detail": b} for name, (a, b) in states.items()}))
+    elif arguments.status or not arguments.parts:
+        for name, (state, detail) in states.items():
+            print(f"{name:<13}{state:<11}{detail}".rstrip())
+    if arguments.status or arguments.json or not (arguments.parts or due):
+        return 1 if due else 0
+    print(f"To repeat this run, set TERN_FIRST_SEED={FIRST_SEED}", flush=True)
+    return run_tiers(list(PARTS), arguments.parts or due, {}, partial(RecordedTier, record))
+
 
 if __name__ == "__main__":
-    print(f"To repeat this run, set TERN_FIRST_SEED={FIRST_SEED}", flush=True)
     try:
-        sys.exit(run_tiers(PARTS, sys.argv[1:], {}))
+        sys.exit(main())
     except KeyboardInterrupt:
         sys.exit(130)

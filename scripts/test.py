@@ -22,6 +22,7 @@ from tiers import (
     Tier,
     java,
     program,
+    room_tests,
     run_tiers,
     run_units,
     unit_programs,
@@ -63,6 +64,7 @@ def lint(tier: Tier) -> None:
 
 def unit(tier: Tier) -> None:
     tier.stop_building_ahead()
+    tier.step("release record", "scripts/release_record_test.py")
     run_units(tier, "asan", SANITIZED_UNITS)
     run_units(tier, "debug", [name for name in unit_programs() if name not in SANITIZED_UNITS])
 
@@ -201,6 +203,18 @@ def interop(tier: Tier) -> None:
     )
 
 
+def quick(tier: Tier) -> None:
+    """The unit tests of each layer with uncommitted changes, and one seed of every scenario."""
+    command = ["git", "status", "--porcelain", "--untracked-files=all", "tern"]
+    changes = subprocess.check_output(command, cwd=ROOT, text=True)
+    names = [name for name in room_tests() if f"tern/{name.removesuffix('_tests')}/" in changes]
+    tier.build("debug", "tern", *names)
+    seeds = ["--first-seed", "1", "--seeds", "1", "--minutes", "0.2"]
+    with tier.step_beside("every scenario", "build/debug/bin/tern", "sim", *seeds):
+        tier.run(*(program("debug", name, GTEST_FILTER=f"-{CPU_TIMED}") for name in names))
+        tier.step("arrows", "./dev", "lint", "arrows")
+
+
 TIERS = [sim, integration, bindings, clients, install, interop, unit, release, lint]
 # The release build comes first, because an interruption of its link would waste a minute.
 LATE_WORK = {
@@ -212,6 +226,7 @@ LATE_WORK = {
 if __name__ == "__main__":
     os.environ.setdefault("RC_PARAMS", "seed=1")  # RapidCheck would choose one at random.
     try:
-        sys.exit(run_tiers(TIERS, sys.argv[1:], LATE_WORK))
+        chosen = sys.argv[1:] or [tier.__name__ for tier in TIERS]
+        sys.exit(run_tiers([*TIERS, quick], chosen, LATE_WORK))
     except KeyboardInterrupt:
         sys.exit(130)

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from xml.etree import ElementTree
 
 from capabilities import missing_capability
+from costs import Cost
 
 # A program that has said nothing for so long is taken for one that hangs, and ended.
 SILENCE_LIMIT_S = 900
@@ -29,12 +30,14 @@ class Counts:
     failed: int = 0
     skipped: int = 0
     failures: list[str] = field(default_factory=list)
+    costs: list[Cost] = field(default_factory=list)
 
     def add(self, other: "Counts") -> None:
         self.passed += other.passed
         self.failed += other.failed
         self.skipped += other.skipped
         self.failures += other.failures
+        self.costs += other.costs
 
     def skip(self, name: str, reason: str) -> None:
         """A skip is a failure, unless the machine lacks the capability that its reason names."""
@@ -139,6 +142,7 @@ class Shard:
         status = self.process.returncode
         for case in self._cases():
             name = f"{case.get('classname')}.{case.get('name')}"
+            result.costs.append((float(case.get("time", 0)), f"{self.program.path.name}: {name}"))
             if case.find("failure") is not None:
                 said = list(self._said_by(name))
                 print("".join(said), end="")

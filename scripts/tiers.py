@@ -13,6 +13,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 
 from build_ahead import Build, BuildAhead
+from costs import print_costs, target_costs
 from test_programs import REPORT_INTERVAL_S, Counts, Program, run_programs
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
@@ -123,16 +124,22 @@ class Tier:
             ):
                 self._count(name, status)
 
+    def finish(self) -> None:
+        """Is called after the last step, unless the run was interrupted."""
+
     def _log(self, name: str) -> pathlib.Path:
         return LOGS / f"{self.name}-{name.replace(' ', '-')}.log"
 
     def _run_step(self, name: str, command: Sequence[str]) -> int:
         LOGS.mkdir(parents=True, exist_ok=True)
         log = self._log(name)
+        begin = time.monotonic()
         with log.open("wb") as output, showing_progress(name, log):
-            return subprocess.run(
+            status = subprocess.run(
                 command, cwd=ROOT, check=False, stdout=output, stderr=subprocess.STDOUT
             ).returncode
+        self.counts.costs.append((time.monotonic() - begin, f"{self.name}: {name}"))
+        return status
 
     def _count(self, name: str, status: int) -> None:
         if status == 0:
@@ -186,36 +193,42 @@ def java(*packages: str) -> dict[str, str]:
     return dict(line.split("=", 1) for line in lines)
 
 
-def run_tier(name: str, body: Callable[[Tier], None], ahead: BuildAhead) -> Tier:
-    print(f"\n== {name}", flush=True)
-    tier = Tier(name, ahead)
+def run_tier(tier: Tier, body: Callable[[Tier], None]) -> Tier:
+    print(f"\n== {tier.name}", flush=True)
     begin = time.monotonic()
     try:
         body(tier)
     except subprocess.CalledProcessError as error:  # it has said why
         tier.counts.failed += 1
-        tier.counts.failures.append(f"{name}: {' '.join(error.cmd)} failed")
+        tier.counts.failures.append(f"{tier.name}: {' '.join(error.cmd)} failed")
+    tier.finish()
     tier.run_s = time.monotonic() - begin - tier.build_s
     return tier
 
 
 def run_tiers(
-    known: Sequence[Callable[[Tier], None]], names: Sequence[str], late_work: Mapping[str, Build]
+    known: Sequence[Callable[[Tier], None]],
+    names: Sequence[str],
+    late_work: Mapping[str, Build],
+    make_tier: Callable[[str, BuildAhead], Tier] = Tier,
 ) -> int:
-    """Runs the named tiers, or all. `late_work` is what a tier can have built while earlier ones wait."""
+    """Runs the named tiers. `late_work` is what a tier can have built while earlier ones wait."""
     bodies = {body.__name__: body for body in known}
     unknown = [name for name in names if name not in bodies]
     if unknown:
         print(f"unknown tier: {unknown[0]}; the tiers are: {' '.join(bodies)}", file=sys.stderr)
         return 2
-    names = names or list(bodies)
+    begin_ns = time.time_ns()
     builds = [work for name, work in late_work.items() if name in names]
     with closing(BuildAhead(ROOT, LOGS / "built-ahead.log", builds)) as ahead:
-        tiers = [run_tier(name, bodies[name], ahead) for name in names]
+        tiers = [run_tier(make_tier(name, ahead), bodies[name]) for name in names]
     total = Counts()
-    print(f"\n{'tier':<12} {'building':>9} {'running':>9}")
     for tier in tiers:
         total.add(tier.counts)
+    print_costs("build targets", list(target_costs(ROOT / "build", begin_ns)))
+    print_costs("tests", total.costs)
+    print(f"\n{'tier':<12} {'building':>9} {'running':>9}")
+    for tier in tiers:
         print(f"{tier.name:<12} {tier.build_s:7.0f} s {tier.run_s:7.0f} s  {tier.counts}")
     if total.failures:
         print("\n== failed\n" + "\n".join(f"  {failure}" for failure in total.failures))
