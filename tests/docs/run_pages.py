@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Runs the commands of the manual as they stand there, and follows its links: README.md and docs/*.md.
 
-    python3 tests/docs/run_pages.py build/debug/bin [PAGE...]
+    python3 tests/docs/run_pages.py build/debug/bin [--print] [PAGE...]
 
 Of each page all blocks of the language "bash" run in order, in one shell, in an empty directory. The
 page has a machine of its own: network, processes, /dev/shm, /run and /var/lib are private (unshare),
@@ -10,6 +10,18 @@ alpha, beta, gamma and delta have a name, a home, /dev/shm and /var/lib of their
 the language "output" says has to be in the output of the block before it, line by line in this order;
 "..." stands for anything. If a page needs something that it does not start itself, such as a running
 cluster, the script tests/docs/setup/PAGE.sh runs before its first block.
+
+With --print, the commands and their output are printed, so that an author can copy real output.
+Timestamps in it are never compared. Comments on a line of their own, which readers do not see, give
+the runner further instructions:
+
+    <!-- wait: COMMAND -->   Repeats COMMAND until it succeeds, where the text asks the reader to wait.
+                             "logged TEXT FILE..." succeeds once every file contains the text.
+    <!-- repeat -->          Repeats the next block until it succeeds and prints the expected output.
+    <!-- varies: REGEX -->   In the next block's output, what matches REGEX differs from run to run,
+                             and so may the widths of columns.
+    <!-- run -->             Runs the next block, a transcript in the language "console". Its lines
+                             that begin with "$ " are commands, and the others are their output.
 
 A command that cannot run here is in a block of another language, such as "console" or "text". Each
 block has to name one, so that nobody leaves a command out by mistake.
@@ -32,7 +44,11 @@ from dataclasses import dataclass, field
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SETUP = ROOT / "tests" / "docs" / "setup"
 FENCE = re.compile(r"^```(\S*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
+INSTRUCTION = re.compile(r"^<!-- (wait|repeat|varies|run)(?:: ([^\n]*))? -->$", re.MULTILINE)
+FENCE_OR_INSTRUCTION = re.compile(f"{FENCE.pattern}|{INSTRUCTION.pattern}", FENCE.flags)
+TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
 PAGE_SECONDS = 300  # a busy machine may need much of it
+REPEAT_SECONDS = 120
 OUTPUT_SECONDS = 30  # for what a process in the background still has to say
 SKIPPED = 77  # exit code
 CHECK_CPP = ["g++", "-std=c++23", "-fsyntax-only", f"-I{ROOT}", "-xc++", "-"]
@@ -65,6 +81,7 @@ EOF
 chmod +x bin/ssh
 PATH=$PWD/bin:$PATH
 until [ -s alpha.pid -a -s beta.pid -a -s gamma.pid -a -s delta.pid ]; do sleep 0.01; done
+logged() { local file; for file in "${@:2}"; do grep -q -- "$1" "$file" || return; done; }
 cd page
 """
 
@@ -73,20 +90,43 @@ cd page
 class Block:
     commands: str
     expected: list[str] = field(default_factory=list)
+    repeats: bool = False
+
+
+def patterns(shown: list[str], varies: str | None) -> list[str]:
+    """The lines that a page shows, with "..." in place of what differs from run to run."""
+    lines = [TIMESTAMP.sub("...", line) for line in shown]
+    if varies:
+        lines = [re.sub(r" {2,}", "...", re.sub(varies, "...", line)) for line in lines]
+    return [re.sub(r"(\.\.\.)+", "...", line) for line in lines]
 
 
 def read_page(text: str) -> list[Block]:
     """The blocks that run, each with what it is to print. Raises ValueError where a page is wrong."""
     blocks: list[Block] = []
-    for language, body in FENCE.findall(text):
+    pending: dict[str, str] = {}  # the instructions for the next block
+    for language, body, instruction, argument in FENCE_OR_INSTRUCTION.findall(text):
+        if instruction == "wait":
+            blocks.append(Block(argument, repeats=True))
+            continue
+        if instruction:
+            pending[instruction] = argument
+            continue
+        lines = body.splitlines()
         if not language:
-            raise ValueError(f"a block names no language: {body.splitlines()[0]}")
+            raise ValueError(f"a block names no language: {lines[0]}")
+        if language == "console" and pending.pop("run", None) is not None:
+            commands = "".join(f"{line[2:]}\n" for line in lines if line.startswith("$ "))
+            shown = [line for line in lines if not line.startswith("$ ")]
+            blocks.append(Block(commands, patterns(shown, pending.pop("varies", None))))
         if language == "bash":
-            blocks.append(Block(body))
+            blocks.append(Block(body, repeats=pending.pop("repeat", None) is not None))
         if language == "output":
             if not blocks:
                 raise ValueError("there is an output before the first command")
-            blocks[-1].expected += body.splitlines()
+            blocks[-1].expected += patterns(lines, pending.pop("varies", None))
+        if pending:
+            raise ValueError(f"{', '.join(pending)} does not apply to the block: {lines[0]}")
     return blocks
 
 
@@ -135,10 +175,10 @@ def missing_line(expected: list[str], output: str) -> str | None:
     return None
 
 
-def await_output(directory: pathlib.Path) -> int:
+def await_output(directory: pathlib.Path, seconds: float) -> int:
     """For the shell, behind a block: waits until its output has come."""
     expected = (directory / "expected").read_text().splitlines()
-    deadline = time.monotonic() + OUTPUT_SECONDS
+    deadline = time.monotonic() + seconds
     while (line := missing_line(expected, (directory / "output").read_text())) is not None:
         if time.monotonic() > deadline:
             print(f"expected, and not printed: {line}", file=sys.stderr)
@@ -155,14 +195,28 @@ def script(blocks: list[Block], directory: pathlib.Path) -> str:
         place.mkdir()
         (place / "commands").write_text(block.commands)
         (place / "expected").write_text("\n".join(block.expected))
-        lines.append(f"exec >{place}/output 2>&1 </dev/null; . {place}/commands")
-        if block.expected:
-            this = shlex.join([sys.executable, __file__, "--await", str(place)])
-            lines.append(f"{this} 2>{place}/missing")
+        run = f"exec >{place}/output 2>&1 </dev/null; . {place}/commands"
+        seconds = 0 if block.repeats else OUTPUT_SECONDS
+        this = shlex.join([sys.executable, __file__, "--await", str(place), str(seconds)])
+        check = f"{this} 2>{place}/missing" if block.expected else "true"
+        if block.repeats:
+            lines.append(f"repeat_until=$((SECONDS + {REPEAT_SECONDS}))")
+            lines.append(f"until {run} && {check}; do ((SECONDS < repeat_until)); sleep 0.1; done")
+        else:
+            lines += [run, check]
     return "\n".join(lines)
 
 
-def run_page(page: pathlib.Path, programs: pathlib.Path) -> str:
+def transcript(directory: pathlib.Path) -> str:
+    """The commands and the output of each block that has run."""
+    return "\n".join(
+        f"-- {file.name} of block {file.parent.name}\n{file.read_text()}"
+        for file in sorted(directory.glob("[0-9]*/*"), key=lambda f: (int(f.parent.name), f.name))
+        if file.name != "expected" and (file.parent / "output").exists()
+    )
+
+
+def run_page(page: pathlib.Path, programs: pathlib.Path, *, prints: bool) -> str:
     """What is wrong with the page; empty when nothing is."""
     if links := broken_links(page):
         return f"links that lead nowhere: {', '.join(links)}"
@@ -192,29 +246,29 @@ def run_page(page: pathlib.Path, programs: pathlib.Path) -> str:
                 timeout=PAGE_SECONDS,
             )
             if result.returncode == 0:
+                if prints:
+                    print(transcript(directory), flush=True)
                 return ""
             reason = f"exit code {result.returncode} {result.stderr}"
         except subprocess.TimeoutExpired:
             reason = f"not done after {PAGE_SECONDS} s"
-        story = [reason]
-        for file in sorted(directory.glob("[0-9]*/*"), key=lambda f: (int(f.parent.name), f.name)):
-            if file.name != "expected" and (file.parent / "output").exists():
-                story.append(f"-- {file.name} of block {file.parent.name}\n{file.read_text()}")
-        return "\n".join(story)
+        return f"{reason}\n{transcript(directory)}"
 
 
 def main() -> int:
     if sys.argv[1] == "--await":
-        return await_output(pathlib.Path(sys.argv[2]))
+        return await_output(pathlib.Path(sys.argv[2]), float(sys.argv[3]))
     programs = pathlib.Path(sys.argv[1]).resolve()
-    pages = [pathlib.Path(name) for name in sys.argv[2:]]
+    prints = "--print" in sys.argv
+    pages = [pathlib.Path(name) for name in sys.argv[2:] if name != "--print"]
     pages = pages or [ROOT / "README.md", *sorted((ROOT / "docs").glob("*.md"))]
     if subprocess.run([*ON_OWN_MACHINE, "true"], check=False, capture_output=True).returncode != 0:
         print("skipped: this takes the rights of root, for a network of its own")
         return SKIPPED
     failed = 0
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for page, wrong in zip(pages, pool.map(lambda page: run_page(page, programs), pages)):
+        results = pool.map(lambda page: run_page(page, programs, prints=prints), pages)
+        for page, wrong in zip(pages, results):
             print(f"{'FAILED' if wrong else 'good  '} {page.name}", flush=True)
             if wrong:
                 failed += 1
