@@ -13,6 +13,7 @@ import (
 
 var (
 	ternProgram = flag.String("tern", "tern", "the Tern binary")
+	baseline    = flag.String("baseline", "", "compare with this Tern binary instead of etcd and NATS")
 	etcdProgram = flag.String("etcd", "etcd", "the etcd binary")
 	natsProgram = flag.String("nats", "nats-server", "the NATS binary")
 	directory   = flag.String("dir", "/var/tmp", "parent directory for the members' data")
@@ -47,7 +48,11 @@ func run() (err error) {
 		return err
 	}
 	var systems []system
-	for _, start := range []func(context.Context, *servers) (system, error){startTern, startEtcd, startNATS} {
+	starts := []func(context.Context, *servers) (system, error){startTern, startEtcd, startNATS}
+	if *baseline != "" {
+		starts = append(starts[:1], startBaseline)
+	}
+	for _, start := range starts {
 		started, err := start(ctx, &all)
 		if err != nil {
 			return err

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"sort"
+	"strings"
 )
 
 const conditions = `Each system has three members on this machine, and default settings. Clients use the leader, without TLS.
@@ -14,10 +15,12 @@ Commands, values and events have 32 bytes. HTTP and etcd rates are of %d Go call
 One consumer reads live events while they are produced, one for each command, and stored events afterwards.
 There are %d idle connections. A ratio is the median of the rounds' ratios.`
 
-var targets = []struct {
+type target struct {
 	of, to, relation string
 	limit            float64
-}{
+}
+
+var peerTargets = []target{
 	{"Tern native query p50, us", "Tern native call p50, us", "<=", 0.4},
 	{"Tern native query p50, us", "etcd read p50, us", "<=", 0.5},
 	{"Tern native queries/s", "Tern native calls/s", ">=", 1},
@@ -38,8 +41,33 @@ type comparison struct {
 	Met    bool    `json:"met"`
 }
 
+func sortedNames(f figures) (names []string) {
+	for name := range f {
+		names = append(names, name)
+	}
+	sort.Strings(names)
+	return names
+}
+
+// targets are those against the peers, or that no figure is worse than the baseline's.
+func targets(f figures) (all []target) {
+	if *baseline == "" {
+		return peerTargets
+	}
+	for _, name := range sortedNames(f) {
+		relation := "<="
+		if strings.HasSuffix(name, "/s") {
+			relation = ">="
+		}
+		if other := baselineName(name); other != name {
+			all = append(all, target{name, other, relation, 1})
+		}
+	}
+	return all
+}
+
 func compare(f figures) (all []comparison) {
-	for _, t := range targets {
+	for _, t := range targets(f) {
 		var ratios []float64
 		for round, value := range f[t.of] {
 			ratios = append(ratios, value/f[t.to][round])
@@ -58,22 +86,17 @@ func report(f figures) error {
 		output.SetEscapeHTML(false)
 		return output.Encode(map[string]any{"conditions": note, "rounds": f, "ratios": compare(f)})
 	}
-	var names []string
-	for name := range f {
-		names = append(names, name)
+	fmt.Printf("%s\n\n%-52s%12s%12s%12s\n", note, "figure", "median", "lowest", "highest")
+	for _, name := range sortedNames(f) {
+		fmt.Printf("%-52s%12.0f%12.0f%12.0f\n", name, quantile(f[name], 0.5), quantile(f[name], 0), quantile(f[name], 1))
 	}
-	sort.Strings(names)
-	fmt.Printf("%s\n\n%-48s%12s%12s%12s\n", note, "figure", "median", "lowest", "highest")
-	for _, name := range names {
-		fmt.Printf("%-48s%12.0f%12.0f%12.0f\n", name, quantile(f[name], 0.5), quantile(f[name], 0), quantile(f[name], 1))
-	}
-	fmt.Printf("\n%-48s%-28s%8s  %s\n", "figure", "compared with", "ratio", "target")
+	fmt.Printf("\n%-48s%-52s%8s  %s\n", "figure", "compared with", "ratio", "target")
 	for _, c := range compare(f) {
 		verdict := "missed"
 		if c.Met {
 			verdict = "met"
 		}
-		fmt.Printf("%-48s%-28s%8.2f  %-8s%s\n", c.Of, c.To, c.Ratio, c.Target, verdict)
+		fmt.Printf("%-48s%-52s%8.2f  %-8s%s\n", c.Of, c.To, c.Ratio, c.Target, verdict)
 	}
 	return nil
 }

@@ -17,10 +17,29 @@ import (
 )
 
 func startTern(ctx context.Context, s *servers) (system, error) {
+	return startMembers(ctx, s, *ternProgram, "tern")
+}
+
+// startBaseline starts another build of Tern, whose figures have "baseline" in place of "Tern".
+func startBaseline(ctx context.Context, s *servers) (system, error) {
+	measure, err := startMembers(ctx, s, *baseline, "baseline")
+	return func(ctx context.Context, f figures) error {
+		own := figures{}
+		err := measure(ctx, own)
+		for name, values := range own {
+			f.add(baselineName(name), values[0])
+		}
+		return err
+	}, err
+}
+
+func baselineName(name string) string { return strings.Replace(name, "Tern", "baseline", 1) }
+
+func startMembers(ctx context.Context, s *servers, program, prefix string) (system, error) {
 	native, web := s.addresses(""), s.addresses("")
 	for id := range native {
-		name := fmt.Sprint("tern", id)
-		if err := s.start(name, *ternProgram, "bench", "tally-member", "--", "--data", s.path(name),
+		name := fmt.Sprint(prefix, id)
+		if err := s.start(name, program, "bench", "tally-member", "--", "--data", s.path(name),
 			"--id", fmt.Sprint(id), "--members", strings.Join(native, ","), "--http", web[id],
 			"-Daeron.dir="+s.memory+"/"+name); err != nil {
 			return nil, err
@@ -29,8 +48,8 @@ func startTern(ctx context.Context, s *servers) (system, error) {
 	leader := 0
 	findLeader := func(ctx context.Context) error {
 		for leader = range native {
-			data := s.path(fmt.Sprint("tern", leader))
-			if exec.CommandContext(ctx, *ternProgram, "cluster-tool", data, "is-leader").Run() == nil {
+			data := s.path(fmt.Sprint(prefix, leader))
+			if exec.CommandContext(ctx, program, "cluster-tool", data, "is-leader").Run() == nil {
 				return nil
 			}
 		}
@@ -43,12 +62,12 @@ func startTern(ctx context.Context, s *servers) (system, error) {
 		if err := measureHTTP(ctx, f, web[leader], web[(leader+1)%clusterSize]); err != nil {
 			return err
 		}
-		return measureNative(ctx, f, fmt.Sprintf("%d=%s", leader, native[leader]))
+		return measureNative(ctx, f, program, fmt.Sprintf("%d=%s", leader, native[leader]))
 	}, await(ctx, "Tern", findLeader)
 }
 
-func measureNative(ctx context.Context, f figures, leader string) error {
-	client := exec.CommandContext(ctx, *ternProgram, "bench", "tally-load", "--endpoints", leader, "--seconds", fmt.Sprint(*seconds))
+func measureNative(ctx context.Context, f figures, program, leader string) error {
+	client := exec.CommandContext(ctx, program, "bench", "tally-load", "--endpoints", leader, "--seconds", fmt.Sprint(*seconds))
 	client.Stderr = os.Stderr
 	output, err := client.Output()
 	if err != nil {
