@@ -54,7 +54,10 @@ class Record:
         self._root = root
         self._path = path
         self._inputs = inputs
-        self._entries: dict[str, Entry] = json.loads(path.read_text()) if path.exists() else {}
+        self._entries = self._load()
+
+    def _load(self) -> dict[str, Entry]:
+        return dict(json.loads(self._path.read_text())) if self._path.exists() else {}
 
     def _sources(self, part: str) -> Sources:
         return {pathspec: digest(self._root, pathspec) for pathspec in self._inputs[part]}
@@ -88,7 +91,7 @@ class Record:
             "is_complete": False,
             "steps": {},
         }
-        self._save()
+        self._save(part)
 
     def find(self, part: str, name: str) -> Step | None:
         return self._entries[part]["steps"].get(name)
@@ -97,13 +100,15 @@ class Record:
         """Ignores a step during which the sources changed, because it may have tested either."""
         if not self._changed(part):
             self._entries[part]["steps"][name] = step
-            self._save()
+            self._save(part)
 
     def complete(self, part: str) -> None:
         self._entries[part]["is_complete"] = not self._changed(part)
-        self._save()
+        self._save(part)
 
-    def _save(self) -> None:
-        partial = self._path.with_suffix(".partial")
-        partial.write_text(json.dumps(self._entries, indent=1, sort_keys=True) + "\n")
+    def _save(self, part: str) -> None:
+        """Keeps what a run of other parts has recorded in the meantime."""
+        entries = self._load() | {part: self._entries[part]}
+        partial = self._path.with_suffix(f".{os.getpid()}")
+        partial.write_text(json.dumps(entries, indent=1, sort_keys=True) + "\n")
         partial.replace(self._path)
