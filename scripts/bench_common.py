@@ -1,4 +1,4 @@
-"""Runs the programs of `./dev bench links` and `./dev bench manual`."""
+"""Runs the programs of `./dev bench links`, `manual` and `paced`."""
 
 import subprocess
 import sys

@@ -218,6 +218,7 @@ def generated(tier: Tier) -> None:
 def bench(tier: Tier) -> None:
     """Checks only that the benchmarks still run."""
     tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
+    tier.step("paced", "./dev", "bench", "paced", "--rounds=1", "--seconds=0.1")
     tier.step("hosts", "./dev", "bench", "links", "--check")
     tier.step("links", "./dev", "bench", "links", "--rounds=1")
 
@@ -274,7 +275,7 @@ PARTS = {
     nat: [*HTTP, "tests/application"],
     linearizable: [*HTTP, "tests/application"],
     generated: HTTP,
-    bench: [*PRODUCT, "clients", "scripts/bench_*"],
+    bench: [*PRODUCT, "clients", "scripts/bench_*", "tests/bench"],
     seeds: SIMULATED,
     soaks: [*PROCESSES, "tests/http"],
 }

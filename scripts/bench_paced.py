@@ -1,0 +1,157 @@
+"""Measures latency and CPU use at ordinary rates, beside a bare quorum that sleeps until an event.
+
+Each figure is of three new members on this machine, and is the median of the rounds. A ratio is the
+median of the rounds' ratios to the better of the two bare programs.
+"""
+
+import argparse
+import json
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
+from pathlib import Path
+from statistics import median
+
+from bench_common import ROOT, output_of
+
+TERN = ["single", "shared"]
+BARE = ["thread", "direct"]
+LOADS = {"one call at a time": 0, "1,000 calls/s": 1_000, "10,000 calls/s": 10_000}
+IDLE = "idle with a timer: CPU, %"
+READY_TIMEOUT_S = 30
+PORTS_PER_MEMBER = 30
+
+Rounds = dict[str, dict[str, list[float]]]  # by figure and system
+
+
+@contextmanager
+def port_block() -> Iterator[int]:
+    """As in tests/support/free_endpoint.hpp, holding a block's first port reserves the block."""
+    with socket.socket() as holder:
+        for first in range(10_000, 30_000, 1_000):
+            try:
+                holder.bind(("127.0.0.1", first))
+            except OSError:
+                continue
+            yield first + PORTS_PER_MEMBER
+            return
+    raise OSError("no block of ports is free")
+
+
+class Cluster:
+    """Three running members, which `stack` stops."""
+
+    def __init__(self, stack: ExitStack, programs: Path, parent: Path, system: str) -> None:
+        data, memory = (
+            Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tern-bench-", dir=where)))
+            for where in [parent, Path("/dev/shm")]
+        )
+        port = stack.enter_context(port_block())
+        members = ",".join(f"127.0.0.1:{port + i * PORTS_PER_MEMBER}" for i in range(3))
+        self._program = programs / ("paced_member" if system in TERN else "event_quorum")
+        self._address = members if system in TERN else str(port)
+        self._members: list[subprocess.Popen[bytes]] = []
+        for i in range(3):
+            flags = [str(port), str(i), f"{data}/{i}", system]
+            if system in TERN:
+                flags = [f"--data={data}/{i}", f"--id={i}", f"--members={members}"]
+                flags += [f"-Daeron.dir={memory}/{i}", f"-Dtern.node.threading={system}"]
+            with (data / f"{i}.log").open("wb") as log:
+                member = subprocess.Popen([self._program, "member", *flags], stdout=log, stderr=log)
+            stack.enter_context(member)
+            stack.callback(member.kill)
+            self._members.append(member)
+        deadline = time.monotonic() + READY_TIMEOUT_S
+        for i, member in enumerate(self._members):
+            while ": ready" not in (text := (data / f"{i}.log").read_text()):
+                if member.poll() is not None or time.monotonic() > deadline:
+                    raise OSError(f"member {i} of `{system}` did not become ready:\n{text}")
+                time.sleep(0.02)
+
+    def run(self, role: str, *arguments: float, timeout: float = READY_TIMEOUT_S) -> str:
+        return output_of(self._program, role, self._address, *map(str, arguments), timeout=timeout)
+
+    @contextmanager
+    def cpu_share(self, shares: list[float]) -> Iterator[None]:
+        """Appends the mean CPU use of a member during the block, in % of one CPU."""
+        before, begin = self._cpu_ns(), time.monotonic_ns()
+        yield
+        shares.append(100 * (self._cpu_ns() - before) / (time.monotonic_ns() - begin) / 3)
+
+    def _cpu_ns(self) -> int:
+        threads = (Path(f"/proc/{member.pid}/task").glob("*/schedstat") for member in self._members)
+        return sum(int(path.read_text().split()[0]) for paths in threads for path in paths)
+
+
+def measure(arguments: argparse.Namespace, system: str, rounds: Rounds) -> None:
+    for load, rate in LOADS.items():
+        with ExitStack() as stack:
+            cluster = Cluster(stack, arguments.programs, arguments.dir, system)
+            with cluster.cpu_share(rounds[f"{load}: CPU, %"][system]):
+                output = cluster.run(
+                    "client", rate, arguments.seconds, timeout=arguments.seconds + 60
+                )
+            for name, value in json.loads(output).items():
+                rounds[f"{load}: {name.replace('_us', ', µs')}"][system].append(value)
+            if system in TERN and rate == 0:
+                cluster.run("timer")
+                time.sleep(0.5)  # The client's streams close.
+                with cluster.cpu_share(rounds[IDLE][system]):
+                    time.sleep(arguments.seconds)
+
+
+def ratios(figure: dict[str, list[float]]) -> dict[str, float]:
+    if BARE[0] not in figure:
+        return {}
+    best = [min(values) for values in zip(*(figure[system] for system in BARE))]
+    return {system: median(a / b for a, b in zip(figure[system], best)) for system in TERN}
+
+
+def print_row(name: str, cells: Sequence[str]) -> None:
+    print(f"{name:<32}{''.join(f'{cell:>14}' for cell in cells)}".rstrip())
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser("./dev bench paced", description=__doc__, allow_abbrev=False)
+    parser.add_argument("--preset", default="release", help="the build (default: release)")
+    parser.add_argument("--dir", type=Path, default="/var/tmp", help="parent of the members' data")
+    parser.add_argument("--rounds", type=int, default=5, help="number of rounds (default: 5)")
+    parser.add_argument("--seconds", type=float, default=3, help="of each load (default: 3)")
+    parser.add_argument("--json", action="store_true", help="print all rounds and the ratios")
+    arguments = parser.parse_args()
+    if arguments.rounds < 1 or not 0.1 <= arguments.seconds <= 60 or not arguments.dir.is_dir():
+        parser.error("--rounds must be positive, --seconds from 0.1 to 60, and --dir a directory")
+    build = ["./dev", "build", arguments.preset, "paced_member", "event_quorum"]
+    subprocess.run(build, cwd=ROOT, check=True, stdout=sys.stderr)
+    arguments.programs = ROOT / "build" / arguments.preset / "bin"
+    rounds: Rounds = defaultdict(lambda: defaultdict(list))
+    systems = TERN + BARE
+    for number in range(arguments.rounds):
+        print(f"round {number + 1} of {arguments.rounds}", file=sys.stderr)
+        for i in range(len(systems)):
+            measure(arguments, systems[(number + i) % len(systems)], rounds)
+    if arguments.json:
+        print(json.dumps({"rounds": rounds, "ratios": {k: ratios(v) for k, v in rounds.items()}}))
+        return
+    print_row("", [*TERN, *(f"bare, {way}" for way in BARE), *(f"{way}/bare" for way in TERN)])
+    for name, figure in sorted(rounds.items()):
+        digits = 1 if name.endswith("%") else 0
+        cells = [f"{median(figure[system]):.{digits}f}" for system in systems if system in figure]
+        print_row(name, cells + [f"{ratio:.2f}" for ratio in ratios(figure).values()])
+
+
+if __name__ == "__main__":
+    for stop in [signal.SIGTERM, signal.SIGHUP]:
+        signal.signal(stop, signal.default_int_handler)
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"bench paced: {error}")
