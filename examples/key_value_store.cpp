@@ -27,6 +27,8 @@ using example::to_number;
 
 class KeyValueStore final : public tern::cluster::StateMachine {
   public:
+    KeyValueStore() { enable_exactly_once(); }
+
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes message) override {
         if (sender == nullptr) return;  // from another service of the node
         answer(sender, requests_.answer(tern::as_text(message), sender->id(),

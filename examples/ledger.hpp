@@ -33,6 +33,8 @@ class Ledger final : public tern::cluster::StateMachine {
     static constexpr std::int64_t kTransferFee = 2;
     static constexpr std::int64_t kMaxHoldMs = 30LL * 24 * 60 * 60 * 1000;
 
+    Ledger() { enable_exactly_once(); }
+
     /// The money in all accounts and holds. Only deposits change it.
     [[nodiscard]] std::int64_t total() const {
         std::int64_t sum = 0;
