@@ -86,7 +86,9 @@ std::string node_help() {
         "A node exits when the cluster is shut down or aborted.\n\n"
         "Examples:\n"
         "  tern node --data data --service kv\n"
-        "  tern node --data /var/lib/tern --members alpha:9000,beta:9000,gamma:9000 --service kv\n"
+        "  tern node --data /var/lib/tern --members alpha:9000,beta:9000,gamma:9000 --service kv "
+        "--join\n"
+        "  tern cluster-tool /var/lib/tern bootstrap     # once, to found that cluster\n"
         "  tern node --data /var/lib/tern     # restart that member\n"
         "  tern node node.properties          # then attach your own service container\n",
         node::kPortsPerMember, node::kSingleMemberList, configuration_help(),

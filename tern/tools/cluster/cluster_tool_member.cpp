@@ -103,6 +103,7 @@ int ClusterTool::bootstrap() {
             "may have any data. The member's log says what it is waiting for.");
     }
     json_["founded"] = true;
+    print("The cluster has been founded.");
     return member_state();
 }
 

@@ -158,7 +158,7 @@ std::string describe_result(const cluster::ControlRequest& request, const std::s
             return "The cluster is at level 1, so its members can be changed.";
         case Operation::add:
             return fmt::format(
-                "Member {} has been added. Start it with empty directories, its id and {}",
+                "Member {} has been added. Start it with empty directories, its id, --join and {}",
                 request.number, members_option(answer));
         case Operation::move:
             json["members"] = answer;

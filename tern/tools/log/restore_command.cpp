@@ -74,8 +74,8 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
         plan.snapshots.empty() ? "" : fmt::format("the snapshot at position {} and ", log.from),
         log.to);
     print_omitted(source, plan);
-    say("Stop the old members and their clients. Start one member with --data {}, --members and "
-        "its service, and the others with empty directories.",
+    say("Stop the old members and their clients. Start one member with --data {}, --members, "
+        "--join and its service, and the others in the same way with empty directories.",
         printable(options.target));
     say("{}", consumer_advice(log.to));
 }
