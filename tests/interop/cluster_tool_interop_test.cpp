@@ -32,16 +32,18 @@ std::string without_times(const std::string& text) {
     return std::regex_replace(text, kTimes, "$1#");
 }
 
-/// Tern's tool prints what Aeron 1.52 prints. This converts its output to that of Aeron 1.47.
-std::string as_aeron_147_prints(std::string text, std::string_view command) {
+/// Tern's tool prints what Aeron 1.52 prints. This converts its output to that of the peer's
+/// release.
+std::string as_the_peer_prints(std::string text, std::string_view command) {
     const auto replace = [&](const char* pattern, const char* replacement) {
         text = std::regex_replace(text, std::regex(pattern), replacement);
     };
-    replace("INFO: mark file exists", "INFO: Mark file exists");
-    if (command == "list-members") replace("\n", ", passiveMembers=[]\n");
-    if (command == "recovery-plan") {
+    if (command == "recovery-plan" && support::aeron_minor_version() <= 49) {
         replace(R"(RecoveryPlan\[(.*)Log\[(.*)\]\])", "RecoveryPlan{$1Log{$2}}");
     }
+    if (!support::is_aeron_147()) return text;
+    replace("INFO: mark file exists", "INFO: Mark file exists");
+    if (command == "list-members") replace("\n", ", passiveMembers=[]\n");
     if (command == "describe-latest-cm-snapshot") {  // no hex dumps and no end marker
         replace(R"((\d{6}:  [^\n]*\n)+\n|End Snapshot, [^\n]*\n)", "");
     }
@@ -90,7 +92,7 @@ class ClusterToolInterop : public ::testing::Test {
                          const std::vector<std::string>& command) {
         SCOPED_TRACE(command.front());
         Outcome ours = tern_tool(directory, command);
-        if (support::is_aeron_147()) ours.text = as_aeron_147_prints(ours.text, command.front());
+        ours.text = as_the_peer_prints(ours.text, command.front());
         EXPECT_EQ(ours, java_tool(directory, command, aeron_directory));
     }
 

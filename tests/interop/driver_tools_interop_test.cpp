@@ -163,7 +163,8 @@ Lines stream_lines(const json& report) {
                         stream["stream_id"].get<int>(), stream["channel"].get<std::string>()));
         for (const json& counter : stream["counters"]) {
             auto name = counter["name"].get<std::string>();
-            if (support::is_aeron_147()) {  // it lists only positions, and has its own names
+            // Aeron 1.49 lists only positions, and has its own names for them.
+            if (support::aeron_minor_version() <= 49) {
                 if (name == "snd-bpe" || name.contains("-naks-")) continue;
                 if (name.starts_with("pub-pos")) name = "pub-pos (sampled)";
             }
