@@ -7,6 +7,7 @@ a scratch directory, with today's wheel installed. The argument is the earlier r
 
 import json
 import pathlib
+import shlex
 import subprocess
 import sys
 import threading
@@ -54,10 +55,12 @@ class Load:
 
 
 def install(member_id: int, program: pathlib.Path) -> str:
-    link = pathlib.Path(f"tern-{member_id}").absolute()
-    link.unlink(missing_ok=True)
-    link.symlink_to(program)
-    return str(link)
+    """As the manual says, this release postpones log format 2, which would prevent the rollback."""
+    setting = "-Dtern.cluster.log.format=1" if program == TERN else ""
+    script = pathlib.Path(f"tern-{member_id}").absolute()
+    script.write_text(f'#!/bin/sh\nexec {shlex.quote(str(program))} "$@" {setting}\n')
+    script.chmod(0o755)
+    return str(script)
 
 
 def replace(cluster: Cluster, member: Member, program: pathlib.Path, load: Load) -> None:
