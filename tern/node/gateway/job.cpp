@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t kItemAllowance = 256;
 
 /// The limit for a batch's queries in flight rises from the first number to the second.
-constexpr std::size_t kFirstQueryWindow = 128;
+constexpr std::size_t kFirstQueryWindow = 256;
 constexpr std::size_t kLargestQueryWindow = 512;
 
 Response batch_full_response() {
