@@ -252,7 +252,7 @@ add_executable(http_member tests/http/member.cpp)
 target_link_libraries(http_member PRIVATE tern_node)
 tern_for_tests(http_member)
 tern_quick_to_build(http_member)
-foreach(program paced_member event_quorum)  # of ./dev bench paced
+foreach(program paced_member event_quorum)  # ./dev bench paced runs these.
     add_executable(${program} EXCLUDE_FROM_ALL tests/bench/${program}.cpp)
     target_include_directories(${program} PRIVATE ${TERN_ROOT})
 endforeach()

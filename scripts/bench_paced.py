@@ -122,7 +122,7 @@ def main() -> None:
     parser.add_argument("--preset", default="release", help="the build (default: release)")
     parser.add_argument("--dir", type=Path, default="/var/tmp", help="parent of the members' data")
     parser.add_argument("--rounds", type=int, default=5, help="number of rounds (default: 5)")
-    parser.add_argument("--seconds", type=float, default=3, help="of each load (default: 3)")
+    parser.add_argument("--seconds", type=float, default=3, help="time for each load (default: 3)")
     parser.add_argument("--json", action="store_true", help="print all rounds and the ratios")
     arguments = parser.parse_args()
     if arguments.rounds < 1 or not 0.1 <= arguments.seconds <= 60 or not arguments.dir.is_dir():

@@ -44,7 +44,7 @@ enum class Kind : std::int32_t { command, log, position, commit, reply };
 struct Message {
     Kind kind;
     std::int32_t sender;
-    std::int64_t count;  // of all commands so far
+    std::int64_t count;  // The number of commands so far.
     std::array<char, kEntryLength - 16> rest;
 };
 
