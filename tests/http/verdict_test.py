@@ -20,6 +20,8 @@ from http_rig import PATIENCE, Caller, Server, until
 MEMBERS = "localhost:9000,localhost:9100,localhost:9200"
 APPOINTED = "-Daeron.cluster.appointed.leader.id=0"
 PATIENT = "-Dtern.cluster.suspicion.timeout=0"
+# A stalled leader steps down after this long. The default leaves one second to read five reports.
+STAYING = f"-Daeron.cluster.leader.heartbeat.timeout={2 * PATIENCE:.0f}s"
 
 
 def report(words: str) -> Any:
@@ -161,15 +163,19 @@ class VerdictTest(unittest.TestCase):
             self.start("tern cluster-tool d0 abort")
             self.expect("stopping")
 
-    def test_all_reports_name_the_causes_in_the_network(self) -> None:
-        members = self.cluster(3, f"{APPOINTED} {PATIENT}")
-        self.api.call(b"change")
+    def test_all_reports_name_a_stalled_commit(self) -> None:
+        members = self.cluster(3, f"{APPOINTED} {PATIENT} {STAYING}")
+        self.api.call()
         with (
             self.dropping("udp dport 9100-9299 udp length > 1000"),
             self.holding(members[0].port, bytes(1200)),
         ):
             self.expect("commit_stalled")
         self.expect(None)
+
+    def test_all_reports_name_the_causes_in_the_network(self) -> None:
+        members = self.cluster(3, f"{APPOINTED} {PATIENT}")
+        self.api.call(b"change")
         with self.dropping("udp dport 9000"), self.holding(members[1].port, b""):
             self.expect("unreachable")
         self.expect(None)
