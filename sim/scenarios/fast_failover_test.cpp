@@ -38,6 +38,26 @@ TEST(FastFailover, ReplacesAKilledLeaderWithoutWaitingForTheTimeout) {
     });
 }
 
+TEST(FastFailover, AFollowerProbesTheLeaderWhenAnotherHasLostIt) {
+    expect_to_depend_on(Fault::leader_not_probed, [](sim::Run& run) {
+        Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs});
+        run.world().network().options().unreachable = Unreachable::closed_ports;
+        for (auto& client : trio.clients()) client->set_quiet(true);
+        trio.pass(kNanosPerSecond);
+        const auto noticed = [&] {
+            return std::ranges::count_if(std::array{trio.first, trio.second}, [](auto* member) {
+                return has_line(member->node->notices, "is closed");
+            });
+        };
+        trio.lose(*trio.leader, true);
+        run.await("the first follower to notice", kTimeoutNs, [&] { return noticed() > 0; });
+        run.await("the second to notice too", 30 * kNanosPerMilli, [&] { return noticed() == 2; });
+        for (auto& client : trio.clients()) client->set_quiet(false);
+        trio.serve_again("by the new leader");
+        trio.end();
+    });
+}
+
 TEST(FastFailover, DoesNotWaitForAnotherMemberThatIsDown) {
     expect_to_work([](sim::Run& run) {
         ServingCluster cluster(run, {.members = 5, .heartbeat_timeout_ns = kTimeoutNs});

@@ -111,6 +111,7 @@ void MemberMessages::join_search(const ClusterMember& searching) {
         silence_ns > core_.elections.tolerated_silence_ns(core_.term(), core_.now_ns());
     const bool is_at_work = core_.may_apply() && !termination_.is_pending();
     if (is_at_work) follower_->check_leader_gone();
+    if (!planted(Fault::leader_not_probed)) follower_->probe_leader();
     if (!is_at_work || !is_silent || searching.id == core_.leader_id() || searching.is_learner)
         return;
     core_.elections.on_leader_doubted(core_.term(), core_.now_ns());

@@ -27,6 +27,8 @@ class Follower final : public CommitSource {
     void check_leader();
     /// Starts an election before the timeout if there is evidence that the leader has gone.
     void check_leader_gone();
+    /// Sends the next report at once. If the leader has died, its host then reports a closed port.
+    void probe_leader() { reported_position_ = rules::Position(kNullPosition); }
     void on_leader_heard() { leader_heard_ns_ = core_.now_ns(); }
     [[nodiscard]] std::int64_t leader_silence_ns() const {
         return core_.now_ns() - leader_heard_ns_;
