@@ -62,6 +62,8 @@ struct Context {
     /// For an embedded driver that sleeps. It is called after each command, and after each message
     /// of a cluster client.
     std::function<void()> wake_driver{};
+    /// If it is set, it replaces wake_driver after a complete message, which it may send at once.
+    std::function<void()> flush_driver{};
 
     /// The properties aeron.dir, aeron.driver.timeout (ms), aeron.client.name,
     /// aeron.client.idle.sleep.duration, aeron.client.resource.linger.duration,

@@ -209,7 +209,8 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
         .seals_control =
             peer.is_named() && !channel.is_manual() && first.admission == Admission::any(),
         .answers = &agents_.receiver.answers(),
-        .activity = active_.flag(*stream.activity_index)};
+        .activity = active_.flag(*stream.activity_index),
+        .clock = &services_.platform.clock};
     if (services_.security != nullptr && channel.is_manual()) {
         // An image that merges several sources has no single sender, so it gets no privileges.
         file.log.metadata().set_peer({.role = PeerRole::client});

@@ -37,6 +37,7 @@ LossDetector::Result LossDetector::scan(const logbuffer::LogBuffers& log,
         if (planted(Fault::nak_never_repeated)) deadline_ns_ = INT64_MAX;
         result.due = gap;
     }
+    result.next_report_ns = deadline_ns_;
     return result;
 }
 

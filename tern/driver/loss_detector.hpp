@@ -25,9 +25,10 @@ class LossDetector {
     explicit LossDetector(FeedbackDelay delay) : delay_(delay) {}
 
     struct Result {
-        std::int64_t rebuild_position = 0;  ///< everything before it has arrived
-        bool loss_found = false;            ///< this scan met a gap that was not known before
-        std::optional<Gap> due;             ///< a gap to report now
+        std::int64_t rebuild_position = 0;        ///< everything before it has arrived
+        bool loss_found = false;                  ///< this scan met a gap that was not known before
+        std::optional<Gap> due;                   ///< a gap to report now
+        std::int64_t next_report_ns = INT64_MAX;  ///< if the gap remains
     };
 
     /// Scans one term from `rebuild_position` towards `high_water_mark`.

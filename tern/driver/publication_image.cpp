@@ -52,7 +52,10 @@ int PublicationImage::track_rebuild(std::int64_t now_ns, const WorkingPositions&
                                         whole_limit_.load(std::memory_order_acquire)});
     const auto scan = loss_detector_.scan(log_, from, high_water_mark, now_ns);
     int work = counters_.receiver_position.propose_max(scan.rebuild_position) ? 1 : 0;
+    if (scan.next_report_ns != INT64_MAX && params_.clock != nullptr)
+        params_.clock->wake_by(scan.next_report_ns);
     if (scan.due) {
+        work = 1;
         loss_.publish(*scan.due);
         wake_receiver();
         report_loss(*scan.due);

@@ -31,6 +31,7 @@
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/platform/clock.hpp"
 #include "tern/wire/udp_frames.hpp"
 
 namespace tern::driver {
@@ -54,10 +55,11 @@ struct PublicationImageParams {
     /// may be empty.
     std::function<void(std::int64_t bytes)> on_loss = {};
     Admission admission = {};
-    PeerIdentity peer = {};                ///< of the SETUP
-    bool seals_control = false;            ///< It admits anybody, and its one sender seals.
-    std::atomic<bool>* answers = nullptr;  ///< Receiver::answers(), or null
-    ActivityFlag activity = {};            ///< set when track_rebuild() may have work
+    PeerIdentity peer = {};                  ///< of the SETUP
+    bool seals_control = false;              ///< It admits anybody, and its one sender seals.
+    std::atomic<bool>* answers = nullptr;    ///< Receiver::answers(), or null
+    ActivityFlag activity = {};              ///< set when track_rebuild() may have work
+    const platform::Clock* clock = nullptr;  ///< It is given the deadlines of NAKs.
 };
 
 /// All positions start at join_position: the image sets them.

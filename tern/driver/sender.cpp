@@ -45,6 +45,7 @@ int Sender::work_at(std::int64_t now_ns) {
         ++work;
     }
     const bool was_short = counters_[SystemCounter::short_sends].get_plain() > short_sends_before;
+    if (was_short) clock_.wake_by(now_ns);  // No event says that a socket has space again.
     if (++cycles_since_poll_ >= context_.send_to_status_poll_ratio || was_short ||
         now_ns >= control_poll_deadline_ns_ || is_waiting_for_window_) {
         if (poll_control_sockets(now_ns) > 0) ++work;

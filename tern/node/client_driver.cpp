@@ -12,7 +12,6 @@
 #include "tern/cluster/client/ingress_members.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/driver_thread.hpp"
-#include "tern/platform/posix/thread.hpp"
 
 namespace tern::node {
 namespace {
@@ -77,49 +76,6 @@ class RunningDrivers {
     bool has_exit_handler_ = false;
 };
 
-class ClientIdle {
-  public:
-    explicit ClientIdle(DriverThread& driver) : driver_(driver) {}
-
-    void operator()(int work_count, std::int64_t limit_ns) {
-        const std::int64_t now_ns = driver_.platform().clock.nano_time();
-        // Work without news, such as a keep-alive, is no reason to expect more.
-        if (work_count > 0) worked_ns_ = now_ns;
-        const bool is_busy = now_ns - worked_ns_ < DriverThread::kPollingNs &&
-                             now_ns - news_ns_ < DriverThread::kPollingNs;
-        if (work_count > 0) {
-            yields_ = 0;
-        } else if (is_busy && ++yields_ <= kMaxYields) {
-            platform::posix::yield_thread();
-            if (driver_.platform().clock.nano_time() - now_ns > kContendedYieldNs)
-                yields_ = kMaxYields;
-        } else if (is_busy) {
-            driver_.await_news(seen_, std::min(limit_ns, kLeastSleepNs));
-        } else if (now_ns - news_ns_ < kLeastSleepNs &&
-                   now_ns - worked_ns_ > DriverThread::kLongestSleepNs) {
-            platform::posix::park_thread(
-                std::min(limit_ns, kLeastSleepNs));  // The news is for other clients.
-        } else {
-            driver_.await_news(seen_, std::min(limit_ns, DriverThread::kLongestSleepNs));
-        }
-        if (const auto news = driver_.news(); std::exchange(seen_, news) != news)
-            news_ns_ = driver_.platform().clock.nano_time();
-    }
-
-  private:
-    static constexpr std::int64_t kLeastSleepNs = kNanosPerMilli;
-    /// A quick reply needs no wake-up. The driver announces a slower one.
-    static constexpr int kMaxYields = 100;
-    /// A longer yield has run another thread, from which further polls would take the CPU.
-    static constexpr std::int64_t kContendedYieldNs = 5 * kNanosPerMicro;
-
-    DriverThread& driver_;
-    int yields_ = 0;
-    std::uint64_t seen_ = 0;  // from before the caller's last poll
-    std::int64_t worked_ns_ = 0;
-    std::int64_t news_ns_ = 0;
-};
-
 }  // namespace
 
 ClientDriver::ClientDriver(const Properties& properties, const platform::Platform& platform)
@@ -128,7 +84,15 @@ ClientDriver::ClientDriver(const Properties& properties, const platform::Platfor
 client::Aeron& ClientDriver::aeron() const { return thread_->aeron(); }
 client::Context ClientDriver::context() const { return aeron().context(); }
 platform::Platform ClientDriver::platform() const { return thread_->platform(); }
-ClientDriver::Idle ClientDriver::make_idle() const { return ClientIdle(*thread_); }
+
+ClientDriver::Idle ClientDriver::make_idle() const {
+    // `seen` is from before the caller's last poll, so that it misses nothing that has come since.
+    return [&driver = *thread_, seen = std::uint64_t{0}](int work_count,
+                                                         std::int64_t limit_ns) mutable {
+        if (work_count == 0) driver.await_news(seen, limit_ns);
+        seen = driver.news();
+    };
+}
 
 std::string egress_endpoint_for(std::string_view ingress_endpoints, platform::Network& network) {
     const auto members = cluster::parse_ingress_endpoints(ingress_endpoints);

@@ -30,7 +30,7 @@ class ClientDriver {
     /// These two connect another Aeron client, in invoker mode.
     [[nodiscard]] client::Context context() const;
     [[nodiscard]] platform::Platform platform() const;
-    /// Backs off briefly, and then sleeps until the driver has news.
+    /// Runs the driver on the calling thread, or sleeps, until the driver has news.
     [[nodiscard]] Idle make_idle() const;
 
   private:

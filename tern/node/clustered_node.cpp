@@ -13,13 +13,11 @@
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/written_publications.hpp"
 #include "tern/node/damaged_files.hpp"
-#include "tern/node/resting_idle.hpp"
-#include "tern/node/shared_duty.hpp"
+#include "tern/node/member_schedule.hpp"
 #include "tern/node/shared_event_log.hpp"
-#include "tern/node/thread_team.hpp"
 #include "tern/platform/idle_strategy.hpp"
-#include "tern/platform/posix/thread.hpp"
-#include "tern/platform/posix/wake_set.hpp"
+#include "tern/platform/scheduler.hpp"
+#include "tern/platform/stop_flag.hpp"
 
 namespace tern::node {
 namespace {
@@ -53,23 +51,6 @@ bool has_services(const memory::CountersReader& counters) {
         found = found || counters.type_id(id) == memory::counter_type::kClusteredServiceErrorCount;
     });
     return found;
-}
-
-/// Elections, timers, replays and the driver's other clients do not wake a sleeping thread.
-bool depends_on_polling(const cluster::ConsensusModuleStatus& status,
-                        const memory::CountersReader& counters) {
-    if (status.state != cluster::ModuleState::active ||
-        status.election_state != cluster::ElectionState::closed || status.timer_count > 0)
-        return true;
-    constexpr int kOwnClients = 3;  // the archive, the consensus module and the service container
-    int clients = 0;
-    std::int64_t replays = 0;
-    counters.for_each([&](std::int32_t id) {
-        const auto type = counters.type_id(id);
-        if (type == memory::counter_type::kClientHeartbeat) ++clients;
-        if (type == memory::counter_type::kArchiveReplaySessions) replays += counters.value(id);
-    });
-    return clients > kOwnClients || replays > 0;
 }
 
 constexpr std::array kCloseOrder{CloseStep::stop_cluster, CloseStep::container, CloseStep::module,
@@ -178,32 +159,39 @@ class ClusteredNode::Part final : public Agent {
     std::atomic<bool> is_still_{false};
 };
 
-/// All parts as one agent, for a node on one thread. It closes only the container, so that the
+/// All parts as one agent, for a node with a scheduler. It closes only the container, so that the
 /// service never changes its thread.
 class ClusteredNode::SingleAgent final : public Agent {
   public:
-    explicit SingleAgent(ClusteredNode& node) : node_(node) {}
+    explicit SingleAgent(ClusteredNode& node) : node_(node), scheduler_(*node.scheduler_) {}
     int do_work() override {
-        if (!must_pause_.load(std::memory_order_relaxed)) return node_.invoke();
+        if (!must_pause_.load(std::memory_order_relaxed)) return scheduler_.run();
+        scheduler_.stop_spreading();
         paused_.raise();
         finishing_.wait();
         throw AgentTermination("the node closes", true);
     }
     void on_close() override {
-        const SharedDuty::Scope offered(*node_.duty_, true);
-        if (node_.container_part_) node_.container_part_->close();
+        if (node_.container_part_)
+            scheduler_.run_as_task([this] { node_.container_part_->close(); });
+        scheduler_.stop_spreading();
     }
-    [[nodiscard]] std::string_view role_name() const override { return "tern-node"; }
+    [[nodiscard]] std::string_view role_name() const override {
+        return node_.context_.threading == NodeThreading::single ? "tern-node"
+                                                                 : node_.container_->role_name();
+    }
 
     /// Returns at the end of a duty cycle. The caller may use the parts until finish().
     void pause() {
         must_pause_ = true;
+        scheduler_.wake();
         paused_.wait();
     }
     void finish() { finishing_.raise(); }
 
   private:
     ClusteredNode& node_;
+    platform::Scheduler& scheduler_;
     std::atomic<bool> must_pause_{false};
     platform::StopFlag paused_;
     platform::StopFlag finishing_;
@@ -245,7 +233,7 @@ NodeContext NodeContext::from_properties(const Properties& properties,
 }
 
 ClusteredNode::ClusteredNode(NodeContext context, platform::Platform platform)
-    : context_(std::move(context)), platform_(platform), duty_(std::make_unique<SharedDuty>()) {}
+    : context_(std::move(context)), platform_(platform), is_invoked_(shares_threads(context_)) {}
 
 ClusteredNode::~ClusteredNode() { close(); }
 
@@ -300,16 +288,17 @@ void ClusteredNode::share_directories() {
 }
 
 void ClusteredNode::prepare_threads() {
-    if (context_.threading == NodeThreading::single) {
+    if (is_invoked_) {
         context_.driver.threading_mode = driver::ThreadingMode::invoker;
         context_.archive.threading_mode = archive::ArchiveThreadingMode::invoker;
         context_.module.close_idle = [this] { idle_beside(module_part_.get()); };
-        if (context_.container) {
-            context_.container->idle = [this](int) {
-                const SharedDuty::Scope taken_back(*duty_, false);
-                idle_beside(container_part_.get());
-            };
-        }
+        if (!context_.container) return;
+        auto& idle = context_.container->idle;
+        const bool keeps_own = context_.threading == NodeThreading::shared;
+        idle = [this, own = keeps_own ? idle : nullptr](int work_count) {
+            idle_beside(container_part_.get(), work_count);
+            if (own) own(work_count);
+        };
         return;
     }
     const bool is_dedicated = context_.threading == NodeThreading::dedicated;
@@ -317,40 +306,6 @@ void ClusteredNode::prepare_threads() {
         is_dedicated ? driver::ThreadingMode::dedicated : driver::ThreadingMode::shared;
     context_.archive.threading_mode = is_dedicated ? archive::ArchiveThreadingMode::dedicated
                                                    : archive::ArchiveThreadingMode::shared;
-    if (!is_dedicated && may_rest()) prepare_team();
-}
-
-bool ClusteredNode::may_rest() const {
-    return context_.idle_strategy == "backoff" && context_.archive.file_sync_level > 0 &&
-           context_.container;
-}
-
-std::int64_t ClusteredNode::activity() const {
-    const auto status = module_->status();
-    return status.append_position + status.read_rounds;
-}
-
-void ClusteredNode::prepare_team() {
-    auto& driver_idle = context_.driver.shared_idle_strategy;
-    if (driver_idle.name != "backoff" || !driver_idle.options.empty() ||
-        context_.archive.idle_strategy != "backoff")
-        return;
-    team_ = std::make_unique<ThreadTeam>(
-        platform_.clock,
-        ThreadTeam::Member{[this] { return module_part_->is_held() ? 0 : activity(); },
-                           [this] {
-                               return module_part_->is_held() ||
-                                      depends_on_polling(module_->status(), driver_->counters());
-                           }});
-    driver_idle.factory = [this] { return team_->make_idle(ThreadTeam::kDriver); };
-    context_.archive.idle_factory = [this] { return team_->make_idle(ThreadTeam::kArchive); };
-    if (!context_.container || context_.container->idle) return;
-    // A service that waits inside a callback may be waiting for any of the others.
-    context_.container->idle = [this, strategy = std::shared_ptr(platform::make_idle_strategy(
-                                          context_.container->idle_strategy))](int work_count) {
-        team_->wake_all();
-        strategy->idle(work_count);
-    };
 }
 
 void ClusteredNode::give_module_client() {
@@ -361,7 +316,7 @@ void ClusteredNode::give_module_client() {
     client.client_name = context_.module.name();
     client.use_conductor_invoker = true;
     client.error_handler = context_.error_handler;
-    if (context_.threading == NodeThreading::single) {
+    if (is_invoked_) {
         client.await_idle = [this] { idle_beside(nullptr); };
     }
     module_client_ = client::Aeron::connect(std::move(client), platform_);
@@ -387,37 +342,46 @@ void ClusteredNode::start() {
     give_module_client();
     start_cluster();
     is_started_ = true;
-    if (container_ && !context_.is_owner_driven) start_watcher();
-    if (context_.threading == NodeThreading::single && !context_.is_owner_driven) {
-        single_agent_ = std::make_unique<SingleAgent>(*this);
-        auto runner = std::make_unique<platform::AgentRunner>(
-            *single_agent_, make_single_idle_strategy(),
-            context_.error_handler ? context_.error_handler : [](const std::exception&) {});
-        runner->start(
-            context_.driver.threads.place("aeron-node", context_.driver.conductor_cpu_affinity));
-        single_runner_ = std::move(runner);
-    }
+    if (context_.is_owner_driven) return;
+    if (is_invoked_) prepare_scheduler();
+    if (container_) start_watcher();
+    if (!scheduler_) return;
+    single_agent_ = std::make_unique<SingleAgent>(*this);
+    auto runner = std::make_unique<platform::AgentRunner>(
+        *single_agent_, platform::make_idle_strategy("noop"),
+        context_.error_handler ? context_.error_handler : [](const std::exception&) {});
+    runner->start(
+        context_.threading == NodeThreading::single
+            ? context_.driver.threads.place("aeron-node", context_.driver.conductor_cpu_affinity)
+            : context_.container->thread_place());
+    single_runner_ = std::move(runner);
+}
+
+void ClusteredNode::prepare_scheduler() {
+    const auto invoke_module =
+        [this, needs = PollingNeeds(driver_->counters(), platform_.clock)] mutable {
+            const int work = module_part_->invoke();
+            scheduler_->set_polling(!module_->is_steady() || needs.has_any());
+            return work;
+        };
+    scheduler_ = std::make_unique<platform::Scheduler>(
+        member_schedule(
+            context_,
+            {.driver = [this] { return driver_->invoke(); },
+             .archive = [this] { return archive_->invoke(); },
+             .module = invoke_module,
+             .service = [this] { return container_part_ ? container_part_->invoke() : 0; }}),
+        platform_.clock);
 }
 
 void ClusteredNode::start_watcher() {
     watcher_ = std::make_unique<cluster::ServiceWatcher>(
-        *container_, platform_.clock,
-        cluster::ServiceWatcher::Hooks{
-            .on_warning = context_.error_handler,
-            .on_blocked_close = context_.on_blocked_close,
-            .stand_in = [this] { return duty_->stand_in([this] { return invoke(); }); }});
-}
-
-std::unique_ptr<platform::IdleStrategy> ClusteredNode::make_single_idle_strategy() {
-    auto strategy = platform::make_idle_strategy(context_.idle_strategy);
-    if (!may_rest()) return strategy;
-    RestingIdle::Member member{
-        .activity = [this] { return activity(); },
-        .depends_on_polling =
-            [this] { return depends_on_polling(module_->status(), driver_->counters()); },
-        .yield = platform::posix::yield_thread,
-        .park = [](std::int64_t ns) { platform::posix::WakeSet::of_this_thread().park(ns); }};
-    return std::make_unique<RestingIdle>(std::move(strategy), platform_.clock, std::move(member));
+        *container_, cluster::ServiceWatcher::Hooks{.on_warning = context_.error_handler,
+                                                    .on_blocked_close = context_.on_blocked_close,
+                                                    .on_check = [this] {
+                                                        if (scheduler_)
+                                                            scheduler_->check_progress();
+                                                    }});
 }
 
 void ClusteredNode::start_cluster() {
@@ -435,17 +399,16 @@ void ClusteredNode::start_cluster() {
         container_part_ = std::make_unique<Part>(*this, *container_);
         container_part_->set_leaving_first();  // the module then has the end of the term to note
     }
-    const auto start = [this](Part& part, const auto& context, ThreadTeam::Thread thread) {
-        if (context_.threading == NodeThreading::single) {
+    const auto start = [this](Part& part, const auto& context) {
+        if (is_invoked_) {
             part.start_invoked();
         } else {
-            part.start_thread(team_ ? team_->make_idle(thread)
-                                    : platform::make_idle_strategy(context_.idle_strategy),
+            part.start_thread(platform::make_idle_strategy(context_.idle_strategy),
                               context.thread_place());
         }
     };
-    start(*module_part_, context_.module, ThreadTeam::kModule);
-    if (container_part_) start(*container_part_, *context_.container, ThreadTeam::kService);
+    start(*module_part_, context_.module);
+    if (container_part_) start(*container_part_, *context_.container);
 }
 
 std::vector<Agent*> ClusteredNode::agents() {
@@ -467,10 +430,10 @@ std::vector<Agent*> ClusteredNode::agents() {
 
 int ClusteredNode::invoke() { return invoke_others(nullptr); }
 
-void ClusteredNode::idle_beside(const Part* waiting) {
+void ClusteredNode::idle_beside(const Part* waiting, int work_count) {
     if (context_.idle && is_started_) {
         context_.idle();
-    } else {
+    } else if (!scheduler_ || !scheduler_->run_others(work_count)) {
         invoke_others(waiting);
     }
 }
@@ -484,8 +447,6 @@ int ClusteredNode::invoke_others(const Part* waiting) {
     work += invoke(module_part_);
     if (archive_) work += archive_->invoke();
     work += invoke(module_part_);
-    if (duty_->is_standing_in()) return work;
-    const SharedDuty::Scope offered(*duty_, true);
     return work + invoke(container_part_);
 }
 
@@ -588,11 +549,10 @@ void ClusteredNode::stop_cluster() {
 void ClusteredNode::await_services() {
     const bool are_leaving = driver_ && ended() && failure().empty() && !context_.container;
     if (!are_leaving) return;
-    const bool is_invoked = context_.threading == NodeThreading::single;
     const auto idle = platform::make_idle_strategy("backoff");
     const std::int64_t deadline_ns = platform_.clock.nano_time() + kServicesLeaveTimeoutNs;
     while (has_services(driver_->counters()) && platform_.clock.nano_time() < deadline_ns) {
-        if (is_invoked) driver_->invoke();
+        if (is_invoked_) driver_->invoke();
         if (context_.idle) {
             context_.idle();
         } else {

@@ -5,8 +5,9 @@
 //
 // Threading (`tern.node.threading`):
 //   single     all agents on one thread; or on the owner's, with invoke()
-//   shared     driver, archive, module and container on a thread each
-//   dedicated  as shared, and driver and archive use a thread for each of their agents
+//   shared     driver, archive, module and container on a thread each; a synced member with a
+//              container uses those threads only under load (member_schedule.hpp)
+//   dedicated  a thread each, and driver and archive use a thread for each of their agents
 //
 // Starting: driver, archive, module, container. A failure closes what was started, in the reverse
 // order, and is rethrown.
@@ -48,10 +49,11 @@ namespace tern::cluster {
 class ServiceWatcher;
 }
 
-namespace tern::node {
+namespace tern::platform {
+class Scheduler;
+}
 
-class SharedDuty;
-class ThreadTeam;
+namespace tern::node {
 
 enum class NodeThreading : std::uint8_t { single, shared, dedicated };
 
@@ -147,13 +149,10 @@ class ClusteredNode {
     void start();
     void share_directories();
     void prepare_threads();
-    void prepare_team();
-    [[nodiscard]] bool may_rest() const;
-    [[nodiscard]] std::int64_t activity() const;
+    void prepare_scheduler();
     void give_module_client();
     void start_cluster();
     void start_watcher();
-    [[nodiscard]] std::unique_ptr<platform::IdleStrategy> make_single_idle_strategy();
     void await_last_verdict();
     void stop_cluster();
     void await_services();
@@ -161,14 +160,14 @@ class ClusteredNode {
     void close_module();
     void end_turns(CloseStep step);
     void finish_turns();
-    void idle_beside(const Part* waiting);
+    void idle_beside(const Part* waiting, int work_count = 0);
     /// What a part that waits in its own callback lets run: all others.
     int invoke_others(const Part* waiting);
     void on_part_ended(const AgentTermination& termination);
 
     NodeContext context_;
     platform::Platform platform_;
-    std::unique_ptr<ThreadTeam> team_;  // null unless the threads wake each other
+    bool is_invoked_;  // The parts start no threads of their own.
     std::unique_ptr<driver::MediaDriver> driver_;
     std::unique_ptr<archive::Archive> archive_;
     std::shared_ptr<client::Aeron> module_client_;  // given to the module, or null
@@ -177,9 +176,9 @@ class ClusteredNode {
     std::unique_ptr<Part> module_part_;
     std::unique_ptr<Part> container_part_;
     std::vector<std::unique_ptr<Turn>> turns_;
+    std::unique_ptr<platform::Scheduler> scheduler_;  // null if the owner or the parts run them
     std::unique_ptr<SingleAgent> single_agent_;
     std::unique_ptr<platform::AgentRunner> single_runner_;
-    std::unique_ptr<SharedDuty> duty_;
     std::unique_ptr<cluster::ServiceWatcher> watcher_;
 
     bool is_started_ = false;

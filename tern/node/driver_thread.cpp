@@ -1,24 +1,25 @@
 #include "tern/node/driver_thread.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
+#include "tern/platform/posix/thread.hpp"
+
 namespace tern::node {
-namespace {
 
-client::Context ringing(client::Context client, platform::posix::Doorbell& doorbell) {
-    client.wake_driver = [&doorbell] { doorbell.ring(); };
-    return client;
-}
-
-}  // namespace
+using platform::posix::WakeSet;
 
 DriverThread::DriverThread(driver::DriverContext driver, client::Context client,
                            const platform::Platform& platform)
     : idle_(platform::make_idle_strategy(driver.shared_idle_strategy.name,
                                          driver.shared_idle_strategy.options)),
       may_sleep_(driver.shared_idle_strategy.name == "backoff"),
-      driver_(std::move(driver), ringing(std::move(client), doorbell_), platform) {
+      driver_(std::move(driver), with_hooks(std::move(client)), platform) {
+    if (may_sleep_) {
+        own_wakes_.add(sockets_.descriptor());
+        caller_wakes_.add(sockets_.descriptor());
+    }
     const auto& context = driver_.driver().context();
     runner_.start(context.threads.place(role_name(), context.conductor_cpu_affinity));
 }
@@ -32,42 +33,113 @@ DriverThread::~DriverThread() {
     stop();
 }
 
+client::Context DriverThread::with_hooks(client::Context client) {
+    client.wake_driver = [this] { own_bell_.ring(); };
+    client.flush_driver = [this] { flush(); };
+    return client;
+}
+
 void DriverThread::stop() {
     runner_.request_stop();
-    doorbell_.ring();
+    own_bell_.ring();
     runner_.close();
+    const std::scoped_lock lock(duty_);
+    is_stopped_ = true;
+}
+
+/// It needs duty_.
+DriverThread::Cycle DriverThread::run_cycle(bool has_written, bool reads_sockets) {
+    const WakeSet::Scope scope(sockets_);
+    if (reads_sockets && may_sleep_) sockets_.poll();
+    sockets_.clear_deadline();
+    Cycle cycle{.work = driver_.invoke(), .now_ns = platform().clock.nano_time()};
+    cycle.is_active = driver_.has_received_data() || has_written;
+    if (cycle.is_active) active_ns_ = cycle.now_ns;
+    const std::int64_t quiet_ns = cycle.now_ns - active_ns_;
+    if (cycle.is_active || (cycle.work > 0 && quiet_ns < PrivateDriver::kDozingNs)) announce_news();
+    const std::int64_t end_ns =
+        std::min(sockets_.deadline_ns(), cycle.now_ns + PrivateDriver::sleep_ns(quiet_ns));
+    cycle.sleep_ns = std::max<std::int64_t>(end_ns - cycle.now_ns, 0);
+    return cycle;
 }
 
 int DriverThread::do_work() {
-    const bool has_rung = doorbell_.take();
-    const int work = driver_.invoke();
-    const std::int64_t now_ns = platform().clock.nano_time();
-    const bool is_active = driver_.has_received_data() || has_rung;
-    if (is_active) active_ns_ = now_ns;
-    const std::int64_t quiet_ns = now_ns - active_ns_;
-    if (is_active || (work > 0 && quiet_ns < PrivateDriver::kDozingNs)) announce_news();
-    if (work > 0 || is_active || !may_sleep_) {
-        idle_->idle(is_active ? 1 : work);
-    } else if (quiet_ns < kPollingNs) {
-        doorbell_.wait([this] { idle_->idle(0); });
+    const WakeSet::Scope scope(may_sleep_ ? own_wakes_ : sockets_);
+    const bool has_rung = own_bell_.take();
+    const Cycle cycle = [&] {
+        const std::scoped_lock lock(duty_);
+        return run_cycle(has_rung, true);
+    }();
+    if (cycle.is_active)
+        polling_end_ns_.store(cycle.now_ns + kPollingNs, std::memory_order_relaxed);
+    if (cycle.work > 0 || cycle.is_active || !may_sleep_) {
+        idle_->idle(cycle.is_active ? 1 : cycle.work);
+    } else if (cycle.now_ns < polling_end_ns_.load(std::memory_order_relaxed) && !is_attended_) {
+        own_bell_.wait([this] { idle_->idle(0); });
     } else {
-        doorbell_.park(PrivateDriver::sleep_ns(quiet_ns));
+        own_bell_.park(cycle.sleep_ns);
     }
-    return work;
+    return cycle.work;
+}
+
+/// Only the first message after a wait is sent at once. The driver's thread sends the rest of a
+/// burst, in batches.
+void DriverThread::flush() {
+    if (!may_flush_.load(std::memory_order_relaxed) || !may_flush_.exchange(false))
+        return own_bell_.ring();
+    const std::unique_lock lock(duty_, std::try_to_lock);
+    if (!lock || is_stopped_) return own_bell_.ring();
+    const WakeSet::Scope scope(sockets_);
+    const bool was_active = platform().clock.nano_time() - active_ns_ < PrivateDriver::kDozingNs;
+    const int work = driver_.invoke_driver();
+    if (work == 0 || !was_active || sockets_.deadline_ns() != INT64_MAX) own_bell_.ring();
 }
 
 void DriverThread::announce_news() {
     ++news_;
+    caller_bell_.ring();
     if (sleepers_ == 0) return;
     { const std::scoped_lock until_they_sleep(mutex_); }
     has_news_.notify_all();
 }
 
 void DriverThread::await_news(std::uint64_t seen, std::int64_t timeout_ns) {
+    for (int i = 0; !may_sleep_ && i < kMaxYields && news_ == seen; ++i)
+        platform::posix::yield_thread();
+    if (news_ != seen) return;
+    timeout_ns = std::min(timeout_ns, PrivateDriver::kLongestSleepNs);
+    if (may_sleep_ && !is_attended_.exchange(true)) return attend(seen, timeout_ns);
     std::unique_lock lock(mutex_);
     ++sleepers_;
     has_news_.wait_for(lock, std::chrono::nanoseconds(timeout_ns), [&] { return news_ != seen; });
     --sleepers_;
+}
+
+void DriverThread::attend(std::uint64_t seen, std::int64_t timeout_ns) {
+    const WakeSet::Scope scope(caller_wakes_);
+    own_wakes_.set_muted(sockets_.descriptor(), true);
+    polling_end_ns_.store(0, std::memory_order_relaxed);
+    const std::int64_t end_ns = platform().clock.nano_time() + timeout_ns;
+    bool reads_sockets = false;
+    for (bool is_done = false; !is_done;) {
+        static_cast<void>(caller_bell_.take());
+        Cycle cycle{.now_ns = platform().clock.nano_time(), .sleep_ns = timeout_ns};
+        if (const std::scoped_lock lock(duty_); !is_stopped_) {
+            cycle = run_cycle(false, std::exchange(reads_sockets, false));
+            while (cycle.work > 0 && cycle.now_ns < end_ns) cycle = run_cycle(false, false);
+            is_done = news_ != seen || cycle.now_ns >= end_ns;
+            if (is_done && (cycle.work > 0 || sockets_.deadline_ns() != INT64_MAX))
+                own_bell_.ring();
+        } else {
+            is_done = cycle.now_ns >= end_ns;
+        }
+        if (is_done) break;
+        caller_bell_.park(std::min(cycle.sleep_ns, end_ns - cycle.now_ns));
+        reads_sockets = true;
+    }
+    own_wakes_.set_muted(sockets_.descriptor(), false);
+    may_flush_.store(true, std::memory_order_relaxed);
+    is_attended_ = false;
 }
 
 }  // namespace tern::node

@@ -27,7 +27,9 @@ class PrivateDriver {
     [[nodiscard]] client::Aeron& aeron() const { return *aeron_; }
     [[nodiscard]] const platform::Platform& platform() const { return platform_; }
 
-    int invoke() { return driver_->invoke() + aeron_->do_work(); }
+    int invoke() { return invoke_driver() + aeron_->do_work(); }
+    /// It calls none of the client's handlers.
+    int invoke_driver() { return driver_->invoke(); }
     /// Whether anything but heartbeats has arrived since the last call.
     [[nodiscard]] bool has_received_data();
     [[nodiscard]] bool has_publications() const;

@@ -142,7 +142,7 @@ void run_service(const PartOptions& options) {
     });
     say("service {} started for {}, pid {}", options.service, context.cluster_directory,
         platform.system.process_id());
-    const cluster::ServiceWatcher watcher(*container, platform.clock, context.error_handler);
+    const cluster::ServiceWatcher watcher(*container, context.error_handler);
     const auto let_go = [&] {  // it may still wait for somebody
         container->interrupt_after(cluster::kCallbackTimeoutNs);
     };

@@ -383,7 +383,7 @@ std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts) 
                         message.size());
         }
         claim.commit();
-        ingress_->wake_driver();
+        ingress_->flush_driver();
         return track_ingress_result(result);
     }
     parts_.assign(1, ConstBytes(session_header_));

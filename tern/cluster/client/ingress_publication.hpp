@@ -21,6 +21,7 @@ class IngressPublication {
     void begin(client::Aeron& aeron, std::string channel, std::int32_t stream_id) {
         channel_ = channel;
         wake_driver_ = aeron.context().wake_driver;
+        flush_driver_ = aeron.context().flush_driver;
         if (wake_driver_) {  // The driver is embedded.
             auto uri = wire::ChannelUri::parse(channel);
             uri.put_bool(wire::uri_key::kLean, true);
@@ -50,7 +51,7 @@ class IngressPublication {
     /// As a publication's; kNotConnected while it is being added, kPublicationClosed when closed.
     std::int64_t offer(std::span<const ConstBytes> parts) {
         const std::int64_t result = offer_without_waking(parts);
-        wake_driver();
+        flush_driver();
         return result;
     }
     /// An embedded driver sends the message when its next heartbeat is due.
@@ -61,6 +62,8 @@ class IngressPublication {
     void wake_driver() const {
         if (wake_driver_) wake_driver_();
     }
+    /// Call it after a message has been committed.
+    void flush_driver() const { flush_driver_ ? flush_driver_() : wake_driver(); }
     /// The caller must wake the driver.
     std::int64_t try_claim(std::int32_t length, client::BufferClaim& claim) {
         if (!is_present()) return absent();
@@ -91,6 +94,7 @@ class IngressPublication {
     bool is_exclusive_;
     std::string channel_;
     std::function<void()> wake_driver_;
+    std::function<void()> flush_driver_;
     client::AsyncResource<client::ExclusivePublication> exclusive_;  // one of the two
     client::AsyncResource<client::Publication> shared_;
 };

@@ -33,7 +33,6 @@ namespace tern::cluster {
 
 namespace {
 
-constexpr std::int64_t kSlowTickIntervalNs = 10'000'000;
 constexpr std::int64_t kMarkFileUpdateIntervalNs = 1'000'000'000;
 
 }  // namespace
@@ -49,6 +48,10 @@ class ConsensusModule::Impl {
         return !has_open_log_;
     }
     [[nodiscard]] bool awaits_successor() const { return awaits_successor_; }
+    [[nodiscard]] bool is_steady() const {
+        return phase_ == Phase::running && election_ == nullptr &&
+               core_.state() == ModuleState::active;
+    }
     void quiesce();
     void close();
     [[nodiscard]] std::string_view role_name() const { return name_; }
@@ -679,6 +682,7 @@ int ConsensusModule::do_work() { return impl_->do_work(); }
 bool ConsensusModule::prepare_to_stop() { return impl_->prepare_to_stop(); }
 
 bool ConsensusModule::awaits_successor() const { return impl_->awaits_successor(); }
+bool ConsensusModule::is_steady() const { return impl_->is_steady(); }
 void ConsensusModule::quiesce() { impl_->quiesce(); }
 
 void ConsensusModule::on_close() { impl_->close(); }

@@ -75,6 +75,9 @@ class ConsensusModule final : public Agent {
     /// For any thread. This member leads, and its followers are too busy with a snapshot to take
     /// over.
     [[nodiscard]] bool awaits_successor() const;
+    /// For the module's thread. The member is in neither an election nor a snapshot, a suspension
+    /// or a shutdown.
+    [[nodiscard]] bool is_steady() const;
     /// On the module's thread, or while that stands still; harmless when repeated.
     void quiesce();
     void on_close() override;  ///< harmless when repeated

@@ -29,6 +29,8 @@
 
 namespace tern::cluster {
 
+inline constexpr std::int64_t kSlowTickIntervalNs = 10'000'000;
+
 /// AppendPosition.flags. Upstream knows the first; the others only go between members of this kind.
 namespace append_flags {
 inline constexpr std::uint8_t kCatchup = 1;  ///< read from a catch-up replay

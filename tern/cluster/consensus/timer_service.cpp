@@ -85,6 +85,10 @@ bool PriorityHeapTimerService::is_due(std::int64_t correlation_id, std::int64_t 
     return found != index_by_id_.end() && heap_[found->second].deadline <= now;
 }
 
+std::int64_t PriorityHeapTimerService::next_deadline(std::int64_t limit) const {
+    return heap_.empty() ? limit : std::min(limit, heap_.front().deadline);
+}
+
 void PriorityHeapTimerService::for_each(const Visit& visit) const {
     for (const auto& timer : heap_) visit(timer.correlation_id, timer.deadline);
 }
@@ -178,6 +182,17 @@ bool WheelTimerService::is_due(std::int64_t correlation_id, std::int64_t now) co
     const auto found = place_by_id_.find(correlation_id);
     if (found == place_by_id_.end()) return false;
     return spokes_[found->second.spoke].slots[found->second.slot].deadline <= now;
+}
+
+std::int64_t WheelTimerService::next_deadline(std::int64_t limit) const {
+    const std::int64_t end_tick = current_tick_ + std::ssize(spokes_);
+    for (auto tick = current_tick_; tick < end_tick; ++tick) {
+        for (const Slot& slot : spokes_[spoke_of(tick)].slots) {
+            if (slot.used) limit = std::min(limit, slot.deadline);
+        }
+        if (tick >= tick_of(limit)) break;
+    }
+    return limit;
 }
 
 void WheelTimerService::for_each(const Visit& visit) const {

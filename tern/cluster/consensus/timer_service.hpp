@@ -42,6 +42,8 @@ class TimerService {
     virtual bool cancel(std::int64_t correlation_id) = 0;
     /// Whether it is scheduled with a deadline <= now.
     [[nodiscard]] virtual bool is_due(std::int64_t correlation_id, std::int64_t now) const = 0;
+    /// The earliest deadline, or `limit` if none comes before that.
+    [[nodiscard]] virtual std::int64_t next_deadline(std::int64_t limit) const = 0;
     /// All timers, in an order that depends only on the calls made before.
     virtual void for_each(const Visit& visit) const = 0;
     /// Winds the clock to `now` (never backwards): after a snapshot load and on becoming leader.
@@ -57,6 +59,7 @@ class PriorityHeapTimerService final : public TimerService {
     [[nodiscard]] std::int64_t requested_by(std::int64_t correlation_id) const override;
     bool cancel(std::int64_t correlation_id) override;
     [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override;
+    [[nodiscard]] std::int64_t next_deadline(std::int64_t limit) const override;
     void for_each(const Visit& visit) const override;
     void set_current_time(std::int64_t) override {}
     [[nodiscard]] std::size_t size() const override { return heap_.size(); }
@@ -89,6 +92,7 @@ class WheelTimerService final : public TimerService {
     [[nodiscard]] std::int64_t requested_by(std::int64_t correlation_id) const override;
     bool cancel(std::int64_t correlation_id) override;
     [[nodiscard]] bool is_due(std::int64_t correlation_id, std::int64_t now) const override;
+    [[nodiscard]] std::int64_t next_deadline(std::int64_t limit) const override;
     void for_each(const Visit& visit) const override;
     void set_current_time(std::int64_t now) override;
     [[nodiscard]] std::size_t size() const override { return place_by_id_.size(); }

@@ -55,7 +55,7 @@ void run_container(ServiceContainerContext context, const platform::Platform& pl
     const auto container = memory::launch_once_free(
         platform, stop, [&] { return std::make_unique<ServiceContainer>(context, platform); });
     container->set_callback_error_handler(complain);
-    const ServiceWatcher watcher(*container, platform.clock, complain);
+    const ServiceWatcher watcher(*container, complain);
     platform::AgentRunner runner(*container, platform::make_idle_strategy(context.idle_strategy),
                                  on_error);
     const platform::posix::ServiceManager manager(platform.system);

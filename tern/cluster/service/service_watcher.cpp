@@ -7,10 +7,8 @@ namespace tern::cluster {
 
 void exit_without_closing() noexcept { std::_Exit(1); }
 
-ServiceWatcher::ServiceWatcher(ServiceContainer& container, const platform::Clock& clock,
-                               Hooks hooks)
+ServiceWatcher::ServiceWatcher(ServiceContainer& container, Hooks hooks)
     : container_(container),
-      clock_(clock),
       hooks_(std::move(hooks)),
       runner_(*this, platform::make_idle_strategy("backoff"), [this](const std::exception& error) {
           if (hooks_.on_warning) hooks_.on_warning(error);
@@ -18,19 +16,15 @@ ServiceWatcher::ServiceWatcher(ServiceContainer& container, const platform::Cloc
     runner_.start();
 }
 
-ServiceWatcher::ServiceWatcher(ServiceContainer& container, const platform::Clock& clock,
-                               const ErrorHandler& log)
-    : ServiceWatcher(container, clock, Hooks{log, [log](const std::string& failure) {
-                                                 log(Error(failure));
-                                                 exit_without_closing();
-                                             }}) {}
+ServiceWatcher::ServiceWatcher(ServiceContainer& container, const ErrorHandler& log)
+    : ServiceWatcher(container, Hooks{log, [log](const std::string& failure) {
+                                          log(Error(failure));
+                                          exit_without_closing();
+                                      }}) {}
 
 int ServiceWatcher::do_work() {
-    if (const std::int64_t now_ns = clock_.nano_time(); now_ns >= next_check_ns_) {
-        next_check_ns_ = now_ns + kServiceWatchIntervalNs;
-        check();
-    }
-    if (const auto work = hooks_.stand_in ? hooks_.stand_in() : std::nullopt) return *work;
+    check();
+    if (hooks_.on_check) hooks_.on_check();
     if (stop_.wait(kServiceWatchIntervalNs)) runner_.request_stop();
     return 1;
 }

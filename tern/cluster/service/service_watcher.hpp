@@ -2,7 +2,6 @@
 // The thread that calls ServiceContainer::watch(). It must be destroyed before its container.
 
 #include <functional>
-#include <optional>
 #include <string>
 
 #include "tern/cluster/service/service_container.hpp"
@@ -21,15 +20,12 @@ class ServiceWatcher final : private Agent {
         ErrorHandler on_warning;
         /// Called at every check while a callback keeps the container from closing.
         std::function<void(const std::string& failure)> on_blocked_close;
-        /// Does one duty cycle of the agents that share the service's thread, if the service is
-        /// blocking them. Returns the work done.
-        std::function<std::optional<int>()> stand_in{};
+        std::function<void()> on_check{};
     };
 
-    ServiceWatcher(ServiceContainer& container, const platform::Clock& clock, Hooks hooks);
+    ServiceWatcher(ServiceContainer& container, Hooks hooks);
     /// For a process that runs only this container: a blocked close ends the process.
-    ServiceWatcher(ServiceContainer& container, const platform::Clock& clock,
-                   const ErrorHandler& log);
+    ServiceWatcher(ServiceContainer& container, const ErrorHandler& log);
     ~ServiceWatcher() override { stop_.request_stop(); }
     ServiceWatcher(const ServiceWatcher&) = delete;
     ServiceWatcher& operator=(const ServiceWatcher&) = delete;
@@ -40,9 +36,7 @@ class ServiceWatcher final : private Agent {
     void check();
 
     ServiceContainer& container_;
-    const platform::Clock& clock_;
     Hooks hooks_;
-    std::int64_t next_check_ns_ = INT64_MIN;
     platform::StopFlag stop_;
     platform::AgentRunner runner_;  // This is last, because its thread uses the other members.
 };

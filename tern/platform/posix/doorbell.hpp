@@ -21,7 +21,7 @@ class Doorbell {
     }
 
     void ring() noexcept {
-        if (state_.load(std::memory_order_relaxed) == State::rung) return;
+        if (state_.load() == State::rung) return;
         if (state_.exchange(State::rung) == State::parked) ::eventfd_write(event_.get(), 1);
     }
 
@@ -41,7 +41,8 @@ class Doorbell {
     /// Calls `idle`, unless take() would return true. Ringing ends any park of the thread's WakeSet
     /// during the call.
     void wait(const auto& idle) noexcept {
-        if (!std::exchange(is_watched_, true)) WakeSet::of_this_thread().add(event_.get());
+        WakeSet& set = WakeSet::of_this_thread();
+        if (std::exchange(woken_, set.number()) != set.number()) set.add(event_.get());
         drain();
         if (!change(State::quiet, State::parked)) return;
         idle();
@@ -62,7 +63,7 @@ class Doorbell {
     FileDescriptor event_;
     std::atomic<State> state_{State::quiet};
     eventfd_t unread_ = 0;
-    bool is_watched_ = false;
+    std::uint64_t woken_ = 0;  // the number of the WakeSet that has the descriptor
 };
 
 }  // namespace tern::platform::posix

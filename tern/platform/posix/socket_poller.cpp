@@ -46,6 +46,7 @@ void PosixSocketPoller::add(UdpSocket& socket, std::uint64_t token) {
     }
     added.place_ = entries_.size();
     entries_.push_back(entry);
+    tokens_[added.fd()] = token;
     if (keepers_.capacity() < entries_.size()) keepers_.reserve(2 * entries_.size());
     questions_.push_back({.fd = added.fd(), .events = POLLIN, .revents = 0});
     added.poller_ = this;
@@ -63,6 +64,7 @@ void PosixSocketPoller::remove(UdpSocket& socket) {
     WakeSet::of_this_thread().remove(removed.fd());
     if (std::exchange(removed.is_keeper_, false)) std::erase(keepers_, &removed);
     removed.poller_ = nullptr;
+    tokens_.erase(removed.fd());
     if (last_told_ == &removed) last_told_ = nullptr;
     if (unwatched_ == &removed) unwatched_ = nullptr;
     // The last one takes its place.
@@ -217,6 +219,8 @@ void PosixSocketPoller::on_kept(PosixUdpSocket& socket) noexcept {
 std::size_t PosixSocketPoller::poll(std::span<std::uint64_t> tokens) noexcept {
     if (entries_.empty()) return 0;
     wake_this_thread();
+    if (const WakeSet& set = WakeSet::of_this_thread(); set.lists_ready())
+        return poll_listed(set, tokens);
     if (readiness_ == Readiness::told && !epoll_.valid()) {
         if (!has_ring()) open_ring();
         if (ring_) take_events();
@@ -249,6 +253,20 @@ std::size_t PosixSocketPoller::tell_keepers(std::span<std::uint64_t> tokens) noe
     const std::size_t count = std::min(tokens.size(), keepers_.size());
     for (std::size_t i = 0; i < count; ++i) {
         tokens[i] = entries_[keepers_[(first_ + i) % keepers_.size()]->place_].token;
+    }
+    return count;
+}
+
+/// The thread's owner has already asked the kernel, for all of its pollers at once.
+std::size_t PosixSocketPoller::poll_listed(const WakeSet& set,
+                                           std::span<std::uint64_t> tokens) noexcept {
+    ring_.reset();
+    std::size_t count = tell_keepers(tokens);
+    ++first_;
+    if (std::exchange(polls_, set.polls()) == set.polls()) return count;
+    for (const int fd : set.ready()) {
+        const auto found = tokens_.find(fd);
+        if (found != tokens_.end() && count < tokens.size()) tokens[count++] = found->second;
     }
     return count;
 }

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <unordered_map>
 #include <vector>
 
 #include "tern/platform/posix/file_descriptor.hpp"
@@ -15,6 +16,7 @@
 namespace tern::platform::posix {
 
 class PosixUdpSocket;
+class WakeSet;
 
 /// Of up to this many sockets the kernel tells in memory or, where that is not permitted, they are
 /// asked with poll(2). More are asked with epoll, a set of few being dearer to ask than its sockets
@@ -65,6 +67,7 @@ class PosixSocketPoller final : public SocketPoller {
     void watch_again() noexcept;
     std::size_t tell_known(std::span<std::uint64_t> tokens) noexcept;
     std::size_t tell_keepers(std::span<std::uint64_t> tokens) noexcept;
+    std::size_t poll_listed(const WakeSet& set, std::span<std::uint64_t> tokens) noexcept;
     std::size_t poll_few(std::span<std::uint64_t> tokens) noexcept;
     std::size_t poll_many(std::span<std::uint64_t> tokens) noexcept;
 
@@ -81,6 +84,8 @@ class PosixSocketPoller final : public SocketPoller {
     std::vector<Entry> entries_;            // a socket knows its place
     std::vector<PosixUdpSocket*> keepers_;  // of whom on_kept() told; has room for all
     std::vector<pollfd> questions_;         // one for each entry
+    std::unordered_map<int, std::uint64_t> tokens_;  // by descriptor
+    std::uint64_t polls_ = 0;                        // WakeSet::polls() at the last poll
     std::uint64_t woken_ = 0;  // WakeSet::number() of who is woken by all entries; 0: nobody
     std::uint64_t spins_ = 0;  // WakeSet::spins() at the last poll
     std::size_t first_ = 0;    // where poll() looks first, so that the last ones get their turn

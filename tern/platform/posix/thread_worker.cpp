@@ -31,14 +31,14 @@ class ThreadWorker final : public BackgroundWorker {
     ThreadWorker& operator=(const ThreadWorker&) = delete;
 
     void start() override {
-        WakeSet& owner = WakeSet::of_this_thread();  // An agent can move to another thread.
-        if (std::exchange(woken_, owner.number()) != owner.number()) owner.add(signal_.get());
+        wake_this_thread();
         ++unread_signals_;
         set(is_busy_);
     }
 
     /// A signal follows the end of its job, so it may have to be read in a later call.
     bool is_busy() noexcept override {
+        if (unread_signals_ > 0) wake_this_thread();
         if (is_busy_.load(std::memory_order_acquire)) return true;
         eventfd_t count = 0;
         if (unread_signals_ > 0 && ::eventfd_read(signal_.get(), &count) == 0) {
@@ -48,6 +48,12 @@ class ThreadWorker final : public BackgroundWorker {
     }
 
   private:
+    /// An agent can move to another thread, even during a job.
+    void wake_this_thread() noexcept {
+        WakeSet& owner = WakeSet::of_this_thread();
+        if (std::exchange(woken_, owner.number()) != owner.number()) owner.add(signal_.get());
+    }
+
     void set(std::atomic<bool>& flag) {
         {
             const std::lock_guard lock(mutex_);

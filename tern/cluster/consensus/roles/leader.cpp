@@ -77,6 +77,7 @@ int Leader::append() {
             core_.on_timer_appended(rules::Position(*position), {correlation_id, deadline});
         return position.has_value();
     });
+    if (work == 0) await_next_timer(timestamp);
     for (auto& tracker : core_.trackers) {
         work += tracker.append([&](std::int64_t message_id, ConstBytes payload) {
             return append_service_message(message_id, payload, timestamp);
@@ -84,6 +85,16 @@ int Leader::append() {
     }
     ingress_.poll_connect();
     return transfer_.holds_commands() ? work : work + ingress_.poll();
+}
+
+/// The module has a duty cycle at least every slow tick, so later timers need no deadline yet.
+void Leader::await_next_timer(std::int64_t timestamp) const {
+    if (core_.timers->size() == 0) return;
+    const auto unit_ns = nanos_per(core_.ctx.time_unit);
+    const auto limit = timestamp + kSlowTickIntervalNs / unit_ns + 1;
+    const auto deadline = std::max(core_.timers->next_deadline(limit), timestamp);
+    if (deadline < limit)
+        core_.platform.clock.wake_by(core_.now_ns() + (deadline - timestamp) * unit_ns);
 }
 
 /// A message that the log cannot take is skipped, because it would block all that follow it.

@@ -60,6 +60,7 @@ class Leader final : private LeaderControls {
     [[nodiscard]] bool may_log_outcomes() const;
     [[nodiscard]] bool settle_outcomes();
     int append();
+    void await_next_timer(std::int64_t timestamp) const;
     [[nodiscard]] bool is_log_lost() const;
     int on_log_lost();
     std::optional<std::int64_t> append_service_message(std::int64_t message_id, ConstBytes payload,

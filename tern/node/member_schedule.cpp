@@ -1,0 +1,92 @@
+#include "tern/node/member_schedule.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/memory/counter_types.hpp"
+
+namespace tern::node {
+namespace {
+
+using platform::Scheduler;
+
+enum MemberTask : std::uint8_t { kDriverTask, kArchiveTask, kModuleTask, kServiceTask };
+
+constexpr Scheduler::TaskSet task_set(auto... tasks) { return ((1U << tasks) | ...); }
+
+/// Without a sync, a wake-up would be a large part of a call. A service in another process cannot
+/// wake a thread at all.
+bool may_sleep(const NodeContext& context) {
+    return context.idle_strategy == "backoff" && context.archive.file_sync_level > 0 &&
+           context.container;
+}
+
+Scheduler::Spreading spreading_of(const NodeContext& context) {
+    if (context.threading == NodeThreading::single) return Scheduler::Spreading::when_blocked;
+    const bool is_pinned =
+        std::max({context.driver.conductor_cpu_affinity, context.archive.conductor_cpu_affinity,
+                  context.module.cpu_affinity, context.container->cpu_affinity}) !=
+        platform::kNoCpu;
+    return is_pinned ? Scheduler::Spreading::always : Scheduler::Spreading::under_load;
+}
+
+}  // namespace
+
+bool shares_threads(const NodeContext& context) {
+    if (context.threading != NodeThreading::shared)
+        return context.threading == NodeThreading::single;
+    const auto& driver_idle = context.driver.shared_idle_strategy;
+    return may_sleep(context) && driver_idle.name == "backoff" && driver_idle.options.empty() &&
+           !driver_idle.factory && context.archive.idle_strategy == "backoff" &&
+           !context.archive.idle_factory && !context.is_owner_driven && !context.idle;
+}
+
+Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks) {
+    const auto place = [&](platform::ThreadPlace own, std::string_view classic_name) {
+        if (own.name.empty()) own.name = classic_name;
+        if (context.threading == NodeThreading::single) own.cpu = platform::kNoCpu;
+        return own;
+    };
+    const auto& driver = context.driver;
+    const auto& archive = context.archive;
+    return {
+        .tasks =
+            {{.work = std::move(tasks.driver),
+              .consumers = task_set(kArchiveTask, kModuleTask, kServiceTask),
+              .has_descriptors = true,
+              .place = place(driver.threads.place("aeron-md-shd", driver.conductor_cpu_affinity),
+                             "[conductor, sender, receiver]")},
+             {.work = std::move(tasks.archive),
+              .consumers = task_set(kDriverTask, kModuleTask),
+              .has_descriptors = true,
+              .place = place(archive.threads.place("aeron-ar-shd", archive.conductor_cpu_affinity),
+                             "archive")},
+             {.work = std::move(tasks.module),
+              .consumers = task_set(kDriverTask, kArchiveTask, kServiceTask),
+              .place = place(context.module.thread_place(), context.module.name())},
+             {.work = std::move(tasks.service), .consumers = task_set(kDriverTask, kModuleTask)}},
+        // What the module appends to the log is recorded, committed and served in the same pass.
+        .order = {kDriverTask, kModuleTask, kArchiveTask, kModuleTask, kServiceTask},
+        .spreading = spreading_of(context),
+        .may_sleep = may_sleep(context),
+        .idle_strategy = context.idle_strategy,
+        .error_handler = context.error_handler};
+}
+
+bool PollingNeeds::has_any() {
+    const std::int64_t now_ns = clock_.nano_time();
+    if (now_ns < next_search_ns_) return has_any_;
+    constexpr int kOwnClients = 3;  // the archive, the consensus module and the service container
+    int clients = 0;
+    std::int64_t replays = 0;
+    counters_.for_each([&](std::int32_t id) {
+        const auto type = counters_.type_id(id);
+        if (type == memory::counter_type::kClientHeartbeat) ++clients;
+        if (type == memory::counter_type::kArchiveReplaySessions) replays += counters_.value(id);
+    });
+    next_search_ns_ = now_ns + Scheduler::kTickNs;
+    has_any_ = clients > kOwnClients || replays > 0;
+    return has_any_;
+}
+
+}  // namespace tern::node

@@ -1,0 +1,331 @@
+#include "tern/platform/scheduler.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include "tern/platform/agent_runner.hpp"
+#include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/posix/doorbell.hpp"
+#include "tern/platform/posix/thread.hpp"
+#include "tern/platform/posix/wake_set.hpp"
+
+namespace tern::platform {
+
+/// The part of the scheduler that belongs to one thread.
+class Scheduler::Lane final : private Agent {
+  public:
+    /// `own` is the task of a helper's lane, and 0 for the owner's.
+    Lane(Scheduler& scheduler, TaskSet own, ThreadPlace place)
+        : scheduler_(scheduler),
+          own_(own),
+          place_(std::move(place)),
+          events_(scheduler.options_.may_sleep),
+          idle_(make_idle_strategy(scheduler.options_.idle_strategy)) {}
+
+    /// Makes the lane that of this thread.
+    class Scope {
+      public:
+        explicit Scope(Lane& lane)
+            : events_(lane.events_), previous_(std::exchange(current, &lane)) {}
+        ~Scope() { current = previous_; }
+        Scope(const Scope&) = delete;
+        Scope& operator=(const Scope&) = delete;
+
+      private:
+        posix::WakeSet::Scope events_;
+        Lane* previous_;
+    };
+    static inline thread_local Lane* current = nullptr;
+
+    [[nodiscard]] bool belongs_to(const Scheduler& scheduler) const {
+        return &scheduler == &scheduler_;
+    }
+    [[nodiscard]] TaskSet tasks() const noexcept {
+        if (own_ != 0) return scheduler_.is_spread() ? own_ : 0;
+        return scheduler_.is_spread() ? scheduler_.all_ & ~scheduler_.movable_ : scheduler_.all_;
+    }
+    void ring() noexcept { bell_.ring(); }
+    /// It is odd while the thread runs tasks.
+    [[nodiscard]] std::uint64_t passes() const noexcept {
+        return passes_.load(std::memory_order_relaxed);
+    }
+    std::int64_t take_busy_ns() noexcept { return busy_ns_.exchange(0, std::memory_order_relaxed); }
+    [[nodiscard]] std::int64_t now_ns() const noexcept { return now_ns_; }
+
+    int run() {
+        const Scope scope(*this);
+        count_passes(1);
+        const std::int64_t begin_ns = now_ns_ = scheduler_.clock_.nano_time();
+        const int work = pass(false);
+        count_passes(1);
+        if (work > 0) {
+            worked_ns_ = now_ns_ = scheduler_.clock_.nano_time();
+            busy_ns_.fetch_add(now_ns_ - begin_ns, std::memory_order_relaxed);
+            idle_->reset();
+        }
+        if (!scheduler_.options_.may_sleep && tasks_ != 0) {
+            if (work == 0) idle_->idle(0);
+        } else if (work == 0) {
+            wait();
+        }
+        return work;
+    }
+
+    /// A task that waits may be waiting for any other, so all of them are made ready.
+    void run_others(int work_count) {
+        count_passes(2);
+        now_ns_ = scheduler_.clock_.nano_time();
+        scheduler_.mark(scheduler_.all_, this);
+        if (pass(true) + work_count > 0) {
+            idle_->reset();
+        } else if (tasks_ != scheduler_.all_) {
+            idle_->idle(0);
+        }
+    }
+
+    void run_as_task(const std::function<void()>& action) {
+        const Scope scope(*this);
+        count_passes(1);
+        action();
+        count_passes(1);
+    }
+
+    /// Throws std::system_error if no thread can be started.
+    void start_thread() {
+        if (runner_) return;
+        const auto& report = scheduler_.options_.error_handler;
+        auto runner = std::make_unique<AgentRunner>(
+            static_cast<Agent&>(*this), make_idle_strategy("noop"),
+            report ? report : [](const std::exception&) {});
+        runner->start(place_);
+        runner_ = std::move(runner);
+    }
+    /// Asks the thread to end, and returns whether it has.
+    bool stop_thread() {
+        if (!runner_) return true;
+        runner_->request_stop();
+        ring();
+        if (runner_->is_finished()) runner_.reset();
+        return !runner_;
+    }
+
+  private:
+    /// A thread that has work looks for readable descriptors this often.
+    static constexpr std::int64_t kPollIntervalNs = 50 * kNanosPerMicro;
+    static constexpr std::int64_t kUnusedParkNs = 60 * kNanosPerSecond;
+
+    void on_start() override {
+        if (place_.cpu == kNoCpu) posix::unpin_thread();
+    }
+    int do_work() override { return run(); }
+    [[nodiscard]] std::string_view role_name() const override { return "scheduler"; }
+
+    void count_passes(std::uint64_t count) noexcept {
+        passes_.store(passes() + count, std::memory_order_relaxed);
+    }
+
+    int pass(bool is_nested) {
+        static_cast<void>(bell_.take());  // What was marked before it rang is read below.
+        const TaskSet tasks = this->tasks();
+        if (std::exchange(tasks_, tasks) != tasks) {
+            events_.clear();  // Each task adds its descriptors to the set of its new thread.
+            events_.wake_by(now_ns_);
+        }
+        if (const TaskSet due = find_due() & tasks; (due & ~scheduler_.ready_.load()) != 0)
+            scheduler_.ready_.fetch_or(due);
+        if (is_nested) events_.wake_by(now_ns_);  // The waiting task has missed this pass.
+        int work = 0;
+        for (const std::size_t index : scheduler_.options_.order) {
+            // A duty cycle can take so long that the tasks have moved meanwhile.
+            if ((tasks & this->tasks() & scheduler_.ready_.load()) >> index & 1U)
+                work += scheduler_.run_task(index, *this);
+        }
+        return work;
+    }
+
+    /// Returns the tasks for which a deadline has passed or a descriptor is readable.
+    TaskSet find_due() noexcept {
+        if (!scheduler_.options_.may_sleep) return scheduler_.all_;
+        if (events_.polls() == seen_polls_ && (has_idled_ || now_ns_ >= next_poll_ns_))
+            events_.poll();
+        has_idled_ = false;
+        TaskSet due = 0;
+        if (std::exchange(seen_polls_, events_.polls()) != events_.polls()) {
+            next_poll_ns_ = now_ns_ + kPollIntervalNs;
+            if (!events_.ready().empty()) due = scheduler_.with_descriptors_;
+        }
+        if (now_ns_ < events_.deadline_ns() && now_ns_ < ticked_ns_ + kTickAfterWorkNs &&
+            now_ns_ < park_end_ns_ && !must_poll())
+            return due;
+        ticked_ns_ = now_ns_;
+        park_end_ns_ = INT64_MAX;
+        events_.clear_deadline();
+        return scheduler_.all_;
+    }
+
+    [[nodiscard]] bool must_poll() const noexcept {
+        return scheduler_.is_polling_.load(std::memory_order_relaxed) || !events_.lists_ready();
+    }
+
+    void wait() {
+        if (tasks_ == 0) return bell_.park(kUnusedParkNs);
+        has_idled_ = true;
+        // A task is still ready here if another thread has not yet finished its duty cycle.
+        if (must_poll() || now_ns_ >= events_.deadline_ns() ||
+            (scheduler_.ready_.load() & tasks_) != 0)
+            return bell_.wait([this] { idle_->idle(0); });
+        const bool has_worked = now_ns_ < worked_ns_ + kTickAfterWorkNs;
+        park_end_ns_ = std::min(events_.deadline_ns(),
+                                has_worked ? worked_ns_ + kTickAfterWorkNs : ticked_ns_ + kTickNs);
+        bell_.park(std::max<std::int64_t>(park_end_ns_ - now_ns_, 0));
+    }
+
+    Scheduler& scheduler_;
+    const TaskSet own_;
+    const ThreadPlace place_;
+    posix::WakeSet events_;
+    posix::Doorbell bell_;
+    std::unique_ptr<IdleStrategy> idle_;
+    TaskSet tasks_ = 0;  // in the latest pass
+    std::int64_t now_ns_ = 0;
+    std::int64_t worked_ns_ = 0;
+    std::int64_t ticked_ns_ = 0;
+    std::int64_t park_end_ns_ = INT64_MAX;
+    std::int64_t next_poll_ns_ = 0;
+    std::uint64_t seen_polls_ = 0;
+    bool has_idled_ = false;
+    std::atomic<std::uint64_t> passes_{0};
+    std::atomic<std::int64_t> busy_ns_{0};
+    std::unique_ptr<AgentRunner> runner_;  // This is last, because its thread uses the rest.
+};
+
+Scheduler::Scheduler(Options options, const Clock& clock)
+    : options_(std::move(options)), clock_(clock) {
+    lanes_.push_back(std::make_unique<Lane>(*this, 0, ThreadPlace{}));
+    for (TaskSet bit = 1; const Task& task : options_.tasks) {
+        all_ |= bit;
+        if (task.has_descriptors) with_descriptors_ |= bit;
+        if (task.place) {
+            movable_ |= bit;
+            lanes_.push_back(std::make_unique<Lane>(*this, bit, *task.place));
+        }
+        bit <<= 1U;
+    }
+}
+
+Scheduler::~Scheduler() = default;
+
+int Scheduler::run() {
+    allow_spreading();
+    Lane& lane = *lanes_.front();
+    const int work = lane.run();
+    balance(lane.now_ns());
+    return work;
+}
+
+bool Scheduler::run_others(int work_count) {
+    if (Lane::current == nullptr || !Lane::current->belongs_to(*this)) return false;
+    Lane::current->run_others(work_count);
+    return true;
+}
+
+void Scheduler::run_as_task(const std::function<void()>& action) {
+    may_spread_ = true;
+    lanes_.front()->run_as_task(action);
+}
+
+/// A task that has just moved, or that waits for the others, is still running and is skipped.
+int Scheduler::run_task(std::size_t index, const Lane& lane) {
+    const TaskSet bit = TaskSet{1} << index;
+    if ((running_.fetch_or(bit) & bit) != 0) return 0;
+    if (options_.may_sleep) ready_.fetch_and(~bit);
+    const Task& task = options_.tasks[index];
+    const int work = task.work();
+    running_.fetch_and(~bit);
+    if (work > 0 && options_.may_sleep) mark(task.consumers | bit, &lane);
+    return work;
+}
+
+void Scheduler::mark(TaskSet tasks, const Lane* from) noexcept {
+    ready_.fetch_or(tasks);
+    for (const auto& lane : lanes_) {
+        if (lane.get() != from && (lane->tasks() & tasks) != 0) lane->ring();
+    }
+}
+
+void Scheduler::wake() noexcept { mark(all_, nullptr); }
+
+void Scheduler::set_polling(bool is_polling) noexcept {
+    if (is_polling_.load(std::memory_order_relaxed) == is_polling) return;
+    is_polling_.store(is_polling, std::memory_order_relaxed);
+    wake();
+}
+
+// Threads ---------------------------------------------------------------------------------------
+
+void Scheduler::allow_spreading() {
+    if (may_spread_.load(std::memory_order_relaxed)) return;
+    may_spread_ = true;
+    if (options_.spreading == Spreading::always) spread();
+}
+
+void Scheduler::spread() {
+    const std::scoped_lock lock(threads_mutex_);
+    if (!may_spread_) return;
+    try {
+        for (std::size_t i = 1; i < lanes_.size(); ++i) lanes_[i]->start_thread();
+    } catch (const std::exception& error) {
+        if (options_.error_handler && !std::exchange(has_reported_, true)) {
+            options_.error_handler(
+                Error(std::string("cannot start a thread, so all agents keep sharing one: ") +
+                          error.what() + ". Raise the limit on threads or memory",
+                      kGenericError, Severity::warn));
+        }
+        return;
+    }
+    is_spread_ = true;
+    for (const auto& lane : lanes_) lane->ring();
+}
+
+void Scheduler::gather() noexcept {
+    is_spread_ = false;
+    for (const auto& lane : lanes_) lane->ring();
+}
+
+void Scheduler::balance(std::int64_t now_ns) {
+    const bool is_spread = this->is_spread();
+    if (options_.spreading == Spreading::when_blocked && is_spread) gather();
+    if (options_.spreading != Spreading::under_load) return;
+    const std::int64_t period_ns = now_ns - period_begin_ns_;
+    const bool has_changed = std::exchange(was_spread_, is_spread) != is_spread;
+    if (!has_changed && period_ns < (is_spread ? kGatherPeriodNs : kSpreadPeriodNs)) return;
+    period_begin_ns_ = now_ns;
+    std::int64_t busy_ns = 0;
+    for (const auto& lane : lanes_) busy_ns += lane->take_busy_ns();
+    if (has_changed) return;
+    if (!is_spread && busy_ns > period_ns / 5 * 4) spread();
+    if (is_spread && busy_ns < period_ns / 2) gather();
+}
+
+void Scheduler::check_progress() {
+    const std::uint64_t passes = lanes_.front()->passes();
+    if (std::exchange(checked_passes_, passes) == passes && passes % 2 == 1 && !is_spread())
+        spread();
+}
+
+/// A helper may be waiting for a task that has moved here, so this thread keeps running them.
+void Scheduler::stop_spreading() {
+    {
+        const std::scoped_lock until_threads_have_started(threads_mutex_);
+        may_spread_ = false;
+    }
+    gather();
+    const auto has_stopped = [](const auto& lane) { return lane->stop_thread(); };
+    while (std::ranges::count_if(lanes_, has_stopped) < std::ssize(lanes_)) {
+        const Lane::Scope scope(*lanes_.front());
+        lanes_.front()->run_others(0);
+        posix::yield_thread();
+    }
+}
+
+}  // namespace tern::platform

@@ -1,0 +1,119 @@
+#pragma once
+// Runs a fixed set of tasks when they are ready, and sleeps when none is.
+//
+// A task becomes ready when a task that feeds it has done work, when one of its descriptors is
+// readable, or at a deadline that it has given to Clock::wake_by(). All tasks also run at a tick,
+// for the timeouts that need no exact deadline.
+//
+// The tasks share the owner's thread, so that work passes between them without a wake-up. They
+// spread to a thread each while that thread is blocked or overloaded, and gather again afterwards.
+//
+// Thread safety: the owner's thread, unless a function says otherwise.
+
+#include <atomic>
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/error.hpp"
+#include "tern/platform/clock.hpp"
+#include "tern/platform/thread_settings.hpp"
+
+namespace tern::platform {
+
+class Scheduler {
+  public:
+    /// Bit i stands for task i.
+    using TaskSet = std::uint32_t;
+
+    /// The tick follows work sooner, because that work may have started a short timeout.
+    static constexpr std::int64_t kTickAfterWorkNs = 2 * kNanosPerMilli;
+    static constexpr std::int64_t kTickNs = 10 * kNanosPerMilli;
+    /// The tasks spread when they have taken four fifths of this period.
+    static constexpr std::int64_t kSpreadPeriodNs = 20 * kNanosPerMilli;
+    /// They gather when, together, they have taken less than half of this one.
+    static constexpr std::int64_t kGatherPeriodNs = 500 * kNanosPerMilli;
+
+    struct Task {
+        /// Does one duty cycle, and returns the amount of work. It must not throw.
+        std::function<int()> work;
+        TaskSet consumers = 0;  ///< the other tasks that read what this one writes
+        bool has_descriptors = false;
+        /// Its own thread. A task without one never leaves the owner's.
+        std::optional<ThreadPlace> place{};
+    };
+
+    enum class Spreading : std::uint8_t { when_blocked, under_load, always };
+
+    struct Options {
+        std::vector<Task> tasks;
+        std::vector<std::size_t> order;  ///< of a pass, in which a task may occur more than once
+        Spreading spreading = Spreading::when_blocked;
+        /// If it is false, every task is always ready, and only the idle strategy waits.
+        bool may_sleep = true;
+        std::string idle_strategy = "backoff";  ///< for whenever a thread has to poll
+        ErrorHandler error_handler{};           ///< for a thread that cannot be started or pinned
+    };
+
+    Scheduler(Options options, const Clock& clock);
+    /// stop_spreading() must have followed the last run().
+    ~Scheduler();
+    Scheduler(const Scheduler&) = delete;
+    Scheduler& operator=(const Scheduler&) = delete;
+
+    /// Runs the tasks that are ready, or waits until one is. Returns the work done.
+    int run();
+    /// Lets the other tasks work while one waits inside its duty cycle. It is for that task's
+    /// thread, and returns false on any thread that is not running a task. `work_count` is that of
+    /// the waiting task.
+    bool run_others(int work_count);
+    /// Runs `action` as if it were a task of the owner's thread.
+    void run_as_task(const std::function<void()>& action);
+    /// Returns when the other threads have ended. The next run() allows them again.
+    void stop_spreading();
+
+    // Any thread may call the rest.
+
+    /// Makes all tasks ready.
+    void wake() noexcept;
+    /// While this is true, work can arrive without a signal, and so no thread sleeps for long.
+    void set_polling(bool is_polling) noexcept;
+    /// Spreads the tasks if the owner's thread has been in one duty cycle since the previous call.
+    /// One thread at a time calls it.
+    void check_progress();
+    [[nodiscard]] bool is_spread() const noexcept { return is_spread_.load(); }
+
+  private:
+    class Lane;
+
+    int run_task(std::size_t index, const Lane& lane);
+    void mark(TaskSet tasks, const Lane* from) noexcept;
+    void spread();
+    void gather() noexcept;
+    void allow_spreading();
+    void balance(std::int64_t now_ns);
+
+    const Options options_;
+    const Clock& clock_;
+    TaskSet all_ = 0;
+    TaskSet movable_ = 0;
+    TaskSet with_descriptors_ = 0;
+    std::vector<std::unique_ptr<Lane>> lanes_;  // The first is the owner's.
+    std::atomic<TaskSet> ready_{0};
+    std::atomic<TaskSet> running_{0};
+    std::atomic<bool> is_spread_{false};
+    std::atomic<bool> is_polling_{false};
+    std::atomic<bool> may_spread_{false};
+    std::mutex threads_mutex_;
+    bool has_reported_ = false;
+    std::uint64_t checked_passes_ = 0;
+    std::int64_t period_begin_ns_ = 0;
+    bool was_spread_ = false;  // when the period began
+};
+
+}  // namespace tern::platform
