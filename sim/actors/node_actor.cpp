@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "sim/harness/scheduled_parts.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/node/runtime/member_plan.hpp"
@@ -22,7 +23,7 @@ class NodeActor::Turn final : public Agent {
         : actor_(actor),
           node_(node),
           part_(part),
-          is_module_(part.role_name() == "consensus-module") {
+          is_module_(part.role_name() == "consensus-module" || part.role_name() == "node") {
         if (slot_ != nullptr) *slot_ = this;
         actor_.run(*this);
     }
@@ -97,8 +98,10 @@ void NodeActor::live(platform::Platform platform) {
 }
 
 void NodeActor::serve(node::ClusteredNode& node) {
+    ScheduledParts scheduled(node, process()->platform().clock,
+                             [this](const std::string& what) { the_run().violation(what); });
     std::vector<std::unique_ptr<Turn>> turns;
-    for (Agent* agent : node.agents()) {
+    for (Agent* agent : options_.is_scheduled ? std::vector<Agent*>{&scheduled} : node.agents()) {
         turns.push_back(std::make_unique<Turn>(*this, node, *agent));
     }
     node_ = &node;

@@ -27,6 +27,8 @@ struct NodeActorOptions {
     std::function<bool(std::string_view failure)> is_expected{};
     /// Settings that are not given have the defaults of `--data`.
     bool has_data_defaults = false;
+    /// Its parts share one turn, by the scheduler's rules, and a lost wake-up is a violation.
+    bool is_scheduled = false;
 };
 
 class NodeActor final : public Actor {

@@ -42,6 +42,7 @@ TEST(FastFailover, AFollowerProbesTheLeaderWhenAnotherHasLostIt) {
     expect_to_depend_on(Fault::leader_not_probed, [](sim::Run& run) {
         Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs});
         run.world().network().options().unreachable = Unreachable::closed_ports;
+        run.world().network().options().delay_ns = {20'000, 200'000};
         for (auto& client : trio.clients()) client->set_quiet(true);
         trio.pass(kNanosPerSecond);
         const auto noticed = [&] {
@@ -51,7 +52,7 @@ TEST(FastFailover, AFollowerProbesTheLeaderWhenAnotherHasLostIt) {
         };
         trio.lose(*trio.leader, true);
         run.await("the first follower to notice", kTimeoutNs, [&] { return noticed() > 0; });
-        run.await("the second to notice too", 30 * kNanosPerMilli, [&] { return noticed() == 2; });
+        run.await("the second to notice too", 40 * kNanosPerMilli, [&] { return noticed() == 2; });
         for (auto& client : trio.clients()) client->set_quiet(false);
         trio.serve_again("by the new leader");
         trio.end();

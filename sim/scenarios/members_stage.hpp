@@ -41,6 +41,7 @@ struct MembersSpec {
         wrap_service{};
     bool has_data_defaults = false;  ///< as in NodeActorOptions
     bool has_queries = false;
+    bool is_scheduled = false;  ///< as in NodeActorOptions
 };
 
 class MembersStage {

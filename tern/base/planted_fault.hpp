@@ -288,6 +288,7 @@
     X(backup_deletes_unread, "cluster", "a backup deletes data for a damaged snapshot")            \
     X(relay_hides_gap, "cluster", "a relay that has lost its recording starts again")              \
     X(restored_sessions_stay_open, "cluster", "a restored cluster keeps the old one's sessions")   \
+    X(recording_wakes_nobody, "cluster", "the archive's work does not make the module ready")      \
     X(leader_not_probed, "cluster", "a killed leader is missed only at the next heartbeat")        \
     X(closed_leader_port_ignored, "cluster", "a killed leader is missed only after the timeout")   \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/memory/counter_types.hpp"
 
 namespace tern::node {
@@ -12,7 +13,7 @@ using platform::Scheduler;
 
 enum MemberTask : std::uint8_t { kDriverTask, kArchiveTask, kModuleTask, kServiceTask };
 
-constexpr Scheduler::TaskSet task_set(auto... tasks) { return ((1U << tasks) | ...); }
+constexpr platform::TaskSet task_set(auto... tasks) { return ((1U << tasks) | ...); }
 
 /// Without a sync, a wake-up would be a large part of a call. A service in another process cannot
 /// wake a thread at all.
@@ -57,7 +58,8 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
               .place = place(driver.threads.place("aeron-md-shd", driver.conductor_cpu_affinity),
                              "[conductor, sender, receiver]")},
              {.work = std::move(tasks.archive),
-              .consumers = task_set(kDriverTask, kModuleTask),
+              .consumers =
+                  planted(Fault::recording_wakes_nobody) ? 0 : task_set(kDriverTask, kModuleTask),
               .has_descriptors = true,
               .place = place(archive.threads.place("aeron-ar-shd", archive.conductor_cpu_affinity),
                              "archive")},

@@ -42,7 +42,8 @@ class Scheduler::Lane final : private Agent {
     }
     [[nodiscard]] TaskSet tasks() const noexcept {
         if (own_ != 0) return scheduler_.is_spread() ? own_ : 0;
-        return scheduler_.is_spread() ? scheduler_.all_ & ~scheduler_.movable_ : scheduler_.all_;
+        return scheduler_.is_spread() ? scheduler_.graph_.all() & ~scheduler_.movable_
+                                      : scheduler_.graph_.all();
     }
     void ring() noexcept { bell_.ring(); }
     /// It is odd while the thread runs tasks.
@@ -75,10 +76,10 @@ class Scheduler::Lane final : private Agent {
     void run_others(int work_count) {
         count_passes(2);
         now_ns_ = scheduler_.clock_.nano_time();
-        scheduler_.mark(scheduler_.all_, this);
+        scheduler_.wake();
         if (pass(true) + work_count > 0) {
             idle_->reset();
-        } else if (tasks_ != scheduler_.all_) {
+        } else if (tasks_ != scheduler_.graph_.all()) {
             idle_->idle(0);
         }
     }
@@ -131,21 +132,15 @@ class Scheduler::Lane final : private Agent {
             events_.clear();  // Each task adds its descriptors to the set of its new thread.
             events_.wake_by(now_ns_);
         }
-        if (const TaskSet due = find_due() & tasks; (due & ~scheduler_.ready_.load()) != 0)
-            scheduler_.ready_.fetch_or(due);
+        if (const TaskSet due = find_due() & tasks; due != 0) scheduler_.graph_.mark(due);
         if (is_nested) events_.wake_by(now_ns_);  // The waiting task has missed this pass.
-        int work = 0;
-        for (const std::size_t index : scheduler_.options_.order) {
-            // A duty cycle can take so long that the tasks have moved meanwhile.
-            if ((tasks & this->tasks() & scheduler_.ready_.load()) >> index & 1U)
-                work += scheduler_.run_task(index, *this);
-        }
-        return work;
+        return scheduler_.graph_.pass([&] { return tasks & this->tasks(); },
+                                      [this](TaskSet marked) { scheduler_.ring(marked, this); });
     }
 
     /// Returns the tasks for which a deadline has passed or a descriptor is readable.
     TaskSet find_due() noexcept {
-        if (!scheduler_.options_.may_sleep) return scheduler_.all_;
+        if (!scheduler_.options_.may_sleep) return scheduler_.graph_.all();
         if (events_.polls() == seen_polls_ && (has_idled_ || now_ns_ >= next_poll_ns_))
             events_.poll();
         has_idled_ = false;
@@ -160,7 +155,7 @@ class Scheduler::Lane final : private Agent {
         ticked_ns_ = now_ns_;
         park_end_ns_ = INT64_MAX;
         events_.clear_deadline();
-        return scheduler_.all_;
+        return scheduler_.graph_.all();
     }
 
     [[nodiscard]] bool must_poll() const noexcept {
@@ -172,7 +167,7 @@ class Scheduler::Lane final : private Agent {
         has_idled_ = true;
         // A task is still ready here if another thread has not yet finished its duty cycle.
         if (must_poll() || now_ns_ >= events_.deadline_ns() ||
-            (scheduler_.ready_.load() & tasks_) != 0)
+            (scheduler_.graph_.ready() & tasks_) != 0)
             return bell_.wait([this] { idle_->idle(0); });
         const bool has_worked = now_ns_ < worked_ns_ + kTickAfterWorkNs;
         park_end_ns_ = std::min(events_.deadline_ns(),
@@ -203,7 +198,6 @@ Scheduler::Scheduler(Options options, const Clock& clock)
     : options_(std::move(options)), clock_(clock) {
     lanes_.push_back(std::make_unique<Lane>(*this, 0, ThreadPlace{}));
     for (TaskSet bit = 1; const Task& task : options_.tasks) {
-        all_ |= bit;
         if (task.has_descriptors) with_descriptors_ |= bit;
         if (task.place) {
             movable_ |= bit;
@@ -234,26 +228,16 @@ void Scheduler::run_as_task(const std::function<void()>& action) {
     lanes_.front()->run_as_task(action);
 }
 
-/// A task that has just moved, or that waits for the others, is still running and is skipped.
-int Scheduler::run_task(std::size_t index, const Lane& lane) {
-    const TaskSet bit = TaskSet{1} << index;
-    if ((running_.fetch_or(bit) & bit) != 0) return 0;
-    if (options_.may_sleep) ready_.fetch_and(~bit);
-    const Task& task = options_.tasks[index];
-    const int work = task.work();
-    running_.fetch_and(~bit);
-    if (work > 0 && options_.may_sleep) mark(task.consumers | bit, &lane);
-    return work;
-}
-
-void Scheduler::mark(TaskSet tasks, const Lane* from) noexcept {
-    ready_.fetch_or(tasks);
+void Scheduler::ring(TaskSet tasks, const Lane* from) noexcept {
     for (const auto& lane : lanes_) {
         if (lane.get() != from && (lane->tasks() & tasks) != 0) lane->ring();
     }
 }
 
-void Scheduler::wake() noexcept { mark(all_, nullptr); }
+void Scheduler::wake() noexcept {
+    graph_.mark(graph_.all());
+    ring(graph_.all(), nullptr);
+}
 
 void Scheduler::set_polling(bool is_polling) noexcept {
     if (is_polling_.load(std::memory_order_relaxed) == is_polling) return;

@@ -15,22 +15,18 @@
 #include <functional>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/clock.hpp"
-#include "tern/platform/thread_settings.hpp"
+#include "tern/platform/task_graph.hpp"
 
 namespace tern::platform {
 
 class Scheduler {
   public:
-    /// Bit i stands for task i.
-    using TaskSet = std::uint32_t;
-
     /// The tick follows work sooner, because that work may have started a short timeout.
     static constexpr std::int64_t kTickAfterWorkNs = 2 * kNanosPerMilli;
     static constexpr std::int64_t kTickNs = 10 * kNanosPerMilli;
@@ -39,20 +35,11 @@ class Scheduler {
     /// They gather when, together, they have taken less than half of this one.
     static constexpr std::int64_t kGatherPeriodNs = 500 * kNanosPerMilli;
 
-    struct Task {
-        /// Does one duty cycle, and returns the amount of work. It must not throw.
-        std::function<int()> work;
-        TaskSet consumers = 0;  ///< the other tasks that read what this one writes
-        bool has_descriptors = false;
-        /// Its own thread. A task without one never leaves the owner's.
-        std::optional<ThreadPlace> place{};
-    };
-
     enum class Spreading : std::uint8_t { when_blocked, under_load, always };
 
     struct Options {
         std::vector<Task> tasks;
-        std::vector<std::size_t> order;  ///< of a pass, in which a task may occur more than once
+        std::vector<std::size_t> order;
         Spreading spreading = Spreading::when_blocked;
         /// If it is false, every task is always ready, and only the idle strategy waits.
         bool may_sleep = true;
@@ -91,8 +78,7 @@ class Scheduler {
   private:
     class Lane;
 
-    int run_task(std::size_t index, const Lane& lane);
-    void mark(TaskSet tasks, const Lane* from) noexcept;
+    void ring(TaskSet tasks, const Lane* from) noexcept;
     void spread();
     void gather() noexcept;
     void allow_spreading();
@@ -100,12 +86,10 @@ class Scheduler {
 
     const Options options_;
     const Clock& clock_;
-    TaskSet all_ = 0;
+    TaskGraph graph_{options_.tasks, options_.order};
     TaskSet movable_ = 0;
     TaskSet with_descriptors_ = 0;
     std::vector<std::unique_ptr<Lane>> lanes_;  // The first is the owner's.
-    std::atomic<TaskSet> ready_{0};
-    std::atomic<TaskSet> running_{0};
     std::atomic<bool> is_spread_{false};
     std::atomic<bool> is_polling_{false};
     std::atomic<bool> may_spread_{false};

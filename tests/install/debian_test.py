@@ -166,7 +166,8 @@ def verify_units(root: pathlib.Path) -> None:
     for target in pathlib.Path("/usr/lib/systemd/system").glob("*.target"):
         shutil.copy(target, targets / "system")
     units = sorted(root.glob("usr/lib/systemd/system/tern-*"))
-    assert len(units) == 4
+    names = {"driver", "archive", "node", "service@", "backup", "relay"}
+    assert {unit.stem for unit in units} == {f"tern-{name}" for name in names}, units
     verify = ["systemd-analyze", "verify", f"--root={root}", "--man=no"]
     run(*verify, *(f"/{unit.relative_to(root)}" for unit in units))
     start = ["env", "SYSTEMD_LOG_LEVEL=debug", "SYSTEMD_LOG_TARGET=console", *verify]
