@@ -42,7 +42,7 @@ TEST(FastFailover, AFollowerProbesTheLeaderWhenAnotherHasLostIt) {
     expect_to_depend_on(Fault::leader_not_probed, [](sim::Run& run) {
         Trio trio(run, {.heartbeat_timeout_ns = kTimeoutNs});
         run.world().network().options().unreachable = Unreachable::closed_ports;
-        run.world().network().options().delay_ns = {20'000, 200'000};
+        run.world().network().options().link.delay_ns = {20'000, 200'000};
         for (auto& client : trio.clients()) client->set_quiet(true);
         trio.pass(kNanosPerSecond);
         const auto noticed = [&] {

@@ -182,6 +182,9 @@ void read_threads(const Properties& p, ArchiveContext& c) {
     c.idle_strategy = p.get("aeron.archive.idle.strategy", c.idle_strategy);
     c.recorder_idle_strategy = p.get("aeron.archive.recorder.idle.strategy", "");
     c.replayer_idle_strategy = p.get("aeron.archive.replayer.idle.strategy", "");
+    constexpr std::string_view kDirectWrites = "tern.archive.direct.writes";
+    const bool direct_writes = p.get_bool(kDirectWrites, true);
+    if (p.find(kDirectWrites)) c.direct_writes = direct_writes;
     c.replayer_borrows_thread = p.get_bool("tern.archive.replayer.borrows.thread", false);
     c.threads = platform::ThreadSettings::from_properties(p);
     const auto cpu = [&p](std::string_view name) {
@@ -319,6 +322,7 @@ std::string describe(const ArchiveContext& c) {
     add("aeron.archive.record.checksum", to_string(c.record_checksum));
     add("aeron.archive.replay.checksum", to_string(c.replay_checksum));
     add("tern.archive.frame.checksums", c.frame_checksums.value_or(false));
+    add("tern.archive.direct.writes", c.direct_writes.value_or(false));
     add("aeron.archive.max.concurrent.recordings", c.max_concurrent_recordings);
     add("aeron.archive.max.concurrent.replays", c.max_concurrent_replays);
     add("aeron.driver.timeout", c.driver_timeout_ns / kNanosPerMilli);

@@ -124,6 +124,9 @@ struct ArchiveContext {
     /// The owner can fetch its recordings again, so a frame whose integrity is in doubt counts as
     /// damaged. A node sets this for a member that has peers.
     bool is_replicated = false;
+    /// tern.archive.direct.writes: a synced recording's short blocks bypass the page cache and the
+    /// writer's thread. Unset means true in a cluster node, and false elsewhere.
+    std::optional<bool> direct_writes = {};
 
     /// Reads `aeron.archive.*` and the few `aeron.*` settings it shares with the driver. Each
     /// setting of upstream's archive is honoured, or refused by name. Throws ConfigurationError.

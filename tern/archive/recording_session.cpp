@@ -57,6 +57,8 @@ void RecordingSession::enter(State next, std::string_view reason) {
 int RecordingSession::do_work(IoStatistics& statistics) {
     if (worker_ && worker_->is_busy()) return 0;
     if (!write_) return step(statistics);
+    if (writer_.is_writing_directly()) return 0;
+    finish_direct_write();
     complete_write(statistics);
     return 1 + step(statistics);
 }
@@ -137,7 +139,24 @@ void RecordingSession::start_write(ConstBytes frames) {
         spec_.position_counter->set(writer_.position() + std::ssize(frames));
     }
     write_ = Write{};
-    worker_->start();
+    // A replay that follows the recording shares recorded_ with the conductor and this session. It
+    // would have to read every directly written block from the disk.
+    const bool is_followed = recorded_.use_count() > 2;
+    if (spec_.writes_directly && !is_followed && writer_.start_direct()) {
+        write_->direct_since_ns = platform_.clock.nano_time();
+    } else {
+        worker_->start();
+    }
+}
+
+void RecordingSession::finish_direct_write() noexcept {
+    if (!write_ || !write_->direct_since_ns) return;
+    try {
+        write_->bytes = writer_.finish_direct();
+    } catch (const std::exception&) {
+        write_->error = std::current_exception();
+    }
+    write_->duration_ns = platform_.clock.nano_time() - *std::exchange(write_->direct_since_ns, {});
 }
 
 void RecordingSession::write_in_background() noexcept {
@@ -194,6 +213,7 @@ int RecordingSession::deactivate() {
 
 void RecordingSession::finish() noexcept {
     worker_.reset();
+    finish_direct_write();
     if (write_) recorded_->advance(writer_.position());
     if (write_ && write_->error) fail(write_->error);
     writer_.close();

@@ -5,8 +5,9 @@
 // writes them to the segment files, then moves the recorded position. It ends when the image has
 // ended and is drained, when it is asked to, or when a write fails; the archive goes on.
 //
-// A synced recording can leave its writes to a background worker. Only one block is unsynced at a
-// time, which recovery relies on. Whatever arrives meanwhile forms the next block (group commit).
+// A synced recording can leave its writes to a background worker, or to the kernel. Only one block
+// is unsynced at a time, which recovery relies on. Whatever arrives meanwhile forms the next block
+// (group commit).
 //
 // Thread safety: `do_work` and `finish` on the recorder; `request_stop` from any thread;
 // `is_released` from any thread, and once it is true everything else on the conductor.
@@ -62,6 +63,7 @@ class RecordingSession {
         RecordingEvents* events = nullptr;              ///< of the recorder; may be null
         const ArchiveEvents* archive_events = nullptr;  ///< may be null
         bool writes_in_background = false;
+        bool writes_directly = false;  ///< It then needs the worker only for some blocks.
     };
 
     RecordingSession(Spec spec, std::shared_ptr<RecordedPosition> recorded,
@@ -93,6 +95,7 @@ class RecordingSession {
     int record(IoStatistics& statistics);
     void start_write(ConstBytes frames);
     void write_in_background() noexcept;
+    void finish_direct_write() noexcept;
     void complete_write(IoStatistics& statistics);
     void publish_position();
     int deactivate();
@@ -117,6 +120,7 @@ class RecordingSession {
         std::int32_t bytes = 0;
         std::int64_t duration_ns = 0;
         std::exception_ptr error{};
+        std::optional<std::int64_t> direct_since_ns{};  // The worker has no part in such a write.
     };
     std::optional<Write> write_;
     std::unique_ptr<platform::BackgroundWorker> worker_;  // This is last, because it uses the rest.

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <bit>
 #include <cerrno>
+#include <utility>
 
 #include "tern/archive/frame_checksum.hpp"
 #include "tern/archive/frame_layout.hpp"
@@ -170,6 +171,31 @@ std::int32_t RecordingWriter::write_staged() {
     return static_cast<std::int32_t>(staged_.size());
 }
 
+bool RecordingWriter::start_direct() {
+    const std::int64_t offset = position_ - segment_base_;
+    const std::int64_t end = offset + staged_length_;
+    const bool is_padding = staged_length_ != std::ssize(staged_);
+    if (is_padding || staged_length_ > platform::DirectAppender::kMaxLength ||
+        !prefill_.covers(end) || end == options_.geometry.segment_length ||
+        have_unit_of_zeros(staged_, offset, kPageLength))
+        return false;
+    if (!std::exchange(has_sought_appender_, true))
+        appender_ = file_->make_appender(options_.file_sync_level > 1);
+    return appender_ && appender_->start(offset, staged_);
+}
+
+std::int32_t RecordingWriter::finish_direct() {
+    try {
+        appender_->finish();
+    } catch (const Error&) {
+        cut_back();
+        throw;
+    }
+    prefill_.count(staged_length_);
+    position_ += staged_length_;
+    return static_cast<std::int32_t>(staged_length_);
+}
+
 void RecordingWriter::advance(std::int64_t length, bool has_page_of_zeros) {
     const std::int64_t next = position_ + length;
     const bool is_late = planted(Fault::position_told_before_sync);
@@ -181,6 +207,8 @@ void RecordingWriter::advance(std::int64_t length, bool has_page_of_zeros) {
     if (has_page_of_zeros && !planted(Fault::zeros_not_written_down)) zeros_->advance(next);
     const std::int64_t late = planted(Fault::segment_ends_late) ? wire::kFrameAlignment : 0;
     if (next - segment_base_ >= options_.geometry.segment_length + late) {
+        appender_.reset();
+        has_sought_appender_ = false;
         file_.reset();
         segment_base_ = next;
         create_segment(true);

@@ -74,7 +74,15 @@ class RecordingWriter {
     /// Writes the staged block, and returns the number of bytes written.
     std::int32_t write_staged();
 
+    /// Starts a direct write of the staged block. It returns false if the block needs more than one
+    /// write into prefilled space, and so must be left to write_staged().
+    [[nodiscard]] bool start_direct();
+    [[nodiscard]] bool is_writing_directly() noexcept { return appender_ && appender_->is_busy(); }
+    /// Waits for that write, and returns the number of bytes written.
+    std::int32_t finish_direct();
+
     void close() noexcept {
+        appender_.reset();
         file_.reset();
         zeros_.reset();
     }
@@ -94,6 +102,8 @@ class RecordingWriter {
     RecordingWriterOptions options_;
     platform::Storage& storage_;
     std::unique_ptr<platform::File> file_;
+    std::unique_ptr<platform::DirectAppender> appender_;  // of file_; may be null
+    bool has_sought_appender_ = false;
     std::optional<KnownZeros> zeros_;
     std::int64_t segment_base_;
     std::int64_t position_;

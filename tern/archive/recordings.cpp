@@ -487,6 +487,7 @@ void Recordings::begin_session(ActiveRecording& recording,
     // A dedicated recorder delays nothing else while it waits for the disk.
     spec.writes_in_background = services_.context.file_sync_level > 0 &&
                                 services_.context.threading_mode != ArchiveThreadingMode::dedicated;
+    spec.writes_directly = services_.context.direct_writes.value_or(false);
     spec.events = events_;
     spec.archive_events = &services_.archive_events;
     if (recording.extending) {

@@ -44,6 +44,11 @@ class SegmentPrefill {
         }
     }
 
+    /// Whether a write that ends at `end` reaches only zeros that have been written and synced.
+    [[nodiscard]] bool covers(std::int64_t end) const noexcept { return end <= filled_; }
+    /// Call this instead of after_write() for such a write.
+    void count(std::int64_t length) noexcept { small_bytes_ += length; }
+
   private:
     static constexpr std::array<std::byte, 16 << 10> kZeros{};
 

@@ -335,6 +335,7 @@ void ClusteredNode::start() {
             context_.module.member_id, own->describe()));
     }
     context_.archive.frame_checksums = context_.archive.frame_checksums.value_or(true);
+    context_.archive.direct_writes = context_.archive.direct_writes.value_or(true);
     context_.archive.is_replicated = has_peers(context_.module);
     archive_ = start_despite_damage(context_.module, platform_.storage, [this] {
         return archive::Archive::launch(context_.archive, platform_);

@@ -73,6 +73,23 @@ class Mapping {
     [[nodiscard]] std::int64_t size() noexcept { return static_cast<std::int64_t>(bytes().size()); }
 };
 
+/// Appends to a file and syncs it, without a thread and without the page cache. It suits blocks
+/// that the file system has already allocated. Its destructor waits for the write in flight.
+class DirectAppender {
+  public:
+    static constexpr std::int64_t kPageLength = 4096;
+    static constexpr std::int64_t kMaxLength = 32 << 10;
+
+    virtual ~DirectAppender() = default;
+    /// Copies the bytes, and starts to write them, with zeros up to the end of their last page. If
+    /// it returns false, nothing was written. Earlier bytes of the file must not change.
+    [[nodiscard]] virtual bool start(std::int64_t offset, ConstBytes bytes) = 0;
+    /// Call this in every duty cycle. The end of a write wakes the agent's thread if it is parked.
+    [[nodiscard]] virtual bool is_busy() noexcept = 0;
+    /// Call this once after each start. It returns when the bytes are durable, or throws.
+    virtual void finish() = 0;
+};
+
 /// An open file with positional reads and writes; closed by the destructor.
 class File {
   public:
@@ -93,6 +110,10 @@ class File {
     /// file system without holes always returns it.
     [[nodiscard]] virtual bool is_hole(std::int64_t /*offset*/, std::int64_t /*length*/) {
         return false;
+    }
+    /// Returns null if the file system has no direct writes. The result must not outlive the file.
+    [[nodiscard]] virtual std::unique_ptr<DirectAppender> make_appender(bool /*with_metadata*/) {
+        return nullptr;
     }
     [[nodiscard]] virtual FileProtection protection() = 0;
     [[nodiscard]] virtual const std::string& path() const noexcept = 0;

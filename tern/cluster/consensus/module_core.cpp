@@ -80,12 +80,11 @@ int ModuleCore::update_leader_position() {
                             : append_position();
     if (!append) return 0;
     const auto now = now_ns();
-    // The own member counts with what it reported a cycle ago (CON-4.3).
-    const auto quorum =
-        planted(Fault::commit_without_quorum) ? *append : std::min(quorum_position(now), *append);
     auto& own = own_member();
     own.update_position(term().value(), append->value(), now);
     own.progress.on_report({.position = *append, .is_of_leaders_term = true});
+    const auto quorum =
+        planted(Fault::commit_without_quorum) ? *append : std::min(quorum_position(now), *append);
     if (quorum <= commit_position() && now < next_commit_message_ns_) return 0;
     advance_commit_position(quorum);
     broadcast(wire::cluster::CommitPosition{.leadership_term_id = term().value(),

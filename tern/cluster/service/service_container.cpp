@@ -430,13 +430,16 @@ int ServiceContainer::Impl::handle_requests() {
 
 int ServiceContainer::Impl::do_active() {
     // The module acts on an ack only after it has read what this service knew by then.
+    const OutcomeProgress reported = reported_;
     if (!report_outcomes()) return 0;
+    const int sent = reported != reported_ || module_->has_queued_acks() ? 1 : 0;
     if (module_->has_queued_acks() && !module_->flush_acks()) return 0;
-    if (join_step_ != JoinStep::none) return do_join();
+    if (join_step_ != JoinStep::none) return sent + do_join();
     const int work = log_image_ ? poll_log() : 0;
-    if (!queries_ || state_ != State::active) return work;
+    if (!queries_ || state_ != State::active) return sent + work;
     // The image's position also counts padding, as a read index does.
-    return work + queries_->poll(log_image_ ? log_image_->position() : log_position_, work > 0);
+    return sent + work +
+           queries_->poll(log_image_ ? log_image_->position() : log_position_, work > 0);
 }
 
 int ServiceContainer::Impl::take_snapshot() {

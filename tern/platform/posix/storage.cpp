@@ -27,6 +27,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/platform/posix/block_reservation.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
+#include "tern/platform/posix/direct_appender.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/file_pages.hpp"
 #include "tern/platform/posix/huge_page.hpp"
@@ -330,6 +331,9 @@ class PosixFile final : public File {
         const off_t data = ::lseek(fd_.get(), offset, SEEK_DATA);
         if (data < 0) return errno == ENXIO;  // there is no data up to the end of the file
         return data >= offset + length;
+    }
+    std::unique_ptr<DirectAppender> make_appender(bool with_metadata) override {
+        return make_direct_appender(fd_.get(), path_, with_metadata);
     }
     FileProtection protection() override {
         const struct stat info = stat_of(fd_.get(), path_);
