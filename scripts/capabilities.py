@@ -43,6 +43,12 @@ def has_io_uring() -> bool:
     return ring >= 0
 
 
+def has_direct_writes() -> bool:
+    kernel = [int(part) for part in re.findall(r"\d+", platform.release())[:2]]
+    kind = subprocess.check_output(["stat", "--file-system", "--format=%T", "/tmp"], text=True)
+    return kernel >= [6, 1] and kind.strip() in ["ext2/ext3", "xfs"]
+
+
 def has_ipv6_address(prefix: str) -> bool:
     table = pathlib.Path("/proc/net/if_inet6")
     return table.exists() and any(row.startswith(prefix) for row in table.read_text().splitlines())
@@ -67,6 +73,7 @@ CAPABILITIES = [
         lambda _: works_in_namespaces("mount -t tmpfs none /dev/shm"),
     ),
     Capability("io_uring", r"io_uring is not available", lambda _: has_io_uring()),
+    Capability("direct writes", r"no direct writes", lambda _: has_direct_writes()),
     Capability("IPv6", r"no IPv6 loopback", lambda _: has_ipv6_address("0" * 31 + "1")),
     Capability(
         "an IPv6 interface",

@@ -187,6 +187,12 @@ def files(tier: Tier) -> None:
     tier.run(program("debug", "fault_tests", 4 * JOBS, **every), jobs=4 * JOBS)
 
 
+def power(tier: Tier) -> None:
+    """Power cuts on ext4 and XFS, with direct and with buffered writes."""
+    tier.build("debug", "http_member")
+    tier.step("cuts", "tests/http/power_cut_test.py", "build/debug/bin")
+
+
 def rollback(tier: Tier) -> None:
     for release in ["e7b4c9e", "18747f8", "91b661f4"]:
         tier.step(release, "./dev", "rollback", release)
@@ -264,6 +270,7 @@ PARTS = {
     same: SIMULATED,
     packages: INSTALLED,
     artifacts: RELEASED,
+    power: [*PROCESSES, "tests/http"],
     rollback: [*PROCESSES, "scripts/rollback.sh"],
     git: [*PRODUCT, "bindings"],
     bare: [

@@ -36,6 +36,17 @@ TEST_P(TimerServiceTest, FiresAtItsDeadlineAndOnce) {
     EXPECT_EQ(timers_->size(), 0U);
 }
 
+TEST_P(TimerServiceTest, NamesItsEarliestDeadlineBeforeALimit) {
+    EXPECT_EQ(timers_->next_deadline(50), 50);
+    timers_->schedule(1, 8 * 128 + 3);  // It shares the wheel's first spoke.
+    timers_->schedule(2, 41);
+    timers_->schedule(3, 44);
+    EXPECT_EQ(timers_->next_deadline(40), 40);
+    EXPECT_EQ(timers_->next_deadline(50), 41);
+    EXPECT_EQ(poll(45).size(), 2U);
+    EXPECT_EQ(timers_->next_deadline(1'000'000), 8 * 128 + 3);
+}
+
 TEST_P(TimerServiceTest, SchedulingAgainReplacesTheDeadline) {
     timers_->schedule(7, 100);
     timers_->schedule(7, 200);

@@ -1,0 +1,85 @@
+#include "tern/platform/posix/direct_appender.hpp"
+
+#include <gtest/gtest.h>
+
+#include <algorithm>
+#include <random>
+#include <thread>
+#include <vector>
+
+#include "tern/base/duration.hpp"
+#include "tern/platform/posix/random.hpp"
+#include "tern/platform/posix/storage.hpp"
+#include "tern/platform/posix/wake_set.hpp"
+
+namespace tern::platform::posix {
+namespace {
+
+class DirectAppenderTest : public testing::Test {
+  protected:
+    static constexpr std::size_t kFileLength = 1 << 20;
+
+    void SetUp() override {
+        file_->write_at(0, expected_);
+        file_->sync(true);
+        appender_ = file_->make_appender(false);
+        if (!appender_) GTEST_SKIP() << "/tmp has no direct writes";
+    }
+    void TearDown() override { storage_.remove(path_); }
+
+    /// Returns the next bytes, which the file is then expected to hold.
+    ConstBytes next(std::size_t length) {
+        const Bytes bytes = Bytes(expected_).subspan(std::exchange(end_, end_ + length), length);
+        std::ranges::generate(bytes, [this] { return static_cast<std::byte>(random_() | 1U); });
+        return bytes;
+    }
+    [[nodiscard]] std::int64_t end() const { return static_cast<std::int64_t>(end_); }
+    [[nodiscard]] bool is_as_expected() const {
+        std::vector<std::byte> found(kFileLength);
+        return reader_->read_at(0, found) == kFileLength && found == expected_;
+    }
+
+    PosixStorage storage_;
+    std::string path_ = "/tmp/tern-direct-" + std::to_string(PosixRandom{}.next_u64());
+    std::unique_ptr<File> file_ = storage_.create(path_, {});
+    std::unique_ptr<File> reader_ = storage_.open(path_, Access::read_only);
+    std::unique_ptr<DirectAppender> appender_;
+    std::vector<std::byte> expected_ = std::vector<std::byte>(kFileLength);
+    std::size_t end_ = 0;
+    std::mt19937 random_{71};
+};
+
+TEST_F(DirectAppenderTest, MixesWithBufferedWritesAndReads) {
+    while (end_ + DirectAppender::kMaxLength <= kFileLength) {
+        const std::size_t longest = random_() % 4 == 0 ? DirectAppender::kMaxLength : 3000;
+        const std::int64_t offset = end();
+        const ConstBytes bytes = next(1 + random_() % longest);
+        if (random_() % 4 == 0) {
+            file_->write_at(offset, bytes);
+            file_->sync(false);
+        } else {
+            ASSERT_TRUE(appender_->start(offset, bytes));
+            static_cast<void>(is_as_expected());  // This caches the pages during their write.
+            appender_->finish();
+        }
+        ASSERT_TRUE(is_as_expected()) << "after " << bytes.size() << " bytes at " << offset;
+    }
+}
+
+TEST_F(DirectAppenderTest, WakesTheThreadThatAsksForItsWrite) {
+    for (const bool lists_ready : {false, true}) {
+        const std::int64_t offset = end();
+        ASSERT_TRUE(appender_->start(offset, next(100)));
+        std::jthread([&] {
+            WakeSet set(lists_ready);
+            const WakeSet::Scope scope(set);
+            while (appender_->is_busy()) ASSERT_TRUE(set.park(60 * kNanosPerSecond));
+            appender_->finish();
+            EXPECT_FALSE(set.park(1));
+        }).join();
+        EXPECT_TRUE(is_as_expected());
+    }
+}
+
+}  // namespace
+}  // namespace tern::platform::posix
