@@ -137,11 +137,11 @@ TEST_F(SchedulerTest, TheOthersGoOnWhileOneTaskBlocks) {
 
 TEST_F(SchedulerTest, SpreadsUnderLoadAndGathersAfterIt) {
     probes_[2].work = [&] {
-        now_ns_ += kNanosPerMilli;
+        now_ns_ += Scheduler::kSpreadPeriodNs;
         return is_on_ ? 1 : 0;
     };
     start(Scheduler::Spreading::under_load);
-    run_until([&] { return probes_[2].cycles > 100; });
+    run_until([&] { return probes_[2].cycles > 10; });
     EXPECT_FALSE(scheduler_->is_spread());
     is_on_ = true;
     run_until([&] { return probes_[0].is_away && probes_[1].is_away; });
