@@ -50,7 +50,7 @@ class Scheduler::Lane final : private Agent {
     [[nodiscard]] std::uint64_t passes() const noexcept {
         return passes_.load(std::memory_order_relaxed);
     }
-    std::int64_t take_busy_ns() noexcept { return busy_ns_.exchange(0, std::memory_order_relaxed); }
+    std::int64_t take_load_ns() noexcept { return load_ns_.exchange(0, std::memory_order_relaxed); }
     [[nodiscard]] std::int64_t now_ns() const noexcept { return now_ns_; }
 
     int run() {
@@ -61,7 +61,9 @@ class Scheduler::Lane final : private Agent {
         count_passes(1);
         if (work > 0) {
             worked_ns_ = now_ns_ = scheduler_.clock_.nano_time();
-            busy_ns_.fetch_add(now_ns_ - begin_ns, std::memory_order_relaxed);
+            busy_ns_ += now_ns_ - begin_ns;
+            if (busy_ns_ >= kLoadStepNs && scheduler_.options_.spreading == Spreading::under_load)
+                report_load();
             idle_->reset();
         }
         if (!scheduler_.options_.may_sleep && tasks_ != 0) {
@@ -112,7 +114,8 @@ class Scheduler::Lane final : private Agent {
 
   private:
     /// A thread that has work looks for readable descriptors this often.
-    static constexpr std::int64_t kPollIntervalNs = 50 * kNanosPerMicro;
+    static constexpr std::int64_t kPollIntervalNs = 200 * kNanosPerMicro;
+    static constexpr std::int64_t kLoadStepNs = 2 * kNanosPerMilli;
     static constexpr std::int64_t kUnusedParkNs = 60 * kNanosPerSecond;
 
     void on_start() override {
@@ -123,6 +126,15 @@ class Scheduler::Lane final : private Agent {
 
     void count_passes(std::uint64_t count) noexcept {
         passes_.store(passes() + count, std::memory_order_relaxed);
+    }
+
+    /// More threads would not help one that polls in vain, or that waits for a CPU.
+    void report_load() noexcept {
+        const std::int64_t cpu_ns = scheduler_.options_.cpu_time_ns();
+        const std::int64_t used_ns =
+            std::max<std::int64_t>(cpu_ns - std::exchange(cpu_ns_, cpu_ns), 0);
+        load_ns_.fetch_add(std::min(std::exchange(busy_ns_, 0), used_ns),
+                           std::memory_order_relaxed);
     }
 
     int pass(bool is_nested) {
@@ -190,7 +202,9 @@ class Scheduler::Lane final : private Agent {
     std::uint64_t seen_polls_ = 0;
     bool has_idled_ = false;
     std::atomic<std::uint64_t> passes_{0};
-    std::atomic<std::int64_t> busy_ns_{0};
+    std::int64_t busy_ns_ = 0;
+    std::int64_t cpu_ns_ = 0;
+    std::atomic<std::int64_t> load_ns_{0};
     std::unique_ptr<AgentRunner> runner_;  // This is last, because its thread uses the rest.
 };
 
@@ -284,11 +298,11 @@ void Scheduler::balance(std::int64_t now_ns) {
     const bool has_changed = std::exchange(was_spread_, is_spread) != is_spread;
     if (!has_changed && period_ns < (is_spread ? kGatherPeriodNs : kSpreadPeriodNs)) return;
     period_begin_ns_ = now_ns;
-    std::int64_t busy_ns = 0;
-    for (const auto& lane : lanes_) busy_ns += lane->take_busy_ns();
+    std::int64_t load_ns = 0;
+    for (const auto& lane : lanes_) load_ns += lane->take_load_ns();
     if (has_changed) return;
-    if (!is_spread && busy_ns > period_ns / 5 * 4) spread();
-    if (is_spread && busy_ns < period_ns / 2) gather();
+    if (!is_spread && load_ns > period_ns / 5 * 4) spread();
+    if (is_spread && load_ns < period_ns / 3 * 2) gather();
 }
 
 void Scheduler::check_progress() {

@@ -21,6 +21,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/platform/clock.hpp"
+#include "tern/platform/posix/thread.hpp"
 #include "tern/platform/task_graph.hpp"
 
 namespace tern::platform {
@@ -30,9 +31,9 @@ class Scheduler {
     /// The tick follows work sooner, because that work may have started a short timeout.
     static constexpr std::int64_t kTickAfterWorkNs = 2 * kNanosPerMilli;
     static constexpr std::int64_t kTickNs = 10 * kNanosPerMilli;
-    /// The tasks spread when they have taken four fifths of this period.
-    static constexpr std::int64_t kSpreadPeriodNs = 20 * kNanosPerMilli;
-    /// They gather when, together, they have taken less than half of this one.
+    /// The tasks spread when their work has taken four fifths of a CPU for this long.
+    static constexpr std::int64_t kSpreadPeriodNs = 100 * kNanosPerMilli;
+    /// They gather when, together, it has taken less than two thirds of one for this long.
     static constexpr std::int64_t kGatherPeriodNs = 500 * kNanosPerMilli;
 
     enum class Spreading : std::uint8_t { when_blocked, under_load, always };
@@ -45,6 +46,7 @@ class Scheduler {
         bool may_sleep = true;
         std::string idle_strategy = "backoff";  ///< for whenever a thread has to poll
         ErrorHandler error_handler{};           ///< for a thread that cannot be started or pinned
+        std::int64_t (*cpu_time_ns)() noexcept = posix::thread_cpu_time_ns;
     };
 
     Scheduler(Options options, const Clock& clock);

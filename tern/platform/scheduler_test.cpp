@@ -30,7 +30,8 @@ class SchedulerTest : public testing::Test, protected Clock {
                                                         {task(1), 0, false, ThreadPlace{}},
                                                         {task(2)}},
                                               .order = {0, 1, 2},
-                                              .spreading = spreading},
+                                              .spreading = spreading,
+                                              .cpu_time_ns = []() noexcept { return cpu_ns; }},
                            static_cast<Clock&>(*this));
         scheduler_->run();
     }
@@ -65,6 +66,7 @@ class SchedulerTest : public testing::Test, protected Clock {
     }
 
     std::atomic<std::int64_t> now_ns_{kNanosPerSecond};
+    static inline thread_local std::int64_t cpu_ns = 0;
     std::atomic<bool> is_on_{false};
     std::array<Probe, 3> probes_;
     std::optional<Scheduler> scheduler_;
@@ -136,13 +138,20 @@ TEST_F(SchedulerTest, TheOthersGoOnWhileOneTaskBlocks) {
 }
 
 TEST_F(SchedulerTest, SpreadsUnderLoadAndGathersAfterIt) {
+    bool has_cpu = false;
     probes_[2].work = [&] {
         now_ns_ += Scheduler::kSpreadPeriodNs;
+        if (has_cpu) cpu_ns += Scheduler::kSpreadPeriodNs;
         return is_on_ ? 1 : 0;
     };
     start(Scheduler::Spreading::under_load);
+    is_on_ = true;
     run_until([&] { return probes_[2].cycles > 10; });
-    EXPECT_FALSE(scheduler_->is_spread());
+    EXPECT_FALSE(scheduler_->is_spread()) << "it has only waited for a CPU";
+    is_on_ = false;
+    has_cpu = true;
+    run_until([&] { return probes_[2].cycles > 20; });
+    EXPECT_FALSE(scheduler_->is_spread()) << "it has only polled";
     is_on_ = true;
     run_until([&] { return probes_[0].is_away && probes_[1].is_away; });
     EXPECT_FALSE(probes_[2].is_away);

@@ -69,6 +69,12 @@ int usable_cpus(const std::string& root) {
     return std::min(count, cpu_quota(root).value_or(count));
 }
 
+std::int64_t thread_cpu_time_ns() noexcept {
+    timespec used{};
+    ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+    return used.tv_sec * kNanosPerSecond + used.tv_nsec;
+}
+
 void yield_thread() noexcept { ::sched_yield(); }
 
 void park_thread(std::int64_t duration_ns) noexcept {

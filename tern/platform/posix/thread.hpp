@@ -29,6 +29,9 @@ void drop_timer_slack() noexcept;
 /// that is less (cpu_quota.hpp, also for `root`).
 [[nodiscard]] int usable_cpus(const std::string& root = {});
 
+/// The CPU time that the calling thread has used.
+[[nodiscard]] std::int64_t thread_cpu_time_ns() noexcept;
+
 /// Gives the CPU to another thread, if one waits for it.
 void yield_thread() noexcept;
 
