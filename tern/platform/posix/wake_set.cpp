@@ -26,7 +26,7 @@ timespec as_timespec(std::int64_t duration_ns) noexcept {
     return {.tv_sec = duration_ns / kNanosPerSecond, .tv_nsec = duration_ns % kNanosPerSecond};
 }
 
-bool await_readable(int fd, std::int64_t duration_ns) noexcept {
+bool poll_readable(int fd, std::int64_t duration_ns) noexcept {
     pollfd question{.fd = fd, .events = POLLIN, .revents = 0};
     const timespec duration = as_timespec(duration_ns);
     return ::ppoll(&question, 1, &duration, nullptr) > 0;
@@ -43,7 +43,7 @@ long await_events(int epoll, std::span<epoll_event> events, std::int64_t duratio
         if (ready >= 0 || errno == EINTR) return ready;
         has_pwait2.store(false, std::memory_order_relaxed);
     }
-    if (duration_ns > 0 && !await_readable(epoll, duration_ns)) return 0;
+    if (duration_ns > 0 && !poll_readable(epoll, duration_ns)) return 0;
     return ::epoll_wait(epoll, events.data(), count, 0);
 }
 
@@ -99,7 +99,7 @@ bool WakeSet::park(std::int64_t duration_ns) noexcept {
         if (duration_ns > 0) park_thread(duration_ns);
         return false;
     }
-    return lists_ready_ ? list_ready(duration_ns) : await_readable(epoll_.get(), duration_ns);
+    return lists_ready_ ? list_ready(duration_ns) : poll_readable(epoll_.get(), duration_ns);
 }
 
 bool WakeSet::list_ready(std::int64_t duration_ns) noexcept {
