@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -48,6 +49,7 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
         if (context.threading == NodeThreading::single) own.cpu = platform::kNoCpu;
         return own;
     };
+    using Order = std::vector<std::size_t>;
     const auto& driver = context.driver;
     const auto& archive = context.archive;
     return {
@@ -67,8 +69,11 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
               .consumers = task_set(kDriverTask, kArchiveTask, kServiceTask),
               .place = place(context.module.thread_place(), context.module.name())},
              {.work = std::move(tasks.service), .consumers = task_set(kDriverTask, kModuleTask)}},
-        // What the module appends to the log is recorded, committed and served in the same pass.
-        .order = {kDriverTask, kModuleTask, kArchiveTask, kModuleTask, kServiceTask},
+        // A synced leader sends an entry before it writes it, because the followers need longer.
+        // Without a sync, the entry is recorded, committed and served in one pass.
+        .order = archive.file_sync_level > 0
+                     ? Order{kDriverTask, kArchiveTask, kModuleTask, kServiceTask}
+                     : Order{kDriverTask, kModuleTask, kArchiveTask, kModuleTask, kServiceTask},
         .spreading = spreading_of(context),
         .may_sleep = may_sleep(context),
         .idle_strategy = context.idle_strategy,
