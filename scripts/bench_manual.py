@@ -49,6 +49,9 @@ SECTIONS = {
         "--rounds=1 --seconds=0.1 --messages=10 --warm-up=0",
         tables.cluster,
     ),
+    "paced": Section(
+        "paced", "--rounds=5 --seconds=1.5", "--rounds=1 --seconds=0.1", tables.paced
+    ),
     "links": Section(
         "links", "--rounds=5 --seconds=0.7", "--rounds=1 --seconds=0.1", tables.printed
     ),
@@ -150,6 +153,7 @@ def run_bench(tern: str, name: str, *options: str) -> str:
     peers = [f"--etcd={PEERS}/usr/bin/etcd", f"--nats={PEERS}/usr/sbin/nats-server"]
     program = {
         "links": [sys.executable, f"{ROOT}/scripts/bench_links.py", f"--tern={tern}"],
+        "paced": [sys.executable, f"{ROOT}/scripts/bench_paced.py"],
         "http": [f"{PEERS}/bench", f"--tern={tern}", *peers],
     }.get(name, [tern, "bench", name])
     return output_of(*program, *options, timeout=SECTION_TIMEOUT_S)

@@ -60,6 +60,11 @@ def printed(output: str) -> Table:
     return [[text for text in row if text != "target"] for row in rows if len(row) > 1]
 
 
+def paced(output: str) -> Table:
+    header, *rows = printed(output)
+    return [["Median", *header], *(row + [""] * (len(header) + 1 - len(row)) for row in rows)]
+
+
 def medians(rounds: Rounds) -> Table:
     """Leaves out rows and columns that have no value."""
     names = dict.fromkeys(name for row in rounds.values() for name in row)

@@ -61,7 +61,7 @@ std::string node_help() {
         "  tern.node.source.port.range=LOW HIGH\n"
         "        The ports from which the member sends to its peers; 0 0 lets the system choose.\n"
         "  tern.node.threading=single|shared|dedicated\n"
-        "        One thread in total, one per component, or one per agent. The default is\n"
+        "        One thread in total, up to one per component, or one per agent. The default is\n"
         "        shared, or single with fewer than {} CPUs unless a threading mode is set.\n"
         "  tern.node.idle.strategy=backoff\n"
         "        Idle strategy of those threads: backoff, yield, spin, sleep-ns and others. The\n"
