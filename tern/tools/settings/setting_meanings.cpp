@@ -90,7 +90,8 @@ constexpr SettingMeaning kThreads[] = {
      "the system chooses.",
      "0 0; with tern.node.data, the last 25 of the member's 30 ports"},
     {"tern.node.threading",
-     "Selects the threads of `tern node`: single (one in total), shared (up to one per component) or "
+     "Selects the threads of `tern node`: single (one in total), shared (up to one per component) "
+     "or "
      "dedicated (one per agent). The default is explained in docs/performance.md.",
      "shared; single with fewer than 4 CPUs"},
     {"tern.archive.replayer.borrows.thread",
