@@ -91,8 +91,9 @@ void DriverThread::flush() {
     if (!lock || is_stopped_) return own_bell_.ring();
     const WakeSet::Scope scope(sockets_);
     const bool was_active = platform().clock.nano_time() - active_ns_ < PrivateDriver::kDozingNs;
-    const int work = driver_.invoke_driver();
-    if (work == 0 || !was_active || sockets_.deadline_ns() != INT64_MAX) own_bell_.ring();
+    // A long message needs more than one duty cycle, and the caller may not come back to wait.
+    const bool is_sent = driver_.invoke_driver() > 0 && driver_.invoke_driver() == 0;
+    if (!is_sent || !was_active || sockets_.deadline_ns() != INT64_MAX) own_bell_.ring();
 }
 
 void DriverThread::announce_news() {
