@@ -49,9 +49,7 @@ SECTIONS = {
         "--rounds=1 --seconds=0.1 --messages=10 --warm-up=0",
         tables.cluster,
     ),
-    "paced": Section(
-        "paced", "--rounds=5 --seconds=1.5", "--rounds=1 --seconds=0.1", tables.paced
-    ),
+    "paced": Section("paced", "--rounds=5 --seconds=1.5", "--rounds=1 --seconds=0.1", tables.paced),
     "links": Section(
         "links", "--rounds=5 --seconds=0.7", "--rounds=1 --seconds=0.1", tables.printed
     ),
