@@ -330,7 +330,10 @@ def start_member(
     command = ["unshare", "--uts", "sh", "-c", naming, "-"]
     command += ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups"]
     command += ["env", f"--chdir={image.instructions['WORKDIR']}"]
-    command += [*image.entry_point(), *member["command"]]
+    # These containers share one network, so each listens on the port that it would publish.
+    _, published, inner = member["ports"][0].split(":")
+    command += image.entry_point()
+    command += [word.replace(f":{inner}", f":{published}") for word in member["command"]]
     return Container(
         root,
         command,
