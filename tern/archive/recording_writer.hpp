@@ -102,7 +102,7 @@ class RecordingWriter {
     RecordingWriterOptions options_;
     platform::Storage& storage_;
     std::unique_ptr<platform::File> file_;
-    std::unique_ptr<platform::DirectAppender> appender_;  // of file_; may be null
+    std::unique_ptr<platform::DirectAppender> appender_;  // It writes to file_, and may be null.
     bool has_sought_appender_ = false;
     std::optional<KnownZeros> zeros_;
     std::int64_t segment_base_;

@@ -27,7 +27,7 @@
 namespace tern::platform::posix {
 namespace {
 
-/// io_destroy(2) blocks for tens of milliseconds, so a context is kept for the next file.
+/// io_destroy(2) may block, so a context is kept for the next file.
 class AioContexts {
   public:
     /// It is never destroyed, because other threads may go on while the process exits.
@@ -174,7 +174,7 @@ class AioAppender final : public DirectAppender {
     // The buffer holds the file's bytes from begin_ to end_, unless that is -1.
     std::int64_t begin_ = 0;
     std::int64_t end_ = -1;
-    std::int64_t length_ = 0;  // of the write in flight
+    std::int64_t length_ = 0;  // It is 0 unless a write is in flight.
     std::uint64_t woken_ = 0;
     bool is_signalled_ = false;
 };
