@@ -122,35 +122,35 @@ class Image {
     /// Delivers up to `fragment_limit` fragments; returns how many.
     template <typename Handler>
     int poll(Handler&& handler, int fragment_limit) {
-        if (is_closed()) return 0;
-        const std::int64_t position = spec_.subscriber_position.get_plain();
-        return deliver(handler, position, log_.term_length(), fragment_limit);
+        return past_padding([&](std::int64_t position) {
+            return deliver(handler, position, log_.term_length(), fragment_limit);
+        });
     }
 
     /// As poll, but only fragments that begin below `limit_position`.
     template <typename Handler>
     int bounded_poll(Handler&& handler, std::int64_t limit_position, int fragment_limit) {
-        if (is_closed()) return 0;
-        const std::int64_t position = spec_.subscriber_position.get_plain();
-        return deliver(handler, position, bound(position, limit_position), fragment_limit);
+        return past_padding([&](std::int64_t position) {
+            return deliver(handler, position, bound(position, limit_position), fragment_limit);
+        });
     }
 
     /// Delivers fragments to a handler that says how to go on. Returns how many were consumed.
     template <typename Handler>
     int controlled_poll(Handler&& handler, int fragment_limit) {
-        if (is_closed()) return 0;
-        const std::int64_t position = spec_.subscriber_position.get_plain();
-        return deliver_controlled(handler, position, log_.term_length(), fragment_limit);
+        return past_padding([&](std::int64_t position) {
+            return deliver_controlled(handler, position, log_.term_length(), fragment_limit);
+        });
     }
 
     /// As controlled_poll, but only fragments that begin below `limit_position`.
     template <typename Handler>
     int bounded_controlled_poll(Handler&& handler, std::int64_t limit_position,
                                 int fragment_limit) {
-        if (is_closed()) return 0;
-        const std::int64_t position = spec_.subscriber_position.get_plain();
-        return deliver_controlled(handler, position, bound(position, limit_position),
-                                  fragment_limit);
+        return past_padding([&](std::int64_t position) {
+            return deliver_controlled(handler, position, bound(position, limit_position),
+                                      fragment_limit);
+        });
     }
 
     /// Looks ahead from `initial_position` without moving the position. Returns the position after
@@ -224,6 +224,18 @@ class Image {
     }
     [[nodiscard]] static logbuffer::ReadStep after_abort() noexcept;
 
+    /// Calls `read(position)`, and again if that has only passed the padding at the end of a term.
+    /// A poll that returns 0 has then left no message behind, so its thread may sleep.
+    int past_padding(const auto& read) {
+        for (int terms = 0; terms < 2 && !is_closed(); ++terms) {
+            const std::int64_t position = spec_.subscriber_position.get_plain();
+            if (const int fragments = read(position); fragments > 0 || is_closed())
+                return fragments;
+            const std::int64_t reached = spec_.subscriber_position.get_plain();
+            if (reached == position || offset_of(reached) != 0) break;
+        }
+        return 0;
+    }
     template <typename Handler>
     int deliver(Handler& handler, std::int64_t position, std::int32_t bound, int fragment_limit);
     template <typename Handler>

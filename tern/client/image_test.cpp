@@ -131,6 +131,15 @@ TEST_F(ImageTest, terms_are_crossed_between_polls) {
     EXPECT_EQ(received, offered);
 }
 
+TEST_F(ImageTest, a_poll_that_returns_nothing_leaves_no_message_behind_padding) {
+    const std::string kilobyte(1024, 'k');
+    while (publication_->position() < 2 * testing::FakeDriver::kTermLength) {
+        while (publication_->offer(bytes(kilobyte)) == kAdminAction) {
+        }
+        ASSERT_EQ(image_->poll(collect(), 10), 1) << image_->position();
+    }
+}
+
 TEST_F(ImageTest, fragments_carry_their_reserved_values) {
     const std::string long_message(3000, 'l');
     ASSERT_GT(
