@@ -1,6 +1,7 @@
 #include "tern/driver/security/handshake.hpp"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 namespace tern::driver {
@@ -13,6 +14,8 @@ constexpr std::int64_t kMaxCookieIntervalNs = 100 * kNanosPerMilli;
 constexpr std::int64_t kMaxFlightIntervalNs = kNanosPerSecond;
 /// A failed handshake repeats its alert for this long, and the next one starts after it.
 constexpr std::int64_t kFailedHandshakeNs = kNanosPerSecond;
+/// It precedes the initiator's resumption id. No TLS record begins with it.
+constexpr std::byte kIdMark{0};
 
 }  // namespace
 
@@ -39,8 +42,13 @@ Handshake::Handshake(platform::UdpSocket& socket, const platform::SocketAddress&
     poll(now_ns);
 }
 
-bool Handshake::on_cookie(const Cookie& cookie) {
+bool Handshake::on_cookie(ConstBytes body) {
+    const auto cookie = load<Cookie>(body.data());
     if (cookie_ == cookie || has_failed_) return true;
+    // A responder may have changed its program since the TLS bytes were made.
+    if (peer_id_ && tls_ && body.size() < sizeof(Cookie) + sizeof(ResumptionId)) return false;
+    if (!tls_ && body.size() >= sizeof(Cookie) + sizeof(ResumptionId))
+        peer_id_ = load<ResumptionId>(body.data() + sizeof(Cookie));
     cookie_ = cookie;
     return received_ == 0;
 }
@@ -65,7 +73,7 @@ void Handshake::poll(std::int64_t now_ns) {
     if (needs_step()) return;
     if (cookie_) return send_flight();
     send_envelope(socket_, address_, {.link = number_, .kind = wire::EnvelopeKind::cookie_request},
-                  Cookie{});
+                  Cookie{}, ResumptionId{});
 }
 
 bool Handshake::needs_step() const noexcept {
@@ -75,11 +83,17 @@ bool Handshake::needs_step() const noexcept {
 
 const TlsSession& Handshake::step(const std::shared_ptr<const SecurityPolicy>& policy,
                                   std::int64_t epoch_s, std::int64_t now_ns) {
+    std::vector<std::byte> output;
     if (!tls_) {
         policy_ = policy;
-        tls_.emplace(*policy_->tls, policy_->peers, is_initiator_, epoch_s);
+        if (!is_initiator_) take_initiator_id();
+        if (is_initiator_ && peer_id_) {
+            output.resize(1 + sizeof(ResumptionId), kIdMark);
+            store(output.data() + 1, policy_->tls->resumption_id());
+        }
+        tls_.emplace(*policy_->tls, policy_->peers, is_initiator_, epoch_s, peer_id_);
     }
-    auto output = tls_->advance(std::exchange(input_, {}));
+    std::ranges::copy(tls_->advance(std::exchange(input_, {})), std::back_inserter(output));
     has_failed_ = tls_->state() == TlsSession::State::failed;
     if (has_failed_ || !output.empty()) {
         end_ns_ = now_ns + (has_failed_ ? kFailedHandshakeNs : kTimeoutNs);
@@ -90,6 +104,12 @@ const TlsSession& Handshake::step(const std::shared_ptr<const SecurityPolicy>& p
         if (is_initiator_) resend_ns_ = now_ns + resend_interval_ns_;
     }
     return *tls_;
+}
+
+void Handshake::take_initiator_id() {
+    if (input_.size() <= sizeof(ResumptionId) || input_.front() != kIdMark) return;
+    peer_id_ = load<ResumptionId>(input_.data() + 1);
+    input_.erase(input_.begin(), input_.begin() + 1 + sizeof(ResumptionId));
 }
 
 void Handshake::send_flight() {

@@ -33,7 +33,8 @@ class Handshake {
               std::uint32_t number, bool is_initiator, std::int64_t now_ns);
 
     /// Returns false if the responder has forgotten a handshake that it has already answered.
-    [[nodiscard]] bool on_cookie(const Cookie& cookie);
+    /// `body` is the cookie, and the responder's resumption id if it has one.
+    [[nodiscard]] bool on_cookie(ConstBytes body);
     void on_fragment(std::uint64_t offset, ConstBytes bytes);
     /// Sends again what is due.
     void poll(std::int64_t now_ns);
@@ -50,6 +51,7 @@ class Handshake {
     [[nodiscard]] std::int64_t due_ns() const noexcept { return std::min(resend_ns_, end_ns_); }
 
   private:
+    void take_initiator_id();
     void send_flight();
 
     platform::UdpSocket& socket_;
@@ -58,6 +60,7 @@ class Handshake {
     const bool is_initiator_;
     bool has_failed_ = false;
     std::optional<Cookie> cookie_;
+    std::optional<ResumptionId> peer_id_;
     std::shared_ptr<const SecurityPolicy> policy_;  // which tls_ refers to
     std::optional<TlsSession> tls_;
 

@@ -156,8 +156,12 @@ void LinkTable::on_initiator(const wire::Envelope& header, ConstBytes body,
                              const platform::SocketAddress& source, std::int64_t now_ns) {
     if (header.kind == EnvelopeKind::cookie_request ||
         !cookies_.is_valid(load<Cookie>(body.data()), source, header.link, now_ns)) {
-        return send_envelope(socket_, source, {.link = header.link, .kind = EnvelopeKind::cookie},
-                             cookies_.make(source, header.link, now_ns));
+        // The reply is never longer than the request.
+        const bool has_room_for_id = body.size() >= sizeof(Cookie) + sizeof(ResumptionId);
+        return send_envelope(
+            socket_, source, {.link = header.link, .kind = EnvelopeKind::cookie},
+            cookies_.make(source, header.link, now_ns),
+            has_room_for_id ? ConstBytes(policy_->tls->resumption_id()) : ConstBytes());
     }
     if (const auto link = links_.find(header.link); link != links_.end()) {
         if (!link->second.is_initiator && link->second.address == source)
@@ -191,7 +195,7 @@ void LinkTable::on_responder(const wire::Envelope& header, ConstBytes body, std:
     const bool was_queued = handshake.needs_step();
     if (header.kind == EnvelopeKind::from_responder) {
         handshake.on_fragment(header.counter, body.subspan(sizeof(Cookie)));
-    } else if (!handshake.on_cookie(load<Cookie>(body.data()))) {
+    } else if (!handshake.on_cookie(body)) {
         const auto address = handshake.address();
         end_handshake(found);
         return start_handshake(routes_[address], address, now_ns);

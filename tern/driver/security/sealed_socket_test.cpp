@@ -45,6 +45,18 @@ class SealedSockets : public ::testing::Test {
         host.files.peers = with_peers_line(host.files.peers, prefix, line);
         pass(10, 60 * kNanosPerMilli);
     }
+    /// Connects new sockets, and returns whether a certificate had to cross the network.
+    bool needs_full_handshake(SealedHost& from, SealedHost& to, const std::string& name) {
+        from.reopen();
+        to.reopen();
+        world_.network.sent.clear();
+        from.send(to, "again");
+        pass(10, kNanosPerMilli, &from == &beta_ ? to : from);
+        EXPECT_THAT(to.take(), ElementsAre(name + ": again"));
+        std::size_t length = 0;
+        for (const SentDatagram& datagram : world_.network.sent) length += datagram.bytes.size();
+        return length > 1'500;
+    }
     /// Both sides must name the cause, whichever of them starts.
     void expect_refusal(SealedHost& refused, const std::string& cause) {
         for (const bool refused_starts : {true, false}) {
@@ -202,6 +214,51 @@ TEST_F(SealedSockets, EndALinkThatCannotBeRenewed) {
         pass(5, kNanosPerSecond);
     }
     EXPECT_EQ(beta_.take().size(), 240U);
+}
+
+TEST_F(SealedSockets, ResumeInBothDirectionsAfterOneFullHandshake) {
+    EXPECT_TRUE(needs_full_handshake(alpha_, beta_, "alpha"));
+    EXPECT_FALSE(needs_full_handshake(alpha_, beta_, "alpha"));
+    EXPECT_FALSE(needs_full_handshake(beta_, alpha_, "beta"));
+    SealedHost other(world_, world_.files_for("web"), 3);
+    EXPECT_TRUE(needs_full_handshake(beta_, other, "beta"));
+    EXPECT_FALSE(needs_full_handshake(other, beta_, "web"));
+    pass(1, Resumptions::kLifetimeS * kNanosPerSecond);
+    EXPECT_TRUE(needs_full_handshake(alpha_, beta_, "alpha"));
+}
+
+TEST_F(SealedSockets, DoNotResumeWithChangedCertificates) {
+    connect();
+    beta_.files = world_.files_for("beta");
+    pass(10, 60 * kNanosPerMilli);
+    EXPECT_TRUE(needs_full_handshake(alpha_, beta_, "alpha"));
+    alpha_.files = world_.files_for("web");
+    pass(10, 60 * kNanosPerMilli);
+    EXPECT_TRUE(needs_full_handshake(beta_, alpha_, "beta"));
+    EXPECT_FALSE(needs_full_handshake(alpha_, beta_, "web"));
+}
+
+TEST_F(SealedSockets, DoNotResumeOnceACertificateHasExpired) {
+    SealedHost brief(world_, world_.files_for("web", {0, SealedWorld::kTodayS + 100}), 3);
+    EXPECT_TRUE(needs_full_handshake(brief, beta_, "web"));
+    pass(1, 100 * kNanosPerSecond, brief);
+    expect_refusal(brief, "has expired");
+}
+
+TEST_F(SealedSockets, ConnectWithAPeerThatCannotResume) {
+    // Such a responder sends a cookie without an id, as it does when the request has no room.
+    world_.network.drop = [&](const SentDatagram& datagram) {
+        constexpr std::size_t kShort = sizeof(wire::Envelope) + sizeof(Cookie);
+        if (datagram.bytes.size() <= kShort ||
+            load<wire::Envelope>(datagram.bytes.data()).kind != wire::EnvelopeKind::cookie_request)
+            return false;
+        SentDatagram shortened = datagram;
+        shortened.bytes.resize(kShort);
+        world_.network.deliver(shortened);
+        return true;
+    };
+    EXPECT_TRUE(needs_full_handshake(alpha_, beta_, "alpha"));
+    EXPECT_TRUE(needs_full_handshake(alpha_, beta_, "alpha"));
 }
 
 TEST_F(SealedSockets, NameAnExpiredCertificate) {

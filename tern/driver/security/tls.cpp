@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <openssl/err.h>
+#include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
@@ -13,6 +14,8 @@ namespace tern::driver {
 namespace {
 
 constexpr std::string_view kExporterLabel = "EXPORTER-tern-envelope-v1";
+constexpr std::string_view kResumptionLabel = "EXPORTER-tern-resumption-v1";
+constexpr std::array<unsigned char, 2> kResumptionSuite{0x13, 0x02};  // TLS_AES_256_GCM_SHA384
 
 /// The two codes choose the alerts certificate_revoked and bad_certificate.
 int check_listed(const std::string& name, const PeersFile& peers) {
@@ -117,6 +120,13 @@ TlsContext::TlsContext(const CertificateFiles& files, const CertificateFiles& pa
     }
     name_ = openssl::name_of(*chain.front());
 
+    ResumptionId id{};
+    openssl::reseed(library);
+    openssl::check(
+        RAND_bytes_ex(library, reinterpret_cast<unsigned char*>(id.data()), id.size(), 0) == 1,
+        "generate a driver's id");
+    resumptions_ = std::make_unique<Resumptions>(id);
+
     expiry_s_ = verify_own(X509_PURPOSE_SSL_SERVER, std::nullopt).expiry_s;
 }
 
@@ -161,8 +171,13 @@ std::string TlsContext::problem(const PeersFile& peers, std::int64_t epoch_s) co
 }
 
 TlsSession::TlsSession(const TlsContext& context, const PeersFile& peers, bool is_initiator,
-                       std::int64_t epoch_s)
-    : peers_(peers), ssl_(SSL_new(context.context_.get())) {
+                       std::int64_t epoch_s, std::optional<ResumptionId> peer_id)
+    : resumptions_(*context.resumptions_),
+      peers_(peers),
+      is_initiator_(is_initiator),
+      epoch_s_(epoch_s),
+      peer_id_(peer_id),
+      ssl_(SSL_new(context.context_.get())) {
     openssl::reseed(context.library_);
     openssl::Bio input(BIO_new(BIO_s_mem()));
     openssl::Bio output(BIO_new(BIO_s_mem()));
@@ -173,9 +188,80 @@ TlsSession::TlsSession(const TlsContext& context, const PeersFile& peers, bool i
     X509_VERIFY_PARAM_set_time(SSL_get0_param(ssl_.get()), epoch_s);
     if (is_initiator) {
         SSL_set_connect_state(ssl_.get());
+        if (peer_id_) SSL_set_psk_use_session_callback(ssl_.get(), on_use_secret);
     } else {
         SSL_set_accept_state(ssl_.get());
+        SSL_set_psk_find_session_callback(ssl_.get(), on_find_secret);
+        // A server that verifies its peers resumes nothing without some such context.
+        SSL_set_session_id_context(ssl_.get(), kResumptionSuite.data(), kResumptionSuite.size());
     }
+}
+
+int TlsSession::on_use_secret(SSL* ssl, const EVP_MD* digest, const unsigned char** identity,
+                              std::size_t* length, SSL_SESSION** session) noexcept {
+    auto& self = *static_cast<TlsSession*>(SSL_get_app_data(ssl));
+    const bool fits = digest == nullptr || EVP_MD_get_type(digest) == NID_sha384;
+    *session = fits && self.peer_id_ ? self.resume(*self.peer_id_) : nullptr;
+    if (*session == nullptr) return 1;
+    *identity = reinterpret_cast<const unsigned char*>(self.secret_->identity.data());
+    *length = self.secret_->identity.size();
+    return 1;
+}
+
+int TlsSession::on_find_secret(SSL* ssl, const unsigned char* identity, std::size_t length,
+                               SSL_SESSION** session) noexcept {
+    auto& self = *static_cast<TlsSession*>(SSL_get_app_data(ssl));
+    *session = length == sizeof(ResumptionId)
+                   ? self.resume(load<ResumptionId>(reinterpret_cast<const std::byte*>(identity)))
+                   : nullptr;
+    return 1;
+}
+
+SSL_SESSION* TlsSession::resume(const ResumptionId& id) noexcept {
+    secret_ = resumptions_.find(is_initiator_, id, epoch_s_);
+    if (!secret_ || check_listed(secret_->peer_name, peers_) != X509_V_OK) return nullptr;
+    openssl::Owned<SSL_SESSION, SSL_SESSION_free> session(SSL_SESSION_new());
+    const SSL_CIPHER* const suite = SSL_CIPHER_find(ssl_.get(), kResumptionSuite.data());
+    const bool is_usable =
+        session && suite != nullptr &&
+        SSL_SESSION_set1_master_key(session.get(), secret_->key.data(), secret_->key.size()) == 1 &&
+        SSL_SESSION_set_cipher(session.get(), suite) == 1 &&
+        SSL_SESSION_set_protocol_version(session.get(), TLS1_3_VERSION) == 1;
+    return is_usable ? session.release() : nullptr;
+}
+
+void TlsSession::finish() {
+    if (SSL_session_reused(ssl_.get()) == 1) {
+        if (!secret_) return fail();
+        peer_name_ = secret_->peer_name;
+    } else if (peer_id_) {
+        std::int64_t end_s = epoch_s_ + Resumptions::kLifetimeS;
+        const auto* const chain = SSL_get0_verified_chain(ssl_.get());
+        for (int i = 0; i < sk_X509_num(chain); ++i)
+            end_s = std::min(end_s, openssl::expiry_of(*sk_X509_value(chain, i)));
+        for (const bool is_for_initiating : {true, false}) keep_secret(is_for_initiating, end_s);
+    }
+    state_ = State::finished;
+}
+
+/// Each direction has its own secret, so that no driver accepts its own handshake as its peer's.
+void TlsSession::keep_secret(bool is_for_initiating, std::int64_t end_s) const {
+    auto secret = std::make_shared<Resumption>();
+    const auto fill = [&](auto& field, unsigned char purpose) {
+        const std::array<unsigned char, 2> context{is_for_initiating == is_initiator_, purpose};
+        openssl::check(SSL_export_keying_material(
+                           ssl_.get(), reinterpret_cast<unsigned char*>(field.data()), field.size(),
+                           kResumptionLabel.data(), kResumptionLabel.size(), context.data(),
+                           context.size(), 1) == 1,
+                       "export a secret for later handshakes");
+    };
+    fill(secret->identity, 0);
+    fill(secret->key, 1);
+    secret->peer_name = peer_name_;
+    secret->begin_s = epoch_s_;
+    secret->end_s = end_s;
+    const ResumptionId id = is_for_initiating ? peer_id_.value() : secret->identity;
+    resumptions_.add(is_for_initiating, id, std::move(secret));
 }
 
 int TlsSession::on_verify(int is_valid, X509_STORE_CTX* store) noexcept {
@@ -205,7 +291,7 @@ std::vector<std::byte> TlsSession::advance(ConstBytes input) {
     const int result =
         state_ == State::running ? SSL_do_handshake(ssl) : SSL_read(ssl, &ignored, 1);
     if (state_ == State::running && result == 1) {
-        state_ = State::finished;
+        finish();
     } else if (SSL_get_error(ssl, result) != SSL_ERROR_WANT_READ) {
         fail();
     }

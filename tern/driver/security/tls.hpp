@@ -5,12 +5,14 @@
 #include <array>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "tern/base/bytes.hpp"
 #include "tern/driver/security/openssl.hpp"
 #include "tern/driver/security/peers_file.hpp"
+#include "tern/driver/security/resumptions.hpp"
 #include "tern/driver/security_options.hpp"
 
 namespace tern::driver {
@@ -28,6 +30,10 @@ class TlsContext {
     [[nodiscard]] std::int64_t expiry_s() const noexcept { return expiry_s_; }
     /// Why a peer with the same files would refuse this certificate; empty if it would not.
     [[nodiscard]] std::string problem(const PeersFile& peers, std::int64_t epoch_s) const;
+    /// Its secrets end with this context, so new certificates or authorities apply at once.
+    [[nodiscard]] const ResumptionId& resumption_id() const noexcept {
+        return resumptions_->own_id();
+    }
 
   private:
     friend class TlsSession;
@@ -45,6 +51,7 @@ class TlsContext {
     std::vector<openssl::Certificate> authorities_;
     std::string name_;
     std::int64_t expiry_s_ = 0;
+    std::unique_ptr<Resumptions> resumptions_;
 };
 
 class TlsSession {
@@ -53,9 +60,10 @@ class TlsSession {
     /// The initiator's key, and then the responder's.
     using Keys = std::array<unsigned char, 64>;
 
-    /// `peers` outlives the session.
+    /// `context` and `peers` outlive the session. With `peer_id`, the resumption_id() that the peer
+    /// claims, it resumes an earlier handshake if it can, and otherwise prepares for later ones.
     TlsSession(const TlsContext& context, const PeersFile& peers, bool is_initiator,
-               std::int64_t epoch_s);
+               std::int64_t epoch_s, std::optional<ResumptionId> peer_id = {});
     TlsSession(const TlsSession&) = delete;
     TlsSession& operator=(const TlsSession&) = delete;
 
@@ -71,9 +79,22 @@ class TlsSession {
 
   private:
     static int on_verify(int is_valid, X509_STORE_CTX* store) noexcept;
+    static int on_use_secret(SSL* ssl, const EVP_MD* digest, const unsigned char** identity,
+                             std::size_t* length, SSL_SESSION** session) noexcept;
+    static int on_find_secret(SSL* ssl, const unsigned char* identity, std::size_t length,
+                              SSL_SESSION** session) noexcept;
+    /// Returns null if there is no secret, or if its peer is no longer listed.
+    [[nodiscard]] SSL_SESSION* resume(const ResumptionId& id) noexcept;
+    void finish();
+    void keep_secret(bool is_for_initiating, std::int64_t end_s) const;
     void fail();
 
+    Resumptions& resumptions_;
     const PeersFile& peers_;
+    const bool is_initiator_;
+    const std::int64_t epoch_s_;
+    const std::optional<ResumptionId> peer_id_;
+    std::shared_ptr<const Resumption> secret_;  // that was offered or found
     openssl::Owned<SSL, SSL_free> ssl_;
     State state_ = State::running;
     std::string peer_name_;
