@@ -63,6 +63,8 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
     context.container->service = options_.make_service(*process());
     context.threading = node::NodeThreading::single;
     context.is_owner_driven = true;
+    // A real scheduler does not sleep while a socket is readable, which the simulator cannot see.
+    if (options_.is_scheduled) context.driver.send_to_status_poll_ratio = 1;
     context.idle = [this] { idle(); };
     context.finish_turns = [this, life = process()] {
         the_run().world().scheduler().finish_turns(*life);

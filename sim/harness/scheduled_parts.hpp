@@ -1,10 +1,12 @@
 #pragma once
 // Runs the parts of a node by the scheduler's rules, and finds lost wake-ups: a part that is not
-// ready must have no work.
+// ready must have no work between ticks, and no command may wait for a tick.
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <functional>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -22,20 +24,26 @@ class ScheduledParts final : public Agent {
           on_lost_(std::move(on_lost)),
           needs_(node.driver()->counters(), clock) {}
 
-    /// Time has passed and datagrams may have arrived, so every part is ready at first.
+    /// Datagrams may have arrived and writes may have ended, so those parts are ready at first.
     int do_work() override {
         const std::int64_t begin_ns = clock_.nano_time();
+        for (platform::TaskSet bit = 1; const platform::Task& task : graph_.tasks()) {
+            if (task.has_descriptors) graph_.mark(bit);
+            bit <<= 1U;
+        }
         int work = 0;
-        graph_.mark(graph_.all());
-        for (int i = 0; i < kMaxPasses && graph_.ready() != 0; ++i)
-            work += graph_.pass([this] { return graph_.all(); }, [](platform::TaskSet) {});
-        if (graph_.ready() != 0 || work == 0 || node_.module() == nullptr ||
-            node_.driver() == nullptr || !node_.module()->is_steady() || needs_.has_any())
-            return work;
-        for (Agent* part : parts_) {
-            if (part->do_work() == 0) continue;
-            if (clock_.nano_time() == begin_ns)
-                on_lost_(fmt::format("nothing woke the {}, which had work", part->role_name()));
+        std::optional<std::int64_t> committed;  // when the parts first ran out of work
+        for (int i = 0; i < kMaxPasses; ++i) {
+            const int passed = pass();
+            work += passed;
+            if (passed > 0) continue;
+            if (must_poll()) return work;
+            if (!committed) committed = commit_position();
+            if (const auto now_ns = clock_.nano_time(); ticks_.begin_sleep(now_ns) <= now_ns)
+                continue;
+            if (const auto loss = find_loss(*committed);
+                !loss.empty() && clock_.nano_time() == begin_ns)
+                on_lost_(loss);
             break;
         }
         return work;
@@ -44,6 +52,37 @@ class ScheduledParts final : public Agent {
 
   private:
     static constexpr int kMaxPasses = 20;
+
+    [[nodiscard]] bool must_poll() {
+        return node_.module() == nullptr || node_.driver() == nullptr ||
+               !node_.module()->is_steady() || needs_.has_any();
+    }
+    [[nodiscard]] std::int64_t commit_position() const {
+        return node_.module()->status().commit_position;
+    }
+
+    int pass() {
+        const bool polls = must_poll();
+        if (ticks_.begin_pass(clock_.nano_time(), !polls) || polls) graph_.mark(graph_.all());
+        return graph_.pass([this] { return graph_.all(); }, [](platform::TaskSet) {});
+    }
+
+    /// It runs each part as between ticks, and leaves the member's ticks as they were.
+    [[nodiscard]] std::string find_loss(std::int64_t committed) {
+        if (commit_position() != committed) return "a command has waited for a tick";
+        const platform::Ticks own = std::exchange(ticks_, platform::Ticks());
+        const std::int64_t now_ns = clock_.nano_time();
+        ticks_.note_activity();
+        ticks_.begin_pass(now_ns, true);
+        static_cast<void>(ticks_.begin_sleep(now_ns));
+        ticks_.begin_pass(now_ns, true);
+        const auto busy =
+            std::ranges::find_if(parts_, [](Agent* part) { return part->do_work() > 0; });
+        ticks_ = own;
+        if (busy == parts_.end()) return {};
+        graph_.mark(graph_.all());
+        return fmt::format("nothing woke the {}, which had work", (*busy)->role_name());
+    }
 
     [[nodiscard]] platform::TaskGraph make_graph() const {
         const auto work = [this](std::size_t i) {
@@ -57,6 +96,7 @@ class ScheduledParts final : public Agent {
 
     node::ClusteredNode& node_;
     const platform::Clock& clock_;
+    platform::Ticks& ticks_ = *clock_.ticks();
     std::function<void(const std::string&)> on_lost_;
     node::PollingNeeds needs_;
     std::vector<Agent*> parts_ = node_.agents();

@@ -8,16 +8,68 @@
 namespace tern::sim::wake_ups {
 namespace {
 
+void serve_and_fail_over(sim::Run& run) {
+    Trio trio(run, {.sync_level = 1, .has_queries = true, .is_scheduled = true});
+    KvReader at_leader(run, trio, *trio.leader);
+    KvReader at_follower(run, trio, *trio.first);
+    at_leader.await_reply();
+    at_follower.await_reply();
+    trio.pass(kNanosPerSecond);
+    trio.lose(*trio.leader, true);
+    trio.serve_again("by the new leader");
+    trio.end();
+}
+
 TEST(WakeUps, NoneIsLostByCommandsQueriesOrAFailover) {
-    expect_to_depend_on(Fault::recording_wakes_nobody, [](sim::Run& run) {
-        Trio trio(run, {.sync_level = 1, .has_queries = true, .is_scheduled = true});
-        KvReader at_leader(run, trio, *trio.leader);
-        KvReader at_follower(run, trio, *trio.first);
-        at_leader.await_reply();
-        at_follower.await_reply();
-        trio.pass(kNanosPerSecond);
-        trio.lose(*trio.leader, true);
-        trio.serve_again("by the new leader");
+    expect_to_depend_on(Fault::recording_wakes_nobody, serve_and_fail_over);
+}
+
+TEST(WakeUps, NoCommandWaitsForATick) {
+    expect_to_depend_on(Fault::commands_wait_for_ticks, serve_and_fail_over);
+}
+
+/// The mean time from a commit at the leader until the follower has that position.
+std::int64_t mean_lag_ns(sim::Run& run, const MembersStage::Member& leader,
+                         const MembersStage::Member& follower) {
+    constexpr int kSamples = 100;
+    const auto committed = [](const MembersStage::Member& member) {
+        return member.node->node()->module()->status().commit_position;
+    };
+    std::int64_t sum_ns = 0;
+    for (int i = 0; i < kSamples; ++i) {
+        const std::int64_t before = committed(leader);
+        run.await("a commit", kStoryPatienceNs, [&] { return committed(leader) > before; });
+        const std::int64_t position = committed(leader);
+        const std::int64_t begin_ns = run.now_ns();
+        run.await("the follower", kStoryPatienceNs,
+                  [&] { return committed(follower) >= position; });
+        sum_ns += run.now_ns() - begin_ns;
+    }
+    return sum_ns / kSamples;
+}
+
+TEST(WakeUps, AFollowerWithAReaderLearnsOfEachCommitAtOnce) {
+    expect_to_depend_on(Fault::readers_wait_for_ticks, [](sim::Run& run) {
+        run.make_world({});
+        MembersStage stage(run, {.sync_level = 1, .has_queries = true, .is_scheduled = true});
+        stage.start_all();
+        stage.serve_again("after the start");
+        const MembersStage::Member& leader = *stage.leader();
+        const MembersStage::Member& follower = stage.members()[leader.id == 0 ? 1 : 0];
+        const std::int64_t without_ns = mean_lag_ns(run, leader, follower);
+        KvReader reader(run, stage, follower);
+        reader.await_reply();
+        const std::int64_t with_ns = mean_lag_ns(run, leader, follower);
+        if (with_ns > without_ns * 2 / 3)
+            run.violation(fmt::format("it lags by {} ns, and by {} without", with_ns, without_ns));
+        stage.finish();
+    });
+}
+
+TEST(WakeUps, AnIdleLeaderWakesForItsHeartbeats) {
+    expect_to_depend_on(Fault::heartbeat_sets_no_deadline, [](sim::Run& run) {
+        Trio trio(run, {.sync_level = 1, .is_scheduled = true});
+        trio.pass(2 * kNanosPerSecond);
         trio.end();
     });
 }

@@ -275,18 +275,21 @@ int ArchiveConductor::add_streams() {
 // ---- Running -----------------------------------------------------------------------------------
 
 int ArchiveConductor::run() {
+    if (d_.platform.clock.is_between_ticks()) return 0;
     duty_cycle_.measure(d_.platform.clock.nano_time());
     update_mark_file();
     int work = poll_requests(network_);
     work += poll_requests(local_);
-    attempt([&] { work += aeron_->do_work(); });
+    int heartbeat_work = 0;
+    attempt([&] { heartbeat_work += aeron_->do_work(); });
     if (aeron_->is_closed()) throw AgentTermination::curable("unexpected Aeron close");
     attempt([&] { work += parts_->recordings.do_work(); });
     attempt([&] { work += parts_->replays.do_work(); });
     attempt([&] { work += parts_->replications.do_work(); });
     attempt([&] { work += parts_->segments.do_work(); });
-    attempt([&] { work += parts_->sessions.do_work(); });
-    return work;
+    attempt([&] { heartbeat_work += parts_->sessions.do_work(); });
+    if (work > 0) d_.platform.clock.note_activity();
+    return work + heartbeat_work;
 }
 
 int ArchiveConductor::poll_requests(ControlStream& stream) {

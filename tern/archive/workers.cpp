@@ -48,6 +48,7 @@ int Recorder::do_work() {
         queue_, sessions_, error_handler_,
         [&](RecordingSession& session) { return session.do_work(statistics_); },
         [](const RecordingSession& session) { return session.is_stopped(); });
+    if (work > 0) platform_.clock.note_activity();
     counters.publish(statistics_, statistics_.bytes != bytes_before, platform_.clock.nano_time());
     return work;
 }

@@ -289,6 +289,10 @@
     X(relay_hides_gap, "cluster", "a relay that has lost its recording starts again")              \
     X(restored_sessions_stay_open, "cluster", "a restored cluster keeps the old one's sessions")   \
     X(recording_wakes_nobody, "cluster", "the archive's work does not make the module ready")      \
+    X(late_reply_slows_heartbeats, "driver", "lost data waits for a slow heartbeat")               \
+    X(commands_wait_for_ticks, "cluster", "a follower applies its log only at a tick")             \
+    X(heartbeat_sets_no_deadline, "cluster", "a leader sleeps past its next heartbeat")            \
+    X(readers_wait_for_ticks, "cluster", "a follower with readers learns of commits at ticks")     \
     X(leader_not_probed, "cluster", "a killed leader is missed only at the next heartbeat")        \
     X(closed_leader_port_ignored, "cluster", "a killed leader is missed only after the timeout")   \
     X(configuration_not_claimed, "cluster", "an abandoned change outranks a later leader's")       \

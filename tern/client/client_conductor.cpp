@@ -39,7 +39,10 @@ ClientConductor::ClientConductor(Context context, platform::Platform platform,
       heartbeat_(proxy_.client_id(), context_.client_name),
       last_service_ns_(platform_.clock.nano_time()),
       last_keepalive_ns_(last_service_ns_) {
-    proxy_.after_send(context_.wake_driver);
+    proxy_.after_send([this] {
+        platform_.clock.wake_by(INT64_MIN);  // The driver may share this thread.
+        if (context_.wake_driver) context_.wake_driver();
+    });
     if (context_.available_counter_handler) {
         add_counter_handler(HandlerKind::available_counter, context_.available_counter_handler);
     }

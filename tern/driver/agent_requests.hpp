@@ -65,6 +65,9 @@ class AgentRequests final : public ConductorRequests {
     /// Hands the oldest request of each agent to the handler; returns how many there were. No more
     /// at a time: the log of an image alone can take longer than the rest of a duty cycle.
     int handle_next(RequestHandler& handler);
+    [[nodiscard]] bool is_empty() const noexcept {
+        return from_receiver_.empty() && from_sender_.empty();
+    }
 
   private:
     struct ErrorRequest {

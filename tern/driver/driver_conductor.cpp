@@ -46,7 +46,27 @@ DriverConductor::DriverConductor(const DriverServices& services, AgentProxies ag
       timer_deadline_ns_(now_ns_),
       time_of_last_consumption_ns_(now_ns_) {}
 
+std::int64_t DriverConductor::transferred_bytes() const noexcept {
+    return services_.system_counters[SystemCounter::bytes_sent].get() +
+           services_.system_counters[SystemCounter::bytes_received].get();
+}
+
+/// Short messages need the conductor only once they add up to a part of a window.
+bool DriverConductor::may_wait_for_tick() const noexcept {
+    return clock_.is_between_ticks() && transferred_bytes() - seen_bytes_ < kSmallBacklog &&
+           !images_.has_backlog() && !network_.has_backlog() && !ipc_.has_backlog() &&
+           requests_.is_empty() &&
+           services_.to_driver.producer_position() == services_.to_driver.consumer_position();
+}
+
 int DriverConductor::work_at(std::int64_t now_ns) {
+    if (may_wait_for_tick()) {
+        const bool marks_unread =
+            context_.unread_images && images_.size() >= memory::UnreadImages::kLeastImages;
+        return marks_unread ? images_.track_rebuild(now_ns) : 0;
+    }
+    // On a thread of its own, the conductor must not share these cache lines.
+    if (context_.threading_mode == ThreadingMode::invoker) seen_bytes_ = transferred_bytes();
     now_ns_ = now_ns;
     duty_cycle_.update(now_ns_);
     int work = 0;
@@ -65,12 +85,17 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     ipc_.on_time_event(now_ns_, log_subscriptions_);
     work += services_.names.do_work(now_ns_);
     if (services_.security != nullptr) services_.security->poll(now_ns_);
-    work += waiting_commands_.do_work();
+    int changes = waiting_commands_.do_work();
     work += waiting_re_resolutions_.do_work();
-    work += read_commands();
+    changes += read_commands();
     work += agents_.sender_commands.flush();
     work += agents_.receiver_commands.flush();
-    work += handle_requests();
+    changes += handle_requests();
+    if (changes > 0) {  // Clients read the driver's replies at a tick.
+        clock_.note_activity();
+        clock_.wake_by(now_ns);
+    }
+    work += changes;
     work += images_.destroy_released();
     work += network_.destroy_released();
     work += images_.track_rebuild(now_ns_);

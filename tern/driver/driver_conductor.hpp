@@ -42,6 +42,9 @@ class DriverConductor final : public Agent, private RequestHandler {
     [[nodiscard]] std::string_view role_name() const override { return "driver-conductor"; }
 
   private:
+    [[nodiscard]] std::int64_t transferred_bytes() const noexcept;
+    [[nodiscard]] bool may_wait_for_tick() const noexcept;
+
     // Timer.
     void on_timer_tick(std::int64_t now_ns);
     void remove_client(Client& client);
@@ -121,6 +124,7 @@ class DriverConductor final : public Agent, private RequestHandler {
     std::int64_t name_check_ns_ = INT64_MIN;
     DutyCycleTracker duty_cycle_;
 
+    std::int64_t seen_bytes_ = 0;  // transferred_bytes() at the last whole duty cycle
     std::int64_t now_ns_;
     std::int64_t heartbeat_deadline_ns_;
     std::int64_t timer_deadline_ns_;

@@ -365,12 +365,15 @@ void ImageStreams::reject(ImageStream& stream, std::string_view reason) {
 }
 
 int ImageStreams::track_rebuild(std::int64_t now_ns) {
+    has_backlog_ = false;
     return active_.visit([&](ImageStream& stream) {
         const WorkingPositions subscribers = working(stream);
         const auto& unread = services_.context.unread_images;
         const int work = stream.image->track_rebuild(
             now_ns, subscribers, unread && unread->is_paused(stream.image->correlation_id()));
         const std::int64_t received = stream.counters.receiver_position.get_plain();
+        has_backlog_ |= !subscribers.all_reached(stream.counters.receiver_high_water_mark.get() -
+                                                 kSmallBacklog);
         if (!unread || subscribers.all_reached(received)) {
             stream.unread.reset();
         } else if (!stream.unread) {

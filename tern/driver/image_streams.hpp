@@ -69,6 +69,8 @@ class ImageStreams {
     void re_resolve(const ReResolveControlRequest& request);
 
     int track_rebuild(std::int64_t now_ns);
+    /// Whether that has found more than kSmallBacklog bytes that wait for a consumer.
+    [[nodiscard]] bool has_backlog() const noexcept { return has_backlog_; }
     /// Once per timer tick; on_time_event() then comes to every stream.
     void begin_round(std::int64_t now_ns) noexcept { round_.begin(streams_.size(), now_ns); }
     [[nodiscard]] std::size_t size() const noexcept { return streams_.size(); }
@@ -113,6 +115,7 @@ class ImageStreams {
     memory::LossReport& loss_report_;
     ReceiveEndpoints endpoints_;
     ActiveStreams<ImageStream> active_;
+    bool has_backlog_ = false;
     std::vector<std::unique_ptr<ImageStream>> streams_;
     std::vector<ImageStream*> unavailable_;  // of these, until they are freed
     std::size_t finished_ = 0;               // of these

@@ -202,6 +202,7 @@ void IpcStreams::reject(IpcStream& stream, std::int64_t now_ns) {
 
 int IpcStreams::update_publisher_limits() {
     int work = 0;
+    has_backlog_ = false;
     const bool may_rest = !std::exchange(have_subscribers_changed_, false);
     for (auto& stream : streams_) {
         if (may_rest && stream.is_resting()) continue;
@@ -210,6 +211,7 @@ int IpcStreams::update_publisher_limits() {
         const WorkingPositions subscribers = working(*stream);
         int moved = stream->publication.update_publisher_limit(subscribers);
         moved += stream->publication.bring_pages_in(published);
+        has_backlog_ |= !subscribers.all_reached(published - kSmallBacklog);
         const bool all_is_done = moved == 0 && subscribers.all_reached(published);
         stream.rest_at(all_is_done ? published : stream.kNowhere);
         work += moved;

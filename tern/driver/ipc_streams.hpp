@@ -60,6 +60,8 @@ class IpcStreams {
 
     /// Once per duty cycle.
     int update_publisher_limits();
+    /// Whether that has found more than kSmallBacklog bytes that wait for a consumer.
+    [[nodiscard]] bool has_backlog() const noexcept { return has_backlog_; }
     /// Once per timer tick; on_time_event() then comes to every stream.
     void begin_round(std::int64_t now_ns) noexcept { round_.begin(streams_.size(), now_ns); }
     /// Once per duty cycle.
@@ -86,6 +88,7 @@ class IpcStreams {
     SessionIds& session_ids_;
     std::vector<WatchedStream<IpcStream, PublishedPosition>> streams_;
     bool have_subscribers_changed_ = false;  // of any: then none rests
+    bool has_backlog_ = false;
     StreamRound round_;
     StreamIndex<IpcStream> index_;
 };

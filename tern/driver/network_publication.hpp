@@ -21,6 +21,7 @@
 #include "tern/driver/lean_pages.hpp"
 #include "tern/driver/repeated_nak.hpp"
 #include "tern/driver/retransmit_handler.hpp"
+#include "tern/driver/slow_heartbeats.hpp"
 #include "tern/driver/term_trains.hpp"
 #include "tern/driver/timestamps.hpp"
 #include "tern/driver/working_positions.hpp"
@@ -65,6 +66,7 @@ struct NetworkPublicationParams {
     const platform::Clock* clock = nullptr;  ///< for send timestamps; else not needed
     /// Set when the conductor has something to look at, by both agents; outlives the publication.
     ActivityFlag activity = {};
+    bool may_slow_heartbeats = false;
     /// Sender::ends(). Null: the end is told with the next heartbeat.
     std::atomic<bool>* ends = nullptr;
     Admission admission = {};
@@ -260,6 +262,7 @@ class NetworkPublication final : private RetransmitSender {
     /// Short at first: who begins to listen right after the stream has begun need not wait.
     std::int64_t setup_interval_ns_ = kFirstSetupIntervalNs;
     std::int64_t time_of_last_data_or_heartbeat_ns_;
+    std::int64_t heartbeat_interval_ns_ = kPublicationHeartbeatIntervalNs;
     bool has_told_end_ = false;                 // in a heartbeat
     platform::SocketAddress response_address_;  // response publications: the last that elicited
     struct LiveReceiver {

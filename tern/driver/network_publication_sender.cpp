@@ -50,8 +50,7 @@ void NetworkPublication::rest() noexcept {
     std::int64_t until_ns =
         std::min(flow_control_->steady_until_ns(), retransmit_handler_.next_expiry_ns());
     if (has_initial_connection_) {
-        until_ns = std::min(until_ns,
-                            time_of_last_data_or_heartbeat_ns_ + kPublicationHeartbeatIntervalNs);
+        until_ns = std::min(until_ns, time_of_last_data_or_heartbeat_ns_ + heartbeat_interval_ns_);
     }
     if (!has_initial_connection_ || is_setup_elicited_) {
         until_ns = std::min(until_ns, time_of_last_setup_ns_ + setup_interval_ns_);
@@ -92,6 +91,7 @@ std::int64_t NetworkPublication::send_data(std::int64_t now_ns, std::int64_t pos
         if (sent == 0) return 0;
     }
     time_of_last_data_or_heartbeat_ns_ = now_ns;
+    heartbeat_interval_ns_ = kPublicationHeartbeatIntervalNs;
     track_sender_limits_ = true;
     counters_.sender_position.set(position + sent);
     wake_conductor();
@@ -226,9 +226,8 @@ std::int64_t NetworkPublication::send_heartbeat_if_due(std::int64_t now_ns, std:
     const bool has_ended = is_revoked || (params_.signal_end_of_stream &&
                                           is_end_of_stream_.load(std::memory_order_acquire));
     // The end is told at once: this driver may be about to close, and others wait for it.
-    const bool is_due =
-        now_ns > time_of_last_data_or_heartbeat_ns_ + kPublicationHeartbeatIntervalNs ||
-        (has_ended && !has_told_end_);
+    const bool is_due = now_ns > time_of_last_data_or_heartbeat_ns_ + heartbeat_interval_ns_ ||
+                        (has_ended && !has_told_end_);
     if (!is_due) return 0;
     has_told_end_ = has_ended;
     wire::DataHeader heartbeat{};
@@ -236,12 +235,18 @@ std::int64_t NetworkPublication::send_heartbeat_if_due(std::int64_t now_ns, std:
     heartbeat.flags = wire::data_flags::kUnfragmented;
     if (has_ended) heartbeat.flags |= wire::data_flags::kEndOfStream;
     if (is_revoked) heartbeat.flags |= wire::data_flags::kRevoked;
+    const bool hears_receiver =
+        live_receivers_.size() == 1 &&
+        now_ns - live_receivers_.front().time_of_last_status_ns < kSlowReplyLifetimeNs;
+    if (params_.may_slow_heartbeats && hears_receiver && !has_ended)
+        heartbeat.reserved_value = kSlowHeartbeatOffer;
     heartbeat.term_offset = logbuffer::term_offset_of(position, log_.term_length());
     heartbeat.session_id = params_.session_id;
     heartbeat.stream_id = params_.stream_id;
     heartbeat.term_id = logbuffer::term_id_of(position, log_.shift(), log_.initial_term_id());
 
     time_of_last_data_or_heartbeat_ns_ = now_ns;
+    heartbeat_interval_ns_ = kPublicationHeartbeatIntervalNs;
     system_counters_[SystemCounter::heartbeats_sent].increment();
     const bool sent = send_frame(std::as_bytes(std::span(&heartbeat, 1)), now_ns);
     return sent ? wire::kDataHeaderLength : 0;
@@ -321,6 +326,13 @@ void NetworkPublication::on_status_message(const wire::StatusMessage& message, s
     has_receivers_.store(is_live, std::memory_order_release);
     has_initial_connection_ = true;
     end_rest();
+
+    // A reply to an earlier heartbeat must not delay the repair of data that has been sent since.
+    if ((message.flags & wire::status_flags::kSlowHeartbeats) != 0 && params_.may_slow_heartbeats &&
+        !has_told_end_ &&
+        (position == counters_.sender_position.get_plain() ||
+         planted(Fault::late_reply_slows_heartbeats)))
+        heartbeat_interval_ns_ = kSlowHeartbeatIntervalNs;
 
     acknowledge(position);
     wire::StatusMessage bounded = message;  // no receiver takes more than half a term

@@ -258,6 +258,8 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         .send_timestamp = request.channel.timestamps().channel_send,
         .clock = &services_.platform.clock,
         .activity = active_.flag(*stream.activity_index),
+        .may_slow_heartbeats = is_lean && context.publication_connection_timeout_ns >=
+                                              kLeastTimeoutForSlowHeartbeatsNs,
         .ends = &agents_.sender.ends(),
         .admission = request.admission};
     const FlowControlDefaults defaults{
@@ -381,9 +383,14 @@ void NetworkStreams::unlink(const Subscription& spy, bool announce) {
 }
 
 int NetworkStreams::update_publisher_limits() {
+    has_backlog_ = false;
     return active_.visit([&](NetworkStream& stream) {
-        const int work = stream.publication->update_publisher_limit(working(stream));
-        return work + stream.pages.follow(stream.counters.publisher_position.get_plain());
+        WorkingPositions consumers = working(stream);
+        const int work = stream.publication->update_publisher_limit(consumers);
+        const std::int64_t published = stream.counters.publisher_position.get_plain();
+        consumers.add(stream.counters.sender_position.get());
+        has_backlog_ |= !consumers.all_reached(published - kSmallBacklog);
+        return work + stream.pages.follow(published);
     });
 }
 

@@ -83,6 +83,8 @@ class NetworkStreams {
     [[nodiscard]] std::vector<ReResolveEndpointRequest> named_destinations() const;
 
     int update_publisher_limits();
+    /// Whether that has found more than kSmallBacklog bytes that wait for a consumer.
+    [[nodiscard]] bool has_backlog() const noexcept { return has_backlog_; }
     /// Once per timer tick; on_time_event() then comes to every stream.
     void begin_round(std::int64_t now_ns) noexcept { round_.begin(streams_.size(), now_ns); }
     /// Once per duty cycle.
@@ -120,6 +122,7 @@ class NetworkStreams {
     SessionIds& session_ids_;
     SendEndpoints endpoints_;
     ActiveStreams<NetworkStream> active_;
+    bool has_backlog_ = false;
     std::vector<std::unique_ptr<NetworkStream>> streams_;
     std::size_t leaving_ = 0;  // of these, until the sender has let go
     StreamRound round_;

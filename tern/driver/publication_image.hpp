@@ -27,6 +27,7 @@
 #include "tern/driver/loss_detector.hpp"
 #include "tern/driver/reader_lead.hpp"
 #include "tern/driver/receive_channel_endpoint.hpp"
+#include "tern/driver/slow_heartbeats.hpp"
 #include "tern/driver/working_positions.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/counter.hpp"
@@ -219,7 +220,9 @@ class PublicationImage {
     [[nodiscard]] const platform::SocketAddress* address_of(const Connection& connection,
                                                             std::int64_t now_ns) const noexcept;
     int answer(std::int64_t now_ns);
-    int send_pending_status_message(std::int64_t now_ns);
+    int send_pending_status_message(std::int64_t now_ns, bool accepts_offer = false);
+    void pace_status_messages(const wire::DataHeader& heartbeat, std::int64_t position,
+                              std::int64_t now_ns);
     int send_pending_loss(std::int64_t now_ns);
     /// RSP_SETUP as soon as it is known which session answers; each SM timeout repeats it.
     int announce_response(std::int64_t now_ns);

@@ -58,6 +58,7 @@ void PublicationImage::on_data(const wire::DataHeaderView& header, ConstBytes da
     }
     if (is_heartbeat) {
         on_heartbeat(position, header.flags(), destination, source, now_ns);
+        pace_status_messages(load<wire::DataHeader>(datagram.data()), position, now_ns);
         return;
     }
     if (position < last_status_position_) {
@@ -112,6 +113,7 @@ void PublicationImage::expect_from(std::int64_t position) noexcept {
     if (position <= clean_limit_) return;
     clean_up_to(position);
     gap_end_ = position;
+    if (params_.clock != nullptr) params_.clock->wake_by(INT64_MIN);  // The conductor sends NAKs.
 }
 
 // A term that comes round again is not cleaned as a whole, since most of it is written in order:
@@ -161,6 +163,18 @@ void PublicationImage::on_heartbeat(std::int64_t position, std::uint8_t flags,
         on_end_of_stream(connection, position, (flags & wire::data_flags::kRevoked) != 0);
     }
     system_counters_[SystemCounter::heartbeats_received].increment();
+}
+
+/// It accepts an offer only when it has acknowledged the whole stream, so nothing needs a repair.
+void PublicationImage::pace_status_messages(const wire::DataHeader& heartbeat,
+                                            std::int64_t position, std::int64_t now_ns) {
+    if (heartbeat.reserved_value == kSlowHeartbeatOffer && position == last_status_position_ &&
+        connections_.size() == 1 && !rejection_reason_ && !was_leaving_ &&
+        params_.liveness_timeout_ns >= kLeastTimeoutForSlowHeartbeatsNs) {
+        send_pending_status_message(now_ns, true);
+    } else if (status_deadline_ns_ > now_ns + params_.status_message_timeout_ns) {
+        status_deadline_ns_ = quiet_until_ns_ = now_ns - 1;
+    }
 }
 
 // A sender retransmits only the last half term (NetworkPublication::resend). Once it is further
@@ -368,13 +382,13 @@ wire::RttmFrame PublicationImage::rtt_request(std::int64_t timestamp_ns) const n
     return request;
 }
 
-int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
+int PublicationImage::send_pending_status_message(std::int64_t now_ns, bool accepts_offer) {
     if (!status_messages_enabled_) return 0;
     const bool is_leaving = is_sending_end_of_stream_.load(std::memory_order_acquire);
     const bool has_changed = acknowledgement_.changed_since(last_acknowledgement_change_);
     const bool is_due =
         (status_deadline_ns_ < now_ns && !planted(Fault::status_message_never_repeated)) ||
-        (is_leaving && !was_leaving_);
+        (is_leaving && !was_leaving_) || accepts_offer;
     if (!has_changed && !is_due) return 0;
     if (rejection_reason_) {
         if (!is_due) return 0;
@@ -388,7 +402,9 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
     if (!acknowledgement) return 0;
 
     const wire::StatusMessage message{
-        .flags = is_leaving ? wire::status_flags::kEndOfStream : std::uint8_t{0},
+        .flags = is_leaving      ? wire::status_flags::kEndOfStream
+                 : accepts_offer ? wire::status_flags::kSlowHeartbeats
+                                 : std::uint8_t{0},
         .session_id = params_.session_id,
         .stream_id = params_.stream_id,
         .consumption_term_id =
@@ -406,7 +422,10 @@ int PublicationImage::send_pending_status_message(std::int64_t now_ns) {
     release_read_pages(acknowledgement->position - acknowledgement->unread_length);
     last_status_position_ = acknowledgement->position;
     overrun_threshold_ = acknowledgement->position + log_.term_length() / 2;
-    status_deadline_ns_ = now_ns + params_.status_message_timeout_ns;
+    status_deadline_ns_ =
+        now_ns +
+        (accepts_offer && !is_leaving ? kSlowStatusTimeoutNs : params_.status_message_timeout_ns);
+    quiet_until_ns_ = std::min(quiet_until_ns_, status_deadline_ns_);
     update_transport_count(now_ns);
     return 1;
 }

@@ -48,7 +48,8 @@ int Receiver::send_pending(std::int64_t now_ns) {
     constexpr std::size_t kManyImages = 64;
     constexpr std::int64_t kScanIntervalNs = 2'000'000;
     if (images_.size() >= kManyImages) {
-        if (!answers_.exchange(false, std::memory_order_acquire) && now_ns < next_scan_ns_)
+        if (!answers_.exchange(false, std::memory_order_acquire) &&
+            (now_ns < next_scan_ns_ || clock_.is_between_ticks()))
             return 0;
         next_scan_ns_ = now_ns + kScanIntervalNs;
     }
@@ -174,7 +175,7 @@ void Receiver::on_add_image(PublicationImage& image) {
         }
     }
     images_.push_back(&image);
-    next_scan_ns_ = INT64_MIN;
+    answers_ = true;
     image.start(clock_.nano_time());
     // Without interest it stays out of the map; the conductor drains it.
     static_cast<void>(image.endpoint().dispatcher().add_image(image));

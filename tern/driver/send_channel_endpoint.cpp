@@ -107,8 +107,8 @@ platform::SendResult SendChannelEndpoint::send(std::span<platform::Train> trains
     return result;
 }
 
-void SendChannelEndpoint::publish_unreachable_count() {
-    if (unreachable_count_) unreachable_count_.propose_max(data_socket_->unreachable_count());
+bool SendChannelEndpoint::publish_unreachable_count() {
+    return unreachable_count_ && unreachable_count_.propose_max(data_socket_->unreachable_count());
 }
 
 void SendChannelEndpoint::set_data_address(const SocketAddress& address) {
@@ -137,8 +137,8 @@ std::int64_t SendChannelEndpoint::poll_control(std::int64_t now_ns, ConductorReq
         bytes += static_cast<std::int64_t>(datagram.bytes.size());
         on_control_datagram(datagram.bytes, datagram.source, now_ns, requests, datagram.peer);
     }
-    publish_unreachable_count();
-    return bytes;
+    // A closed port counts as work, so that the readers of the counter are woken.
+    return publish_unreachable_count() ? bytes + 1 : bytes;
 }
 
 void SendChannelEndpoint::on_control_datagram(ConstBytes datagram, const SocketAddress& source,

@@ -111,7 +111,8 @@ class SendChannelEndpoint {
     void on_response_setup(ConstBytes datagram, ConductorRequests& requests);
 
     void report_send_error(int error);
-    void publish_unreachable_count();
+    /// Returns true if the count has risen.
+    bool publish_unreachable_count();
 
     const std::int64_t id_;
     UdpChannel channel_;

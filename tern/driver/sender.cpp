@@ -45,7 +45,7 @@ int Sender::work_at(std::int64_t now_ns) {
         ++work;
     }
     const bool was_short = counters_[SystemCounter::short_sends].get_plain() > short_sends_before;
-    if (was_short) clock_.wake_by(now_ns);  // No event says that a socket has space again.
+    if (was_short) clock_.wake_by(now_ns + platform::Ticks::kRetryNs);
     if (++cycles_since_poll_ >= context_.send_to_status_poll_ratio || was_short ||
         now_ns >= control_poll_deadline_ns_ || is_waiting_for_window_) {
         if (poll_control_sockets(now_ns) > 0) ++work;
@@ -82,7 +82,9 @@ void Sender::choose_publications(std::int64_t now_ns, bool skips_idle) {
     const bool has_any_ended =
         ends_.load(std::memory_order_relaxed) && ends_.exchange(false, std::memory_order_acquire);
     const bool has_any_resumed = skips_idle && context_.written_publications->take_resumed();
-    if (now_ns < next_scan_ns_ && !has_any_ended && !has_any_resumed) return;
+    const bool is_scan_due =
+        next_scan_ns_ == INT64_MIN || (now_ns >= next_scan_ns_ && !clock_.is_between_ticks());
+    if (!is_scan_due && !has_any_ended && !has_any_resumed) return;
     next_scan_ns_ = skips_idle ? now_ns + kScanIntervalNs : INT64_MAX;
     polled_.clear();
     for (std::size_t i = 0; i < turns_.size(); ++i) {

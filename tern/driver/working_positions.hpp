@@ -10,6 +10,9 @@
 
 namespace tern::driver {
 
+/// So few bytes are far from filling any window, so the conductor need not follow them at once.
+inline constexpr std::int64_t kSmallBacklog = 4096;
+
 struct WorkingPositions {
     std::int32_t count = 0;
     std::int64_t min = INT64_MAX;  ///< meaningful when count > 0

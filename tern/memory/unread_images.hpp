@@ -20,6 +20,9 @@ class UnreadImages {
     };
 
   public:
+    /// A subscriber with fewer images polls them all.
+    static constexpr std::size_t kLeastImages = 16;
+
     /// The image counts as unread for as long as this exists.
     using Mark = std::unique_ptr<Count, Unmark>;
 

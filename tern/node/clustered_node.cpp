@@ -371,7 +371,13 @@ void ClusteredNode::prepare_scheduler() {
             {.driver = [this] { return driver_->invoke(); },
              .archive = [this] { return archive_->invoke(); },
              .module = invoke_module,
-             .service = [this] { return container_part_ ? container_part_->invoke() : 0; }}),
+             .service = [this] { return container_part_ ? container_part_->invoke() : 0; },
+             .guest =
+                 [this] {
+                     return context_.guest ? context_.guest(!scheduler_->is_spread() &&
+                                                            !scheduler_->is_polling())
+                                           : 0;
+                 }}),
         platform_.clock);
 }
 

@@ -51,15 +51,14 @@ void DriverThread::stop() {
 DriverThread::Cycle DriverThread::run_cycle(bool has_written, bool reads_sockets) {
     const WakeSet::Scope scope(sockets_);
     if (reads_sockets && may_sleep_) sockets_.poll();
-    sockets_.clear_deadline();
+    platform::Ticks& ticks = sockets_.ticks();
+    ticks.begin_pass(platform().clock.nano_time(), may_sleep_);
     Cycle cycle{.work = driver_.invoke(), .now_ns = platform().clock.nano_time()};
     cycle.is_active = driver_.has_received_data() || has_written;
-    if (cycle.is_active) active_ns_ = cycle.now_ns;
-    const std::int64_t quiet_ns = cycle.now_ns - active_ns_;
-    if (cycle.is_active || (cycle.work > 0 && quiet_ns < PrivateDriver::kDozingNs)) announce_news();
-    const std::int64_t end_ns =
-        std::min(sockets_.deadline_ns(), cycle.now_ns + PrivateDriver::sleep_ns(quiet_ns));
-    cycle.sleep_ns = std::max<std::int64_t>(end_ns - cycle.now_ns, 0);
+    if (cycle.is_active) ticks.note_activity();
+    if (cycle.is_active || (cycle.work > 0 && ticks.is_active(cycle.now_ns))) announce_news();
+    cycle.next_ns =
+        cycle.work > 0 ? cycle.now_ns : std::max(ticks.begin_sleep(cycle.now_ns), cycle.now_ns);
     return cycle;
 }
 
@@ -68,7 +67,9 @@ int DriverThread::do_work() {
     const bool has_rung = own_bell_.take();
     const Cycle cycle = [&] {
         const std::scoped_lock lock(duty_);
-        return run_cycle(has_rung, true);
+        const Cycle own = run_cycle(has_rung, true);
+        own_wake_ns_ = own.next_ns;
+        return own;
     }();
     if (cycle.is_active)
         polling_end_ns_.store(cycle.now_ns + kPollingNs, std::memory_order_relaxed);
@@ -77,7 +78,7 @@ int DriverThread::do_work() {
     } else if (cycle.now_ns < polling_end_ns_.load(std::memory_order_relaxed) && !is_attended_) {
         own_bell_.wait([this] { idle_->idle(0); });
     } else {
-        own_bell_.park(cycle.sleep_ns);
+        own_bell_.park(cycle.next_ns - cycle.now_ns);
     }
     return cycle.work;
 }
@@ -90,10 +91,10 @@ void DriverThread::flush() {
     const std::unique_lock lock(duty_, std::try_to_lock);
     if (!lock || is_stopped_) return own_bell_.ring();
     const WakeSet::Scope scope(sockets_);
-    const bool was_active = platform().clock.nano_time() - active_ns_ < PrivateDriver::kDozingNs;
+    const bool was_active = sockets_.ticks().is_active(platform().clock.nano_time());
     // A long message needs more than one duty cycle, and the caller may not come back to wait.
     const bool is_sent = driver_.invoke_driver() > 0 && driver_.invoke_driver() == 0;
-    if (!is_sent || !was_active || sockets_.deadline_ns() != INT64_MAX) own_bell_.ring();
+    if (!is_sent || !was_active || sockets_.ticks().deadline_ns() < own_wake_ns_) own_bell_.ring();
 }
 
 void DriverThread::announce_news() {
@@ -124,18 +125,17 @@ void DriverThread::attend(std::uint64_t seen, std::int64_t timeout_ns) {
     bool reads_sockets = false;
     for (bool is_done = false; !is_done;) {
         static_cast<void>(caller_bell_.take());
-        Cycle cycle{.now_ns = platform().clock.nano_time(), .sleep_ns = timeout_ns};
+        Cycle cycle{.now_ns = platform().clock.nano_time(), .next_ns = end_ns};
         if (const std::scoped_lock lock(duty_); !is_stopped_) {
             cycle = run_cycle(false, std::exchange(reads_sockets, false));
             while (cycle.work > 0 && cycle.now_ns < end_ns) cycle = run_cycle(false, false);
             is_done = news_ != seen || cycle.now_ns >= end_ns;
-            if (is_done && (cycle.work > 0 || sockets_.deadline_ns() != INT64_MAX))
-                own_bell_.ring();
+            if (is_done && cycle.next_ns < own_wake_ns_) own_bell_.ring();
         } else {
             is_done = cycle.now_ns >= end_ns;
         }
         if (is_done) break;
-        caller_bell_.park(std::min(cycle.sleep_ns, end_ns - cycle.now_ns));
+        caller_bell_.park(std::min(cycle.next_ns, end_ns) - cycle.now_ns);
         reads_sockets = true;
     }
     own_wakes_.set_muted(sockets_.descriptor(), false);

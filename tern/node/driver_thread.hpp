@@ -47,7 +47,7 @@ class DriverThread final : private Agent {
         int work = 0;
         bool is_active = false;  ///< Data has arrived, or a client has written some.
         std::int64_t now_ns = 0;
-        std::int64_t sleep_ns = 0;
+        std::int64_t next_ns = 0;  ///< when the next one is due
     };
 
     client::Context with_hooks(client::Context client);
@@ -72,9 +72,9 @@ class DriverThread final : private Agent {
     std::atomic<std::int64_t> polling_end_ns_{0};
 
     std::mutex duty_;  // It guards the next four members.
-    platform::posix::WakeSet sockets_{may_sleep_};
+    platform::posix::WakeSet sockets_{may_sleep_, platform::Ticks(PrivateDriver::kLongestSleepNs)};
     PrivateDriver driver_;
-    std::int64_t active_ns_ = 0;
+    std::int64_t own_wake_ns_ = INT64_MIN;
     bool is_stopped_ = false;
 
     std::atomic<std::uint64_t> news_{0};

@@ -12,7 +12,7 @@ namespace {
 
 using platform::Scheduler;
 
-enum MemberTask : std::uint8_t { kDriverTask, kArchiveTask, kModuleTask, kServiceTask };
+enum MemberTask : std::uint8_t { kDriverTask, kArchiveTask, kModuleTask, kServiceTask, kGuestTask };
 
 constexpr platform::TaskSet task_set(auto... tasks) { return ((1U << tasks) | ...); }
 
@@ -68,12 +68,14 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
              {.work = std::move(tasks.module),
               .consumers = task_set(kDriverTask, kArchiveTask, kServiceTask),
               .place = place(context.module.thread_place(), context.module.name())},
-             {.work = std::move(tasks.service), .consumers = task_set(kDriverTask, kModuleTask)}},
+             {.work = std::move(tasks.service), .consumers = task_set(kDriverTask, kModuleTask)},
+             {.work = std::move(tasks.guest), .has_descriptors = true}},
         // A synced leader sends an entry before it writes it, because the followers need longer.
         // Without a sync, the entry is recorded, committed and served in one pass.
         .order = archive.file_sync_level > 0
-                     ? Order{kDriverTask, kArchiveTask, kModuleTask, kServiceTask}
-                     : Order{kDriverTask, kModuleTask, kArchiveTask, kModuleTask, kServiceTask},
+                     ? Order{kGuestTask, kDriverTask, kArchiveTask, kModuleTask, kServiceTask}
+                     : Order{kGuestTask, kDriverTask, kModuleTask, kArchiveTask, kModuleTask,
+                             kServiceTask},
         .spreading = spreading_of(context),
         .may_sleep = may_sleep(context),
         .idle_strategy = context.idle_strategy,
@@ -81,8 +83,10 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
 }
 
 bool PollingNeeds::has_any() {
+    if (clock_.is_between_ticks()) return has_any_;
     const std::int64_t now_ns = clock_.nano_time();
     if (now_ns < next_search_ns_) return has_any_;
+    constexpr std::int64_t kSearchIntervalNs = 10 * kNanosPerMilli;
     constexpr int kOwnClients = 3;  // the archive, the consensus module and the service container
     int clients = 0;
     std::int64_t replays = 0;
@@ -91,7 +95,7 @@ bool PollingNeeds::has_any() {
         if (type == memory::counter_type::kClientHeartbeat) ++clients;
         if (type == memory::counter_type::kArchiveReplaySessions) replays += counters_.value(id);
     });
-    next_search_ns_ = now_ns + Scheduler::kTickNs;
+    next_search_ns_ = now_ns + kSearchIntervalNs;
     has_any_ = clients > kOwnClients || replays > 0;
     return has_any_;
 }

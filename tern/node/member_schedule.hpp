@@ -16,6 +16,7 @@ struct MemberTasks {
     std::function<int()> archive;
     std::function<int()> module;
     std::function<int()> service;
+    std::function<int()> guest = [] { return 0; };  ///< NodeContext::guest
 };
 
 /// Whether the parts are run by a scheduler or by their owner, instead of starting threads.

@@ -12,13 +12,6 @@ class PrivateDriver {
   public:
     /// The interval of a publication's heartbeats.
     static constexpr std::int64_t kLongestSleepNs = 100 * kNanosPerMilli;
-    /// Retransmissions and connection attempts have short timers, so sleeps are short at first.
-    static constexpr std::int64_t kDozingNs = 500 * kNanosPerMilli;
-    static constexpr std::int64_t kShortSleepNs = 5 * kNanosPerMilli;
-
-    [[nodiscard]] static std::int64_t sleep_ns(std::int64_t quiet_ns) {
-        return quiet_ns < kDozingNs ? kShortSleepNs : kLongestSleepNs;
-    }
 
     PrivateDriver(driver::DriverContext driver, client::Context client,
                   const platform::Platform& platform);
@@ -27,7 +20,10 @@ class PrivateDriver {
     [[nodiscard]] client::Aeron& aeron() const { return *aeron_; }
     [[nodiscard]] const platform::Platform& platform() const { return platform_; }
 
-    int invoke() { return invoke_driver() + aeron_->do_work(); }
+    int invoke() {
+        const int work = invoke_driver();
+        return platform_.clock.is_between_ticks() ? work : work + aeron_->do_work();
+    }
     /// It calls none of the client's handlers.
     int invoke_driver() { return driver_->invoke(); }
     /// Whether anything but heartbeats has arrived since the last call.

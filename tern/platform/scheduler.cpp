@@ -60,7 +60,7 @@ class Scheduler::Lane final : private Agent {
         const int work = pass(false);
         count_passes(1);
         if (work > 0) {
-            worked_ns_ = now_ns_ = scheduler_.clock_.nano_time();
+            now_ns_ = scheduler_.clock_.nano_time();
             busy_ns_ += now_ns_ - begin_ns;
             if (busy_ns_ >= kLoadStepNs && scheduler_.options_.spreading == Spreading::under_load)
                 report_load();
@@ -142,16 +142,16 @@ class Scheduler::Lane final : private Agent {
         const TaskSet tasks = this->tasks();
         if (std::exchange(tasks_, tasks) != tasks) {
             events_.clear();  // Each task adds its descriptors to the set of its new thread.
-            events_.wake_by(now_ns_);
+            events_.ticks().wake_by(now_ns_);
         }
-        if (const TaskSet due = find_due() & tasks; due != 0) scheduler_.graph_.mark(due);
-        if (is_nested) events_.wake_by(now_ns_);  // The waiting task has missed this pass.
+        if (const TaskSet due = find_due(is_nested) & tasks; due != 0) scheduler_.graph_.mark(due);
+        if (is_nested) events_.ticks().wake_by(now_ns_);  // The waiting task has missed this pass.
         return scheduler_.graph_.pass([&] { return tasks & this->tasks(); },
                                       [this](TaskSet marked) { scheduler_.ring(marked, this); });
     }
 
     /// Returns the tasks for which a deadline has passed or a descriptor is readable.
-    TaskSet find_due() noexcept {
+    TaskSet find_due(bool is_nested) noexcept {
         if (!scheduler_.options_.may_sleep) return scheduler_.graph_.all();
         if (events_.polls() == seen_polls_ && (has_idled_ || now_ns_ >= next_poll_ns_))
             events_.poll();
@@ -161,13 +161,11 @@ class Scheduler::Lane final : private Agent {
             next_poll_ns_ = now_ns_ + kPollIntervalNs;
             if (!events_.ready().empty()) due = scheduler_.with_descriptors_;
         }
-        if (now_ns_ < events_.deadline_ns() && now_ns_ < ticked_ns_ + kTickAfterWorkNs &&
-            now_ns_ < park_end_ns_ && !must_poll())
-            return due;
-        ticked_ns_ = now_ns_;
-        park_end_ns_ = INT64_MAX;
-        events_.clear_deadline();
-        return scheduler_.graph_.all();
+        const bool is_spread = scheduler_.is_spread();
+        if (is_spread) events_.ticks().note_activity();  // It cannot see that of the other threads.
+        const bool is_tick =
+            events_.ticks().begin_pass(now_ns_, !is_nested && !is_spread && !must_poll());
+        return is_tick || must_poll() ? scheduler_.graph_.all() : due;
     }
 
     [[nodiscard]] bool must_poll() const noexcept {
@@ -178,13 +176,10 @@ class Scheduler::Lane final : private Agent {
         if (tasks_ == 0) return bell_.park(kUnusedParkNs);
         has_idled_ = true;
         // A task is still ready here if another thread has not yet finished its duty cycle.
-        if (must_poll() || now_ns_ >= events_.deadline_ns() ||
-            (scheduler_.graph_.ready() & tasks_) != 0)
+        if (must_poll() || (scheduler_.graph_.ready() & tasks_) != 0)
             return bell_.wait([this] { idle_->idle(0); });
-        const bool has_worked = now_ns_ < worked_ns_ + kTickAfterWorkNs;
-        park_end_ns_ = std::min(events_.deadline_ns(),
-                                has_worked ? worked_ns_ + kTickAfterWorkNs : ticked_ns_ + kTickNs);
-        bell_.park(std::max<std::int64_t>(park_end_ns_ - now_ns_, 0));
+        const std::int64_t end_ns = events_.ticks().begin_sleep(now_ns_);
+        if (end_ns > now_ns_) bell_.park(end_ns - now_ns_);
     }
 
     Scheduler& scheduler_;
@@ -195,9 +190,6 @@ class Scheduler::Lane final : private Agent {
     std::unique_ptr<IdleStrategy> idle_;
     TaskSet tasks_ = 0;  // in the latest pass
     std::int64_t now_ns_ = 0;
-    std::int64_t worked_ns_ = 0;
-    std::int64_t ticked_ns_ = 0;
-    std::int64_t park_end_ns_ = INT64_MAX;
     std::int64_t next_poll_ns_ = 0;
     std::uint64_t seen_polls_ = 0;
     bool has_idled_ = false;

@@ -2,8 +2,8 @@
 // Runs a fixed set of tasks when they are ready, and sleeps when none is.
 //
 // A task becomes ready when a task that feeds it has done work, when one of its descriptors is
-// readable, or at a deadline that it has given to Clock::wake_by(). All tasks also run at a tick,
-// for the timeouts that need no exact deadline.
+// readable, or at a deadline that it has given to Clock::wake_by(). All tasks also run at a tick
+// (ticks.hpp).
 //
 // The tasks share the owner's thread, so that work passes between them without a wake-up. They
 // spread to a thread each while that thread is blocked or overloaded, and gather again afterwards.
@@ -28,9 +28,6 @@ namespace tern::platform {
 
 class Scheduler {
   public:
-    /// The tick follows work sooner, because that work may have started a short timeout.
-    static constexpr std::int64_t kTickAfterWorkNs = 2 * kNanosPerMilli;
-    static constexpr std::int64_t kTickNs = 10 * kNanosPerMilli;
     /// The tasks spread when their work has taken four fifths of a CPU for this long.
     static constexpr std::int64_t kSpreadPeriodNs = 100 * kNanosPerMilli;
     /// They gather when, together, it has taken less than two thirds of one for this long.
@@ -75,6 +72,7 @@ class Scheduler {
     /// Spreads the tasks if the owner's thread has been in one duty cycle since the previous call.
     /// One thread at a time calls it.
     void check_progress();
+    [[nodiscard]] bool is_polling() const noexcept { return is_polling_.load(); }
     [[nodiscard]] bool is_spread() const noexcept { return is_spread_.load(); }
 
   private:

@@ -61,9 +61,7 @@ class SchedulerTest : public testing::Test, protected Clock {
 
     [[nodiscard]] std::int64_t nano_time() const noexcept override { return now_ns_; }
     [[nodiscard]] std::int64_t epoch_ns() const noexcept override { return 0; }
-    void wake_by(std::int64_t deadline_ns) const noexcept override {
-        posix::PosixClock().wake_by(deadline_ns);
-    }
+    [[nodiscard]] Ticks* ticks() const noexcept override { return posix::PosixClock().ticks(); }
 
     std::atomic<std::int64_t> now_ns_{kNanosPerSecond};
     static inline thread_local std::int64_t cpu_ns = 0;
@@ -86,13 +84,15 @@ TEST_F(SchedulerTest, RunsOnlyTheTasksThatAnEventConcerns) {
     probes_[0].work = [&] {
         posix::WakeSet::of_this_thread().add(event.get());
         eventfd_t count = 0;
-        return ::eventfd_read(event.get(), &count) == 0 ? 1 : 0;
+        if (::eventfd_read(event.get(), &count) != 0) return 0;
+        note_activity();
+        return 1;
     };
     start();
     EXPECT_EQ(cycles(), (std::array{0, 0, 0}));
     ::eventfd_write(event.get(), 1);
     EXPECT_EQ(cycles(), (std::array{2, 1, 0}));
-    now_ns_ += Scheduler::kTickNs;
+    now_ns_ += Ticks::kActiveIntervalNs;
     EXPECT_EQ(cycles(), (std::array{1, 1, 1}));
 }
 

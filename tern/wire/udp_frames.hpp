@@ -38,8 +38,9 @@ inline constexpr std::uint8_t kGroup = 0x40;         ///< publication is multica
 }  // namespace setup_flags
 
 namespace status_flags {
-inline constexpr std::uint8_t kSendSetup = 0x80;    ///< elicits a SETUP
-inline constexpr std::uint8_t kEndOfStream = 0x40;  ///< the receiver is leaving
+inline constexpr std::uint8_t kSendSetup = 0x80;       ///< elicits a SETUP
+inline constexpr std::uint8_t kEndOfStream = 0x40;     ///< the receiver is leaving
+inline constexpr std::uint8_t kSlowHeartbeats = 0x01;  ///< Tern only (DSR-3.14)
 }  // namespace status_flags
 
 namespace rttm_flags {

@@ -1,4 +1,4 @@
-"""Members whose agents have spread to their own threads. http_test.py runs this in its network."""
+"""Which threads run a member's agents and its gateway. http_test.py runs this in its network."""
 
 import contextlib
 import http.client
@@ -6,6 +6,7 @@ import os
 import pathlib
 import tempfile
 import threading
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -29,6 +30,15 @@ def thread_names(member: Server) -> set[str]:
     return names
 
 
+def gateway_wake_ups(member: Server) -> int:
+    for task in pathlib.Path(f"/proc/{member.process.pid}/task").iterdir():
+        with contextlib.suppress(OSError):
+            if (task / "comm").read_text() == "tern-http\n":
+                status = (task / "status").read_text()
+                return int(status.split("\nvoluntary_ctxt_switches:")[1].split()[0])
+    raise AssertionError("the member has no gateway thread")
+
+
 class ThreadsTest(unittest.TestCase):
     def start(self, member: int, cycle: int) -> Server:
         words = f"--data d{member} --id {member} {FLAGS} {PINNED}"
@@ -46,6 +56,23 @@ class ThreadsTest(unittest.TestCase):
     def await_calls(self) -> None:
         wanted = self.acknowledged + 50
         until(lambda: self.acknowledged >= wanted)
+
+    def test_a_call_does_not_wake_the_gateways_thread(self) -> None:
+        os.chdir(self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm")))
+        words = "--data d --members localhost:9000 --http 0"
+        member = Server([str(BIN / "http_member"), *words.split()], pathlib.Path("member.log"))
+        self.addCleanup(member.kill)
+        member.await_log(": ready")
+        api = Caller(member.port)
+
+        def wake_ups_beyond_ticks() -> float:
+            before, begin = gateway_wake_ups(member), time.monotonic()
+            for _ in range(100):
+                self.assertEqual(api.call().status, 200)
+                time.sleep(0.002)  # The load must stay light.
+            return gateway_wake_ups(member) - before - (time.monotonic() - begin) / 0.005
+
+        until(lambda: wake_ups_beyond_ticks() < 25)
 
     def test_pinned_members_stop_cleanly_under_load(self) -> None:
         os.chdir(self.enterContext(tempfile.TemporaryDirectory(dir="/dev/shm")))

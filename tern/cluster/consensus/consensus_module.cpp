@@ -67,6 +67,9 @@ class ConsensusModule::Impl {
         return !core_.is_single_member() ||
                (phase_ == Phase::starting && !core_.standing.has_data());
     }
+    [[nodiscard]] bool is_between_ticks() const {
+        return core_.platform.clock.is_between_ticks() && is_steady();
+    }
     int recover();
     int run();
 
@@ -229,7 +232,7 @@ int ConsensusModule::Impl::do_work() {
     }
     cycle_begin_ns_ = begin_ns;
     try {
-        const int client_work = connection_.drive();
+        const int client_work = is_between_ticks() ? 0 : connection_.drive();
         if (phase_ == Phase::running) return client_work + run();
         return client_work + (connection_.is_connected() ? recover() : connection_.connect());
     } catch (const AgentTermination& termination) {
@@ -307,17 +310,22 @@ std::string ConsensusModule::Impl::prepare_restart(const std::exception& error) 
 }
 
 int ConsensusModule::Impl::run() {
+    const bool has_all_duties = !is_between_ticks();
     int work = 0;
-    const auto now_ns = core_.now_ns();
-    if (now_ns >= slow_tick_deadline_ns_) {
-        const auto ticked = slow_tick();
-        slow_tick_deadline_ns_ = now_ns + (ticked > 0 ? 1 : kSlowTickIntervalNs);
-        work += ticked;
+    int heartbeat_work = 0;  // It may be no more than heartbeats, and notes other activity itself.
+    if (has_all_duties && core_.now_ns() >= slow_tick_deadline_ns_) {
+        const auto now_ns = core_.now_ns();
+        work = slow_tick();
+        slow_tick_deadline_ns_ = now_ns + (work > 0 ? 1 : kSlowTickIntervalNs);
     }
-    if (core_.links != nullptr) work += core_.links->poll() + catchups_.poll();
-    exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
-    work += configurations_.poll() + exchange_.poll();
-    work += integrity_.poll(may_do_housekeeping() && !termination_.is_pending());
+    if (core_.links != nullptr) heartbeat_work += core_.links->poll();
+    if (has_all_duties) {
+        if (core_.links != nullptr) work += catchups_.poll();
+        exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
+        work += configurations_.poll();
+        heartbeat_work += exchange_.poll();
+        work += integrity_.poll(may_do_housekeeping() && !termination_.is_pending());
+    }
     work += begin_election();
     if (!may_do_housekeeping()) pause_housekeeping();
     work += service_messages_.poll(connection_.control());
@@ -334,14 +342,16 @@ int ConsensusModule::Impl::run() {
             core_.serving.poll(office());
         }
     } else {
-        work += leader_ ? leader_->work() : follow();
+        heartbeat_work += leader_ ? leader_->work() : follow();
     }
     const bool is_open =
         leader_ && core_.outcomes.is_logged() &&
         !(is_stop_near_.load(std::memory_order_relaxed) && leader_->prepare_to_stop());
     has_open_log_.store(is_open, std::memory_order_relaxed);
     work += readers_.poll();
-    return work + begin_election();
+    work += begin_election();
+    if (work > 0) core_.platform.clock.note_activity();
+    return work + heartbeat_work;
 }
 
 int ConsensusModule::Impl::follow() {
@@ -352,6 +362,7 @@ int ConsensusModule::Impl::follow() {
         termination_.stop_work();
         return 1;
     }
+    if (planted(Fault::commands_wait_for_ticks) && is_between_ticks()) return 0;
     int work = follower_->work();
     // While it saves for the leader, it still sends clients and readers there.
     if (core_.may_apply() || core_.conditions.own().has(rules::flaw::kSaving)) {

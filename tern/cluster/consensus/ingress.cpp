@@ -107,8 +107,10 @@ void Ingress::poll_connect(Entrance& entrance) {
 }
 
 int Ingress::poll() {
-    return read(network_.subscription.get(), network_assembler_) +
-           read(ipc_.subscription.get(), ipc_assembler_);
+    const int work = read(network_.subscription.get(), network_assembler_) +
+                     read(ipc_.subscription.get(), ipc_assembler_);
+    if (work > 0) core_.platform.clock.note_activity();
+    return work;
 }
 
 int Ingress::read(client::Subscription* subscription, Assembler& assembler) {

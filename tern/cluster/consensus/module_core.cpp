@@ -7,6 +7,7 @@
 
 #include "tern/base/assert.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/client/read_messages.hpp"
 
 namespace tern::cluster {
 
@@ -85,13 +86,29 @@ int ModuleCore::update_leader_position() {
     own.progress.on_report({.position = *append, .is_of_leaders_term = true});
     const auto quorum =
         planted(Fault::commit_without_quorum) ? *append : std::min(quorum_position(now), *append);
-    if (quorum <= commit_position() && now < next_commit_message_ns_) return 0;
-    advance_commit_position(quorum);
+    const bool has_advanced = quorum > commit_position();
+    const bool is_heartbeat_due = now >= next_commit_message_ns_;
+    if (has_advanced || is_heartbeat_due) advance_commit_position(quorum);
+    has_unsent_commit_ = has_unsent_commit_ || has_advanced;
+    // Unless somebody waits for the followers to apply the log, one message a tick is enough.
+    const bool may_postpone =
+        platform.clock.is_between_ticks() && now >= readers_end_ns_ && outcomes.pending_end() == 0;
+    if (!is_heartbeat_due && (!has_unsent_commit_ || may_postpone)) {
+        if (!planted(Fault::heartbeat_sets_no_deadline))
+            platform.clock.wake_by(next_commit_message_ns_);
+        return has_advanced ? 1 : 0;
+    }
+    has_unsent_commit_ = false;
     broadcast(wire::cluster::CommitPosition{.leadership_term_id = term().value(),
                                             .log_position = commit_position().value(),
                                             .leader_member_id = ctx.member_id});
     next_commit_message_ns_ = now + ctx.leader_heartbeat_interval_ns;
     return 1;
+}
+
+/// A reader of events asks again after kEventWaitNs at the latest.
+void ModuleCore::on_read_at_follower() {
+    if (!planted(Fault::readers_wait_for_ticks)) readers_end_ns_ = now_ns() + 2 * kEventWaitNs;
 }
 
 void ModuleCore::on_append_position(ClusterMember& follower,

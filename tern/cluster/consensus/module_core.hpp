@@ -122,6 +122,8 @@ class ModuleCore : public ReplicaState {
     int update_leader_position();
     /// Leader: makes the next update send the commit position, even if it has not changed.
     void repeat_commit_position() { next_commit_message_ns_ = INT64_MIN; }
+    /// Leader: for a while, it sends each new commit position at once.
+    void on_read_at_follower();
     /// Leader: the end of what it has appended, whether or not that is recorded yet.
     [[nodiscard]] rules::Position published_position() const {
         return rules::Position(log_publisher.position());
@@ -146,6 +148,8 @@ class ModuleCore : public ReplicaState {
   private:
     std::optional<ElectionCause> election_cause_;
     std::int64_t next_commit_message_ns_ = INT64_MIN;
+    std::int64_t readers_end_ns_ = INT64_MIN;
+    bool has_unsent_commit_ = false;
 };
 
 }  // namespace tern::cluster

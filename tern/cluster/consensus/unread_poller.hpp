@@ -12,7 +12,7 @@ namespace tern::cluster {
 class UnreadPoller {
   public:
     /// Fewer images are cheaper to poll than to wait for the driver's mark.
-    static constexpr std::size_t kLeastImages = 16;
+    static constexpr std::size_t kLeastImages = memory::UnreadImages::kLeastImages;
 
     /// Call it when an image or the subscription has closed.
     void forget_images() noexcept {

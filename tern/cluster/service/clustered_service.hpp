@@ -166,7 +166,12 @@ class ClusteredService {
         std::int32_t /*leader_member_id*/, std::int32_t /*log_session_id*/, TimeUnit /*time_unit*/,
         std::int32_t /*app_version*/) {}
     /// Every duty cycle and every idle; returns work done. Not deterministic: touch no state.
-    virtual int do_background_work(std::int64_t /*now_ns*/) { return 0; }
+    virtual int do_background_work(std::int64_t /*now_ns*/) {
+        has_background_work_ = false;
+        return 0;
+    }
+    /// It is true for a service that overrides do_background_work. Its member then sleeps less.
+    [[nodiscard]] bool has_background_work() const noexcept { return has_background_work_; }
 
     /// The versions of its behaviour that this service implements (docs/service-versions.md). It is
     /// called once, before on_start. A service that declares none implements version 0, or the
@@ -188,6 +193,9 @@ class ClusteredService {
 
     /// It is called after on_start. A service that wraps another returns that one's result.
     [[nodiscard]] virtual ServiceInterfaces service_interfaces() { return {}; }
+
+  private:
+    bool has_background_work_ = true;
 };
 
 }  // namespace tern::cluster

@@ -181,11 +181,14 @@ int ServiceContainer::Impl::do_state() {
         within(Callback::background_work,
                [&] { work += context_.service->do_background_work(platform_.clock.nano_time()); });
     }
+    if (work > 0 || is_in_transition || (is_active_ && context_.service->has_background_work()))
+        platform_.clock.note_activity();
     return work + (state_ != before ? 1 : 0);
 }
 
 bool ServiceContainer::Impl::tick() {
     if (aeron_->is_closed()) throw AgentTermination::curable("unexpected Aeron close");
+    if (platform_.clock.is_between_ticks()) return false;
     const std::int64_t now_ns = platform_.clock.nano_time();
     if (last_tick_ns_ != 0 && now_ns - last_tick_ns_ <= kTickIntervalNs) return false;
     last_tick_ns_ = now_ns;

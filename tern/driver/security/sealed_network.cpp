@@ -40,6 +40,7 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
             service(now_ns, std::min(cycle_ns, kMaxStepBudgetNs), has_new_policy);
             last_poll_ns_ = security_.clock().nano_time();
         }
+        security_.clock().wake_by(due_ns_);
         return real_->poll(tokens);
     }
 
@@ -47,7 +48,11 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
     static constexpr int kMaxStepsPerPoll = 32;
     static constexpr std::int64_t kMaxStepBudgetNs = 20 * kNanosPerMilli;
 
-    void wake_by(std::int64_t due_ns) noexcept override { due_ns_ = std::min(due_ns_, due_ns); }
+    void wake_by(std::int64_t due_ns) noexcept override {
+        if (due_ns >= due_ns_) return;
+        due_ns_ = due_ns;
+        security_.clock().wake_by(due_ns);
+    }
     void forget(platform::UdpSocket& socket) noexcept override { std::erase(sockets_, &socket); }
 
     /// The sockets take turns at handshake steps. They get one step, or as much time as the rest of

@@ -28,6 +28,8 @@ struct PairOptions {
     std::int32_t session_limit = INT32_MAX;
     bool is_response = false;
     std::int64_t response_correlation_id = -1;
+    bool may_slow_heartbeats = false;
+    std::int64_t liveness_timeout_ns = PublicationImageParams().liveness_timeout_ns;
 };
 
 class Pair {
@@ -57,6 +59,7 @@ class Pair {
             .retransmit_delay_ns = options.retransmit_delay_ns,
             .send_timestamp = send_endpoint.channel().timestamps().channel_send,
             .clock = &world.clock,
+            .may_slow_heartbeats = options.may_slow_heartbeats,
             .ends = &sender.ends()};
         publication = std::make_unique<NetworkPublication>(
             params, publication_counters, publication_log.view, send_endpoint,
@@ -210,6 +213,7 @@ class Pair {
                 .is_reliable = options.is_reliable,
                 .is_response_requested =
                     (request.setup.header.flags & wire::setup_flags::kSendResponse) != 0,
+                .liveness_timeout_ns = options.liveness_timeout_ns,
                 .source = request.source,
                 .destination_id = request.destination_id,
                 .on_loss = [this](std::int64_t bytes) { reported_losses.push_back(bytes); }},

@@ -1,5 +1,5 @@
-// The thread of a gateway. It also runs a private media driver, so a request changes threads only
-// where it crosses a socket, and the gateway outlives a restart of the member in its process.
+// The agent and thread of a gateway. It has a private media driver, so that it outlives a restart
+// of the member in its process. Under light load it runs on that member's thread.
 
 #include <algorithm>
 
@@ -8,9 +8,8 @@
 #include "tern/node/gateway/gateway.hpp"
 #include "tern/node/gateway/own_certificate.hpp"
 #include "tern/node/private_driver.hpp"
-#include "tern/platform/agent_runner.hpp"
+#include "tern/platform/lending_runner.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
-#include "tern/platform/posix/thread.hpp"
 #include "tern/tools/error_lines.hpp"
 
 namespace tern::node::gateway {
@@ -18,8 +17,6 @@ namespace {
 
 /// A stopping gateway waits this long for unfinished requests, and again for its session to close.
 constexpr std::int64_t kGatewayStopNs = 500 * kNanosPerMilli;
-/// The driver does not look at everything in every duty cycle.
-constexpr int kIdleCyclesBeforeSleep = 3;
 constexpr std::int64_t kReloadIntervalNs = 500 * kNanosPerMilli;
 /// A gateway outside a member asks this often who the members are, so that it outlives them all.
 constexpr std::int64_t kMemberWatchNs = 5 * kNanosPerSecond;
@@ -86,23 +83,23 @@ class GatewayThread final : private Agent {
                                      settings.is_in_member ? 0 : kMemberWatchNs},
                          budget_);
         site_.submit = [this](Operation operation, Respond respond) {
-            is_active_ = true;
+            clock_.note_activity();
             gateway_->submit(std::move(operation), std::move(respond));
         };
-        server_.emplace(observe::web::TcpServer::Options{
-            address, connection_limit(settings), clock_, counters,
-            [this] { return std::make_unique<Exchange>(site_); }, /*wakes_for_datagrams=*/true});
+        server_.emplace(
+            observe::web::TcpServer::Options{address, connection_limit(settings), clock_, counters,
+                                             [this] { return std::make_unique<Exchange>(site_); }});
         counters.port = server_->port();
         tools::say("HTTP API at {}://{}", settings.uses_tls() ? "https" : "http",
                    address.with_port(server_->port()).to_string());
-        runner_.start();
+        runner_ = std::make_shared<platform::LendingRunner>(static_cast<Agent&>(*this), clock_,
+                                                            std::ref(errors_));
+        runner_->start();
     }
 
-    ~GatewayThread() override {
-        runner_.request_stop();
-        server_->wake();
-        runner_.close();
-    }
+    ~GatewayThread() override { runner_->close(); }
+
+    [[nodiscard]] const auto& runner() const { return runner_; }
 
   private:
     /// On the loopback interface, callers that began without certificates keep working until the
@@ -132,7 +129,7 @@ class GatewayThread final : private Agent {
 
     client::Context client_context() {
         client::Context context;
-        context.wake_driver = [this] { is_active_ = true; };
+        context.wake_driver = [this] { clock_.note_activity(); };
         context.error_handler = std::ref(errors_);
         return context;
     }
@@ -140,31 +137,19 @@ class GatewayThread final : private Agent {
     [[nodiscard]] std::string_view role_name() const override { return "tern-http"; }
 
     int do_work() override {
-        reload_files();
-        int work = gateway_->poll();
+        if (!clock_.is_between_ticks()) reload_files();
+        int work = server_->poll();
+        work += gateway_->poll();
         work += driver_.invoke();
-        if (driver_.has_received_data()) {
-            is_active_ = true;
-            work += gateway_->poll();
-        }
-        if (work > 0) {
-            idle_cycles_ = 0;
-            return work + server_->poll();
-        }
-        if (++idle_cycles_ < kIdleCyclesBeforeSleep) return 0;
-        idle_cycles_ = 0;
-        const std::int64_t now_ns = clock_.nano_time();
-        if (std::exchange(is_active_, false) || gateway_->is_busy()) active_ns_ = now_ns;
-        if (server_->poll() == 0) server_->wait(PrivateDriver::sleep_ns(now_ns - active_ns_));
-        return 0;
+        if (driver_.has_received_data() || gateway_->is_busy()) clock_.note_activity();
+        return work;
     }
 
     void on_close() override {
-        if (!server_) return;
         site_.is_stopping = true;
         server_->stop_listening();
         stop_ns_ = clock_.nano_time() + kGatewayStopNs;
-        while (gateway_->is_busy() && clock_.nano_time() < stop_ns_) do_work();
+        while (gateway_->is_busy() && clock_.nano_time() < stop_ns_) pause(do_work());
         gateway_->abandon();
         server_->close();
         stop_ns_ = clock_.nano_time() + kGatewayStopNs;
@@ -175,14 +160,17 @@ class GatewayThread final : private Agent {
 
     /// Lets the driver send the last messages. Returns false when the time is up.
     bool linger() {
-        if (driver_.invoke() == 0) platform::posix::park_thread(kNanosPerMilli);
-        return clock_.nano_time() < stop_ns_;
+        const int work = driver_.invoke();
+        if (clock_.nano_time() >= stop_ns_) return false;
+        pause(work);
+        return true;
+    }
+
+    static void pause(int work) {
+        platform::posix::WakeSet::of_this_thread().park(work > 0 ? 0 : kNanosPerMilli);
     }
 
     const platform::Clock& clock_;
-    bool is_active_ = true;
-    int idle_cycles_ = 0;
-    std::int64_t active_ns_ = 0;
     std::int64_t stop_ns_ = 0;
     std::int64_t next_reload_ns_ = INT64_MIN;
     tools::ErrorLines errors_;
@@ -192,15 +180,16 @@ class GatewayThread final : private Agent {
     Site site_;
     std::optional<observe::web::TcpServer> server_;
     std::optional<Gateway> gateway_;
-    platform::AgentRunner runner_{*this, platform::make_idle_strategy("noop"), std::ref(errors_)};
+    std::shared_ptr<platform::LendingRunner> runner_;
 };
 
 }  // namespace
 
-std::shared_ptr<void> start_thread(const GatewaySettings& settings,
-                                   const platform::SocketAddress& address,
-                                   GatewayCounters& counters, const platform::Platform& platform) {
-    return std::make_shared<GatewayThread>(settings, address, counters, platform);
+RunningGateway start_thread(const GatewaySettings& settings, const platform::SocketAddress& address,
+                            GatewayCounters& counters, const platform::Platform& platform) {
+    const auto thread = std::make_shared<GatewayThread>(settings, address, counters, platform);
+    return {thread,
+            [runner = thread->runner()](bool is_welcome) { return runner->visit(is_welcome); }};
 }
 
 }  // namespace tern::node::gateway

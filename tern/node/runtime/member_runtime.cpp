@@ -213,6 +213,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     hosts.add_endpoint(gateway.address());
     if (!hosts.await(platform, process.stop())) return std::nullopt;
     gateway.start(platform);
+    context.guest = gateway.guest();
     if (directory) {
         directory->claim();
         tools::say("{}", directory->describe());

@@ -165,7 +165,7 @@ void OwnGateway::start(const platform::Platform& platform) {
                         "to admit everybody",
                         settings_.address));
     }
-    thread_ = gateway::start_thread(settings_, address, counters_, platform);
+    running_ = gateway::start_thread(settings_, address, counters_, platform);
 }
 
 void OwnGateway::add_metrics(observe::MetricSet& metrics) const {

@@ -3,6 +3,7 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -64,6 +65,12 @@ struct GatewayCounters : observe::web::TcpCounters {
     std::uint16_t port = 0;  ///< It is set when the server starts.
 };
 
+/// A gateway that serves until this is destroyed.
+struct RunningGateway {
+    std::shared_ptr<void> thread;
+    std::function<int(bool is_welcome)> guest;  ///< for NodeContext; it may outlive the thread
+};
+
 class OwnGateway {
   public:
     explicit OwnGateway(GatewaySettings settings) : settings_(std::move(settings)) {}
@@ -72,24 +79,25 @@ class OwnGateway {
     [[nodiscard]] std::uint16_t port() const noexcept { return counters_.port; }
     /// Does nothing without an address. Throws Error.
     void start(const platform::Platform& platform);
-    void stop() { thread_.reset(); }
+    void stop() { running_ = {}; }
+    [[nodiscard]] const auto& guest() const noexcept { return running_.guest; }
     /// Any thread may call it.
     void add_metrics(observe::MetricSet& metrics) const;
 
   private:
     const GatewaySettings settings_;
     GatewayCounters counters_;
-    std::shared_ptr<void> thread_;
+    RunningGateway running_;
 };
 
 namespace gateway {
 
-/// Serves until the result is destroyed. This is the only way into tern/node/gateway, so that
+/// This is the only way into tern/node/gateway, so that
 /// tern_demo can be built without that directory.
-[[nodiscard]] std::shared_ptr<void> start_thread(const GatewaySettings& settings,
-                                                 const platform::SocketAddress& address,
-                                                 GatewayCounters& counters,
-                                                 const platform::Platform& platform);
+[[nodiscard]] RunningGateway start_thread(const GatewaySettings& settings,
+                                          const platform::SocketAddress& address,
+                                          GatewayCounters& counters,
+                                          const platform::Platform& platform);
 
 }  // namespace gateway
 }  // namespace tern::node

@@ -1,80 +1,108 @@
 #include "tern/observe/web/tcp_server.hpp"
 
 #include <fmt/format.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <sys/epoll.h>
 
+#include <algorithm>
 #include <array>
-#include <chrono>
+#include <cerrno>
+#include <deque>
 #include <list>
+#include <system_error>
 #include <utility>
-
-// Asio of Boost 1.74 needs <utility> before it.
-#include <boost/asio/executor_work_guard.hpp>
-#include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
-#include <boost/asio/posix/stream_descriptor.hpp>
-#include <boost/asio/post.hpp>
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
-#include "tern/platform/posix/close_on_exec.hpp"
+#include "tern/platform/posix/sockaddr.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 
 namespace tern::observe::web {
 namespace {
 
-namespace asio = boost::asio;
-using asio::ip::tcp;
-using boost::system::error_code;
-using Executor = asio::io_context::executor_type;
-using Socket = asio::basic_stream_socket<tcp, Executor>;
+using platform::posix::FileDescriptor;
 
-constexpr int kHandlersPerPoll = 64;
+constexpr int kStepsPerPoll = 64;
 constexpr std::int64_t kSweepIntervalNs = 500 * kNanosPerMilli;
 /// Limits what the kernel holds for a caller that does not read.
 constexpr int kMaxUnsentBytes = 128 << 10;
 
+void set_socket_option(const FileDescriptor& socket, int level, int name, int value) {
+    ::setsockopt(socket.get(), level, name, &value, sizeof value);
+}
+
 }  // namespace
 
+/// Events are edge-triggered, so each socket remembers whether it may have more to read.
 struct TcpServer::Loop {
     using Connections = std::list<std::shared_ptr<Connection>>;
 
+    /// `connection` is null for the listening socket.
+    [[nodiscard]] bool watch(const FileDescriptor& socket, Connection* connection) const {
+        epoll_event wanted{.events = EPOLLIN | EPOLLPRI | EPOLLOUT | EPOLLRDHUP | EPOLLET,
+                           .data = {.ptr = connection}};
+        return ::epoll_ctl(epoll.get(), EPOLL_CTL_ADD, socket.get(), &wanted) == 0;
+    }
+    /// A child process may hold a copy of the descriptor, so closing it would not end its events.
+    void release(FileDescriptor& socket) const {
+        if (socket.valid()) ::epoll_ctl(epoll.get(), EPOLL_CTL_DEL, socket.get(), nullptr);
+        socket.reset();
+    }
+    [[nodiscard]] bool may_have_events();
+    void take_events();
     void accept();
-    void admit(Socket socket);
     void sweep(std::int64_t now_ns);
 
     Options options;
-    asio::io_context io{1};
-    asio::executor_work_guard<Executor> keeps_running{io.get_executor()};
-    asio::basic_socket_acceptor<tcp, Executor> acceptor{io};
-    asio::posix::basic_stream_descriptor<Executor> datagrams{io};  // borrowed from the WakeSet
+    FileDescriptor epoll{::epoll_create1(EPOLL_CLOEXEC)};
+    FileDescriptor listener{};
+    std::uint16_t port = 0;
     Connections serving{};
     // In these two, the connection that has waited longest for its caller comes first.
     Connections transferring{};
     Connections idle{};
-    std::array<char, 16 << 10> buffer{};  // Idle connections have none of their own.
-    bool is_accepting = false;
-    bool awaits_datagrams = false;
-    std::int64_t next_sweep_ns = 0;
+    std::deque<std::shared_ptr<Connection>> ready{};  // Each is in it at most once.
+    std::array<char, 16 << 10> buffer{};              // Idle connections have none of their own.
+    bool may_accept = false;
+    std::int64_t next_sweep_ns = INT64_MIN;
+    std::uint64_t wake_set_number = 0;
+    std::uint64_t wake_set_polls = 0;
 };
 
 class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
   public:
-    Connection(Loop& loop, Socket socket)
+    Connection(Loop& loop, FileDescriptor socket)
         : loop_(loop), socket_(std::move(socket)), conversation_(loop.options.converse()) {}
 
     void start() {
+        if (!loop_.watch(socket_, this)) return;
         place_ = list_->insert(list_->end(), shared_from_this());
         ++loop_.options.counters.connections;
         proceed();
     }
 
     void close() {
-        if (!socket_.is_open()) return;
-        error_code ignored;
-        std::ignore = socket_.close(ignored);
+        if (!socket_.valid()) return;
+        loop_.release(socket_);
         --loop_.options.counters.connections;
         const auto self = std::move(*place_);
         list_->erase(place_);
+    }
+
+    void on_events(std::uint32_t events) {
+        if ((events & (EPOLLPRI | EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) reads_to_the_end_ = true;
+        may_read_ = may_read_ || reads_to_the_end_ || (events & EPOLLIN) != 0;
+        if ((events & (EPOLLOUT | EPOLLHUP | EPOLLERR)) != 0 && std::exchange(awaits_room_, false))
+            make_ready();
+        if (awaits_input_ && may_read_) make_ready();
+    }
+
+    void step() {
+        is_ready_ = false;
+        if (!socket_.valid()) return;
+        if (may_read_ && std::exchange(awaits_input_, false) && !read()) return close();
+        proceed();
     }
 
     [[nodiscard]] bool is_overdue(std::int64_t now_ns) const {
@@ -89,59 +117,52 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
         if (!flush()) return;
         if (conversation_->proceed()) return serve();
         if (!flush() || conversation_->state() == State::serving) return;
-        if (conversation_->state() == State::writing) return proceed_later();
+        if (conversation_->state() == State::writing) return make_ready();
         if (auto& list = conversation_->is_idle() ? loop_.idle : loop_.transferring; list_ != &list)
             move_to(list);
         // Closing with unread input would reset the connection, and could destroy the response.
-        if (error_code ignored; conversation_->state() == State::closing)
-            std::ignore = socket_.shutdown(Socket::shutdown_send, ignored);
-        await(Socket::wait_read, awaits_input_, &Connection::read);
+        if (conversation_->state() == State::closing) ::shutdown(socket_.get(), SHUT_WR);
+        awaits_input_ = true;
+        if (may_read_) make_ready();
     }
 
-    void proceed_later() {
-        asio::post(loop_.io, [self = shared_from_this()] { self->proceed(); });
+    void make_ready() {
+        if (!std::exchange(is_ready_, true)) loop_.ready.push_back(shared_from_this());
     }
 
-    void await(Socket::wait_type event, bool& is_awaited, void (Connection::*then)()) {
-        if (std::exchange(is_awaited, true)) return;
-        socket_.async_wait(event, [self = shared_from_this(), &is_awaited, then](error_code error) {
-            is_awaited = false;
-            error ? self->close() : (*self.*then)();
-        });
-    }
-
-    void read() {
-        error_code error;
-        const std::size_t length = socket_.read_some(asio::buffer(loop_.buffer), error);
-        if (error && error != asio::error::would_block) return close();
-        if (length > 0) conversation_->receive({loop_.buffer.data(), length});
-        proceed();
+    /// Returns false if the input has ended.
+    bool read() {
+        const ssize_t length = ::recv(socket_.get(), loop_.buffer.data(), loop_.buffer.size(), 0);
+        if (length == 0 || (length < 0 && errno != EAGAIN)) return false;
+        may_read_ = length == std::ssize(loop_.buffer) || (length > 0 && reads_to_the_end_);
+        if (length > 0)
+            conversation_->receive({loop_.buffer.data(), static_cast<std::size_t>(length)});
+        return true;
     }
 
     /// Returns true if everything has been sent.
     bool flush() {
-        error_code error;
-        while (!error && !conversation_->output().empty()) {
+        while (socket_.valid() && !conversation_->output().empty()) {
             const auto output = conversation_->output();
-            conversation_->on_sent(
-                socket_.write_some(asio::buffer(output.data(), output.size()), error));
+            const ssize_t sent = ::send(socket_.get(), output.data(), output.size(), MSG_NOSIGNAL);
+            if (sent < 0) {
+                awaits_room_ = errno == EAGAIN;
+                if (!awaits_room_) close();
+                return false;
+            }
+            conversation_->on_sent(static_cast<std::size_t>(sent));
         }
-        if (error == asio::error::would_block) {
-            await(Socket::wait_write, awaits_room_, &Connection::proceed);
-        } else if (error) {
-            close();
-        }
-        return !error && socket_.is_open();
+        return socket_.valid();
     }
 
     void serve() {
         move_to(loop_.serving);
         conversation_->serve([weak = weak_from_this()](const std::function<void()>& respond) {
             const auto self = weak.lock();
-            if (!self || !self->socket_.is_open()) return;
+            if (!self || !self->socket_.valid()) return;
             self->move_to(self->loop_.transferring);
             respond();
-            if (self->flush()) self->proceed_later();
+            if (self->flush()) self->make_ready();
         });
     }
 
@@ -150,32 +171,48 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
     }
 
     Loop& loop_;
-    Socket socket_;
+    FileDescriptor socket_;
     std::unique_ptr<Conversation> conversation_;
     Loop::Connections* list_ = &loop_.transferring;
     Loop::Connections::iterator place_;
     bool awaits_input_ = false;
     bool awaits_room_ = false;
+    bool may_read_ = false;
+    // A short read usually empties the socket, but it also stops at urgent data and before the end.
+    bool reads_to_the_end_ = false;
+    bool is_ready_ = false;
 };
 
-void TcpServer::Loop::accept() {
-    if (!acceptor.is_open() || std::exchange(is_accepting, true)) return;
-    acceptor.async_accept([this](error_code error, Socket socket) {
-        is_accepting = false;
-        if (error) return;  // The next sweep tries again.
-        admit(std::move(socket));
-        accept();
-    });
+bool TcpServer::Loop::may_have_events() {
+    auto& set = platform::posix::WakeSet::of_this_thread();
+    if (!set.lists_ready()) return true;
+    if (std::exchange(wake_set_number, set.number()) != set.number()) set.add(epoll.get());
+    return std::exchange(wake_set_polls, set.polls()) != set.polls() &&
+           std::ranges::count(set.ready(), epoll.get()) > 0;
 }
 
-void TcpServer::Loop::admit(Socket socket) {
-    error_code error;
-    if (socket.non_blocking(true, error)) return;
-    std::ignore = socket.set_option(tcp::no_delay(true), error);
-    std::ignore = socket.set_option(
-        asio::detail::socket_option::integer<IPPROTO_TCP, TCP_NOTSENT_LOWAT>(kMaxUnsentBytes),
-        error);
-    platform::posix::close_on_exec(socket.native_handle());
+void TcpServer::Loop::take_events() {
+    std::array<epoll_event, kStepsPerPoll> events;
+    const int count = ::epoll_wait(epoll.get(), events.data(), kStepsPerPoll, 0);
+    for (int i = 0; i < count; ++i) {
+        const epoll_event& event = events[static_cast<std::size_t>(i)];
+        if (event.data.ptr == nullptr) {
+            may_accept = true;
+        } else {
+            static_cast<Connection*>(event.data.ptr)->on_events(event.events);
+        }
+    }
+}
+
+void TcpServer::Loop::accept() {
+    FileDescriptor socket(
+        ::accept4(listener.get(), nullptr, nullptr, SOCK_NONBLOCK | SOCK_CLOEXEC));
+    if (!socket.valid()) {
+        may_accept = errno == ECONNABORTED;  // After any other error, the next sweep tries again.
+        return;
+    }
+    set_socket_option(socket, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_socket_option(socket, IPPROTO_TCP, TCP_NOTSENT_LOWAT, kMaxUnsentBytes);
     if (serving.size() + transferring.size() + idle.size() >= options.max_connections) {
         ++options.counters.dropped_connections;
         if (idle.empty() && transferring.empty()) return;
@@ -186,7 +223,7 @@ void TcpServer::Loop::admit(Socket socket) {
 
 void TcpServer::Loop::sweep(std::int64_t now_ns) {
     next_sweep_ns = now_ns + kSweepIntervalNs;
-    accept();
+    may_accept = listener.valid();
     Connections overdue;
     for (const auto* const list : {&transferring, &idle}) {
         for (const auto& connection : *list) {
@@ -197,52 +234,64 @@ void TcpServer::Loop::sweep(std::int64_t now_ns) {
 }
 
 TcpServer::TcpServer(Options options) : loop_(new Loop{std::move(options)}) {
-    const auto& address = loop_->options.address;
-    try {
-        loop_->acceptor = {loop_->io,
-                           tcp::endpoint(asio::ip::make_address(address.host()), address.port())};
-    } catch (const boost::system::system_error& error) {
+    const auto require = [this](bool has_succeeded) {
+        if (has_succeeded) return;
+        const std::string reason = std::generic_category().message(errno);
         throw Error(
-            fmt::format("cannot listen on {}: {}", address.to_string(), error.code().message()));
-    }
-    platform::posix::close_on_exec(loop_->acceptor.native_handle());
+            fmt::format("cannot listen on {}: {}", loop_->options.address.to_string(), reason));
+    };
+    require(loop_->epoll.valid());
+    platform::posix::SystemAddress address{};
+    socklen_t length = platform::posix::to_system(loop_->options.address, address);
+    FileDescriptor& listener = loop_->listener;
+    listener = FileDescriptor(
+        ::socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
+    require(listener.valid());
+    set_socket_option(listener, SOL_SOCKET, SO_REUSEADDR, 1);
+    require(::bind(listener.get(), &address.any, length) == 0 &&
+            ::listen(listener.get(), SOMAXCONN) == 0 &&
+            ::getsockname(listener.get(), &address.any, &length) == 0 &&
+            loop_->watch(listener, nullptr));
+    loop_->port = platform::posix::from_system(address).port();
 }
 
 TcpServer::~TcpServer() { close(); }
 
 void TcpServer::close() {
-    loop_->datagrams.release();
+    loop_->ready.clear();
     for (auto* const list : {&loop_->serving, &loop_->transferring, &loop_->idle}) {
         while (!list->empty()) list->front()->close();
     }
 }
 
-std::uint16_t TcpServer::port() const { return loop_->acceptor.local_endpoint().port(); }
+std::uint16_t TcpServer::port() const { return loop_->port; }
 
 int TcpServer::poll() {
-    if (const auto now_ns = loop_->options.clock.nano_time(); now_ns >= loop_->next_sweep_ns)
-        loop_->sweep(now_ns);
+    Loop& loop = *loop_;
+    if (!loop.options.clock.is_between_ticks()) {
+        if (const auto now_ns = loop.options.clock.nano_time(); now_ns >= loop.next_sweep_ns)
+            loop.sweep(now_ns);
+    }
+    if (loop.may_have_events()) loop.take_events();
     int work = 0;
-    while (work < kHandlersPerPoll && loop_->io.poll_one() > 0) ++work;
+    for (; work < kStepsPerPoll && !loop.ready.empty(); ++work) {
+        const auto connection = std::move(loop.ready.front());
+        loop.ready.pop_front();
+        connection->step();
+    }
+    for (int i = 0; i < kStepsPerPoll && loop.may_accept; ++i, ++work) loop.accept();
     return work;
 }
 
 void TcpServer::wait(std::int64_t timeout_ns) {
-    Loop& loop = *loop_;
-    const auto& sockets = platform::posix::WakeSet::of_this_thread();
-    if (loop.options.wakes_for_datagrams && sockets.has_sockets() &&
-        !std::exchange(loop.awaits_datagrams, true)) {
-        if (!loop.datagrams.is_open()) loop.datagrams.assign(sockets.descriptor());
-        loop.datagrams.async_wait(asio::posix::descriptor_base::wait_read,
-                                  [&loop](error_code) { loop.awaits_datagrams = false; });
-    }
-    loop.io.run_one_for(std::chrono::nanoseconds(timeout_ns));
+    pollfd question{.fd = loop_->epoll.get(), .events = POLLIN, .revents = 0};
+    ::poll(&question, 1,
+           static_cast<int>(std::min(timeout_ns, kSweepIntervalNs) / kNanosPerMilli) + 1);
 }
 
-void TcpServer::wake() {
-    asio::post(loop_->io, [] {});
+void TcpServer::stop_listening() {
+    loop_->release(loop_->listener);
+    loop_->may_accept = false;
 }
-
-void TcpServer::stop_listening() { loop_->acceptor.close(); }
 
 }  // namespace tern::observe::web

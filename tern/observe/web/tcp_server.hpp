@@ -1,6 +1,6 @@
 #pragma once
-// The sockets of all of Tern's HTTP servers, on Boost.Asio.
-// Thread safety: one thread; wake() from any.
+// The sockets of all of Tern's HTTP servers. They wake a thread that sleeps on a listing WakeSet.
+// Thread safety: one thread at a time.
 
 #include <atomic>
 #include <cstdint>
@@ -60,7 +60,6 @@ class TcpServer {
         const platform::Clock& clock;
         TcpCounters& counters;
         std::function<std::unique_ptr<Conversation>()> converse;
-        bool wakes_for_datagrams = false;  ///< on the UDP sockets of its thread
     };
 
     /// Throws Error if it cannot listen.
@@ -72,11 +71,10 @@ class TcpServer {
     [[nodiscard]] std::uint16_t port() const;
     /// Serves a bounded number of sockets that are ready. Returns the work done.
     int poll();
-    /// Sleeps until a connection has been served.
+    /// Sleeps until a socket is ready. It is for a thread without a WakeSet, after an idle poll().
     void wait(std::int64_t timeout_ns);
-    void wake();
     void stop_listening();
-    /// A thread that has waited for datagrams must call it before it ends.
+    /// Ends all connections.
     void close();
 
   private:

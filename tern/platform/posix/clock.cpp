@@ -20,8 +20,6 @@ std::int64_t read_clock(clockid_t id) noexcept {
 std::int64_t PosixClock::nano_time() const noexcept { return read_clock(CLOCK_MONOTONIC); }
 std::int64_t PosixClock::epoch_ns() const noexcept { return read_clock(CLOCK_REALTIME); }
 
-void PosixClock::wake_by(std::int64_t deadline_ns) const noexcept {
-    WakeSet::of_this_thread().wake_by(deadline_ns);
-}
+Ticks* PosixClock::ticks() const noexcept { return &WakeSet::of_this_thread().ticks(); }
 
 }  // namespace tern::platform::posix

@@ -9,7 +9,7 @@ class PosixClock final : public Clock {
   public:
     [[nodiscard]] std::int64_t nano_time() const noexcept override;
     [[nodiscard]] std::int64_t epoch_ns() const noexcept override;
-    void wake_by(std::int64_t deadline_ns) const noexcept override;
+    [[nodiscard]] Ticks* ticks() const noexcept override;
 };
 
 }  // namespace tern::platform::posix

@@ -4,13 +4,13 @@
 //
 // Thread safety: one thread at a time. Each thread has its own set, which a Scope can replace.
 
-#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <span>
 #include <utility>
 
 #include "tern/platform/posix/file_descriptor.hpp"
+#include "tern/platform/ticks.hpp"
 
 namespace tern::platform::posix {
 
@@ -31,7 +31,7 @@ class WakeSet {
     [[nodiscard]] static WakeSet& of_this_thread() noexcept;
     /// With `lists_ready`, the owner promises to call poll() or park() between its duty cycles.
     /// Pollers then use ready(), and make no system calls of their own.
-    explicit WakeSet(bool lists_ready = false) noexcept;
+    explicit WakeSet(bool lists_ready = false, Ticks ticks = Ticks()) noexcept;
     WakeSet(const WakeSet&) = delete;
     WakeSet& operator=(const WakeSet&) = delete;
 
@@ -68,12 +68,8 @@ class WakeSet {
     /// It changes whenever ready() is updated.
     [[nodiscard]] std::uint64_t polls() const noexcept { return polls_; }
 
-    /// The owner reads this deadline, and limits its parks by it.
-    void wake_by(std::int64_t deadline_ns) noexcept {
-        deadline_ns_ = std::min(deadline_ns_, deadline_ns);
-    }
-    [[nodiscard]] std::int64_t deadline_ns() const noexcept { return deadline_ns_; }
-    void clear_deadline() noexcept { deadline_ns_ = INT64_MAX; }
+    /// The owner limits its parks by them.
+    [[nodiscard]] Ticks& ticks() noexcept { return ticks_; }
 
   private:
     static constexpr std::size_t kMaxReady = 32;
@@ -83,7 +79,7 @@ class WakeSet {
     std::uint64_t number_ = 0;
     std::uint64_t spins_ = 0;
     std::uint64_t polls_ = 0;
-    std::int64_t deadline_ns_ = INT64_MAX;
+    Ticks ticks_;
     bool lists_ready_;
     bool has_failed_ = false;
     bool is_incomplete_ = false;

@@ -64,9 +64,12 @@ class SimClock final : public Clock {
     explicit SimClock(const Process& process) : process_(process) {}
     [[nodiscard]] std::int64_t nano_time() const noexcept override;
     [[nodiscard]] std::int64_t epoch_ns() const noexcept override;
+    /// The agents of a process share them, so only one agent may use them.
+    [[nodiscard]] Ticks* ticks() const noexcept override { return &ticks_; }
 
   private:
     void on_look() const noexcept;
+    mutable Ticks ticks_;
     const Process& process_;
     mutable std::int64_t ahead_ns_ = 0;
 };

@@ -43,6 +43,8 @@ class OutcomeLog {
     int poll(bool is_stopping);
     /// Whether every outcome in the log has a verdict that this member's services have read.
     [[nodiscard]] bool is_settled() const;
+    /// The end of the window that awaits its verdict, or 0.
+    [[nodiscard]] std::int64_t pending_end() const;
     /// Returns true when it is time to take a snapshot for a member that repairs itself.
     [[nodiscard]] bool take_snapshot_request();
     [[nodiscard]] ChangeAnswer set_limit(const ControlRequest& request);
@@ -77,7 +79,6 @@ class OutcomeLog {
     [[nodiscard]] bool begin_format(std::int64_t timestamp);
     [[nodiscard]] bool log_program_limits(std::int64_t timestamp);
     [[nodiscard]] bool have_all_voters_same_limits() const;
-    [[nodiscard]] std::int64_t pending_end() const;
     bool end_window(bool is_stopping);
     bool judge(std::int64_t window_end);
     std::optional<std::int64_t> append(OutcomeEntry::Kind kind, OutcomeEntry entry = {},

@@ -43,6 +43,9 @@ void MemberMessages::on_message(ConstBytes message) {
                         msg::kSchema.id));
         return;
     }
+    if (header->template_id != msg::AppendPosition::kId.id &&
+        header->template_id != msg::CommitPosition::kId.id)
+        core_.platform.clock.note_activity();
     switch (header->template_id) {
         case msg::CanvassPosition::kId:
             return decode_and_handle<msg::CanvassPosition>(message);

@@ -51,6 +51,7 @@ class MemberMessages {
     void handle(const wire::cluster::TerminationPosition& message);
     void handle(const wire::cluster::TerminationAck& message);
     void handle(const ReadProbe& message, rules::ConfigurationId configuration) {
+        core_.on_read_at_follower();
         rounds_.on_probe(message, configuration);
     }
     void handle(const ReadConfirmation& message) { rounds_.on_confirmation(message); }

@@ -240,6 +240,7 @@ int StatusExchange::poll() {
     const bool is_due = std::exchange(announced_abandonment_, abandoned) != abandoned ||
                         core_.now_ns() >= next_query_ns_;
     if (is_due) next_query_ns_ = core_.now_ns() + query_interval_ns();
+    core_.platform.clock.wake_by(next_query_ns_);
     if (std::exchange(has_news_, false) || is_due) {
         core_.log_extent.poll();
         if (const auto own = own_log_()) core_.standing.update(own->end, core_.committed_log());

@@ -28,7 +28,10 @@ bool ReadRounds::try_begin() {
     const std::int64_t now_ns = replica_.now_ns();
     const bool is_same_view = view_ == own_view();
     if (round_ && is_same_view) {
-        if (now_ns - begin_ns_ < timeout_ns_) return false;
+        if (now_ns - begin_ns_ < timeout_ns_) {
+            replica_.platform.clock.wake_by(begin_ns_ + timeout_ns_);
+            return false;
+        }
         timeout_ns_ = std::min(2 * timeout_ns_, kMaxTimeoutNs);
     }
     if (round_ || !is_same_view || now_ns - asked_all_ns_ >= kNanosPerSecond) {

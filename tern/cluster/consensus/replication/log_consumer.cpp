@@ -12,11 +12,14 @@ void LogConsumer::begin(client::Image& image) {
 
 int LogConsumer::poll() {
     if (!replica_.may_apply()) return 0;
+    const auto read_before = read_position_;
     track_services();
-    const int fragments =
-        reader_.poll(*image_, source_.committed_position().value(), requests_position_);
+    const auto committed = source_.committed_position().value();
+    const int fragments = reader_.poll(*image_, committed, requests_position_);
     replica_.advance_commit_position(rules::Position(image_->position()));
-    return fragments;
+    // An entry that waits for the services' requests can be applied in the next duty cycle.
+    const bool needs_next_cycle = read_position_ != read_before && image_->position() < committed;
+    return fragments == 0 && needs_next_cycle ? 1 : fragments;
 }
 
 /// A service's requests up to a position have arrived once it has read that far and the control

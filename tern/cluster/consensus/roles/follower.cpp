@@ -50,6 +50,12 @@ int Follower::work() {
         images->set_paused(is_paused ? core_.follower_log->image()->correlation_id() : kNullValue);
     }
     look_for_end();
+    // The slow tick has to judge these signs of a failed leader without delay.
+    if (const auto& clock = core_.platform.clock;
+        !clock.is_between_ticks() &&
+        (leader_silence_ns() > 3 * core_.ctx.leader_heartbeat_interval_ns / 2 ||
+         core_.links->unreachable_count(core_.leader_id()) > unreachable_count_))
+        clock.note_activity();
     return applied + report();
 }
 
@@ -66,7 +72,10 @@ int Follower::report(rules::Term term, rules::Position position, std::uint8_t fl
     const auto configuration = core_.standing.configuration().id;
     const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns ||
                         configuration != reported_configuration_;
-    if (position <= reported_position_ && flags == reported_flags_ && !is_due) return 0;
+    if (position <= reported_position_ && flags == reported_flags_ && !is_due) {
+        core_.platform.clock.wake_by(reported_ns_ + core_.ctx.leader_heartbeat_interval_ns);
+        return 0;
+    }
     const bool is_sent = core_.send(
         *leader,
         msg::AppendPosition{.leadership_term_id = term.value(),

@@ -87,14 +87,21 @@ int Leader::append() {
     return transfer_.holds_commands() ? work : work + ingress_.poll();
 }
 
-/// The module has a duty cycle at least every slow tick, so later timers need no deadline yet.
+/// The module has a duty cycle at every tick, so later timers need no deadline yet.
 void Leader::await_next_timer(std::int64_t timestamp) const {
-    if (core_.timers->size() == 0) return;
+    using platform::Ticks;
+    Ticks* const ticks = core_.timers->size() > 0 ? core_.platform.clock.ticks() : nullptr;
+    if (ticks == nullptr) return;
+    const auto now_ns = core_.now_ns();
+    const auto tick_ns = ticks->is_active(now_ns + Ticks::kActiveIntervalNs)
+                             ? Ticks::kActiveIntervalNs
+                             : Ticks::kQuietIntervalNs;
     const auto unit_ns = nanos_per(core_.ctx.time_unit);
-    const auto limit = timestamp + kSlowTickIntervalNs / unit_ns + 1;
+    const auto limit = timestamp + tick_ns / unit_ns + 1;
     const auto deadline = std::max(core_.timers->next_deadline(limit), timestamp);
-    if (deadline < limit)
-        core_.platform.clock.wake_by(core_.now_ns() + (deadline - timestamp) * unit_ns);
+    if (deadline >= limit) return;
+    const auto left_ns = deadline * unit_ns - core_.platform.clock.epoch_ns();
+    ticks->wake_by(now_ns + (deadline > timestamp ? left_ns : Ticks::kRetryNs));
 }
 
 /// A message that the log cannot take is skipped, because it would block all that follow it.
