@@ -5,10 +5,10 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/program.hpp"
 
-std::shared_ptr<void> tern::node::gateway::start_thread(const GatewaySettings&,
-                                                        const platform::SocketAddress&,
-                                                        GatewayCounters&,
-                                                        const platform::Platform&) {
+tern::node::RunningGateway tern::node::gateway::start_thread(const GatewaySettings&,
+                                                             const platform::SocketAddress&,
+                                                             GatewayCounters&,
+                                                             const platform::Platform&) {
     throw ConfigurationError("tern_demo is built without the HTTP API; use the program tern");
 }
 

@@ -109,7 +109,7 @@ void DriverThread::await_news(std::uint64_t seen, std::int64_t timeout_ns) {
     for (int i = 0; !may_sleep_ && i < kMaxYields && news_ == seen; ++i)
         platform::posix::yield_thread();
     if (news_ != seen) return;
-    timeout_ns = std::min(timeout_ns, PrivateDriver::kLongestSleepNs);
+    timeout_ns = std::min(timeout_ns, platform::Ticks::kQuietIntervalNs);
     if (may_sleep_ && !is_attended_.exchange(true)) return attend(seen, timeout_ns);
     std::unique_lock lock(mutex_);
     ++sleepers_;

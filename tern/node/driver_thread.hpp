@@ -72,7 +72,7 @@ class DriverThread final : private Agent {
     std::atomic<std::int64_t> polling_end_ns_{0};
 
     std::mutex duty_;  // It guards the next four members.
-    platform::posix::WakeSet sockets_{may_sleep_, platform::Ticks(PrivateDriver::kLongestSleepNs)};
+    platform::posix::WakeSet sockets_{may_sleep_};
     PrivateDriver driver_;
     std::int64_t own_wake_ns_ = INT64_MIN;
     bool is_stopped_ = false;

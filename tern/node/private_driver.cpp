@@ -31,7 +31,7 @@ driver::DriverContext as_private(driver::DriverContext context) {
     context.lean_subscriptions = true;
     context.tries_every_address = true;
     context.re_resolution_check_interval_ns =
-        std::min(context.re_resolution_check_interval_ns, PrivateDriver::kLongestSleepNs / 2);
+        std::min(context.re_resolution_check_interval_ns, platform::Ticks::kQuietIntervalNs / 2);
     // Nobody can read a refusal in the driver's error log.
     context.error_handler = [printed = std::make_shared<std::set<std::string>>()](
                                 const std::exception& error) {

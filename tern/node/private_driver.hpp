@@ -10,9 +10,6 @@ namespace tern::node {
 
 class PrivateDriver {
   public:
-    /// The interval of a publication's heartbeats.
-    static constexpr std::int64_t kLongestSleepNs = 100 * kNanosPerMilli;
-
     PrivateDriver(driver::DriverContext driver, client::Context client,
                   const platform::Platform& platform);
 

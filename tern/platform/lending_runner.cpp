@@ -37,26 +37,31 @@ LendingRunner::Slice LendingRunner::run_slice() {
     const std::int64_t begin_ns = clock_.nano_time();
     Slice slice{begin_ns, begin_ns, true};
     events_.poll();
+    int sum = 0;
     while (slice.has_more_work && slice.end_ns < begin_ns + kSliceNs) {
         events_.ticks().begin_pass(slice.end_ns, events_.lists_ready());
-        slice.has_more_work = invoker_.invoke() > 0;
+        const int work = invoker_.invoke();
+        sum += work;
+        slice.has_more_work = work > 0;
         slice.end_ns = clock_.nano_time();
     }
     if (!slice.has_more_work) slice.next_ns = events_.ticks().begin_sleep(slice.end_ns);
     if (!events_.lists_ready() || !own_wakes_.lists_ready())
         slice.next_ns = std::min(slice.next_ns, slice.end_ns + kSliceNs);
-    measure_load(begin_ns, slice.end_ns);
+    measure_load(begin_ns, slice.end_ns, sum);
     return slice;
 }
 
-/// The agent returns when it takes half of a thread's time, and is lent again below a quarter.
-void LendingRunner::measure_load(std::int64_t begin_ns, std::int64_t end_ns) {
+/// The agent returns when it takes half of a thread's time, and is lent again below a third.
+void LendingRunner::measure_load(std::int64_t begin_ns, std::int64_t end_ns, int work) {
+    if (work >= kBatchWork) batch_ns_ = end_ns;
     busy_ns_ += end_ns - begin_ns;
-    const std::int64_t period_ns = end_ns - period_begin_ns_;
-    if (period_ns < kLoadPeriodNs) return;
-    may_lend_ = invoker_.is_running() && busy_ns_ < period_ns / (may_lend_ ? 2 : 4);
-    period_begin_ns_ = end_ns;
-    busy_ns_ = 0;
+    if (const std::int64_t period_ns = end_ns - period_begin_ns_; period_ns >= kLoadPeriodNs) {
+        is_busy_ = std::exchange(busy_ns_, 0) >= period_ns / (is_busy_ ? 3 : 2);
+        period_begin_ns_ = end_ns;
+    }
+    may_lend_.store(invoker_.is_running() && !is_busy_ && end_ns >= batch_ns_ + kAfterBatchNs,
+                    std::memory_order_relaxed);
 }
 
 int LendingRunner::do_work() {

@@ -32,9 +32,12 @@ class LendingRunner final : private Agent {
 
   private:
     /// A loan ends this long after the host's last tick.
-    static constexpr std::int64_t kLoanNs = 3 * Ticks::kQuietIntervalNs;
+    static constexpr std::int64_t kLoanNs = 2 * Ticks::kQuietIntervalNs;
     /// The host's tasks get their turn after a duty cycle that ends later than this.
     static constexpr std::int64_t kSliceNs = 200 * kNanosPerMicro;
+    /// A slice with this much work has served a batch, which is worth a thread of its own.
+    static constexpr int kBatchWork = 32;
+    static constexpr std::int64_t kAfterBatchNs = 20 * kNanosPerMilli;
     static constexpr std::int64_t kLoadPeriodNs = 100 * kNanosPerMilli;
 
     struct Slice {
@@ -47,7 +50,7 @@ class LendingRunner final : private Agent {
     void on_close() override;
     [[nodiscard]] std::string_view role_name() const override { return agent_.role_name(); }
     Slice run_slice();
-    void measure_load(std::int64_t begin_ns, std::int64_t end_ns);
+    void measure_load(std::int64_t begin_ns, std::int64_t end_ns, int work);
     void renew_loan(posix::WakeSet& host, bool is_wanted);
 
     Agent& agent_;
@@ -61,6 +64,8 @@ class LendingRunner final : private Agent {
     std::int64_t own_wake_ns_ = INT64_MIN;
     std::int64_t period_begin_ns_ = 0;
     std::int64_t busy_ns_ = 0;
+    std::int64_t batch_ns_ = INT64_MIN;  // when it last served one
+    bool is_busy_ = false;
 
     // The host uses these.
     std::uint64_t host_number_ = 0;  // of the WakeSet that has the descriptor of events_, or 0

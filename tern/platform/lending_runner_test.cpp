@@ -44,8 +44,9 @@ class LendingRunnerTest : public testing::Test, protected Clock, protected Agent
         if (eventfd_t count = 0; ::eventfd_read(requests_.get(), &count) != 0) return 0;
         now_ns_ += cost_ns_;
         server_ = std::this_thread::get_id();
+        const int work = work_;
         ++served_;
-        return 1;
+        return work;
     }
     void on_close() override { closer_ = std::this_thread::get_id(); }
     [[nodiscard]] std::string_view role_name() const override { return "guest"; }
@@ -54,6 +55,7 @@ class LendingRunnerTest : public testing::Test, protected Clock, protected Agent
 
     std::atomic<std::int64_t> now_ns_{kNanosPerSecond};
     std::atomic<std::int64_t> cost_ns_{0};
+    std::atomic<int> work_{1};
     std::atomic<int> served_{0};
     std::atomic<std::thread::id> server_;
     std::atomic<std::thread::id> closer_;
@@ -81,6 +83,11 @@ TEST_F(LendingRunnerTest, LeavesTheHostUnderLoadAndReturnsAfterIt) {
     cost_ns_ = 0;
     // The time would count as load if it passed during a duty cycle.
     for (int periods = 0; !is_lent(); now_ns_ += kNanosPerSecond) ASSERT_LT(++periods, 20);
+}
+
+TEST_F(LendingRunnerTest, ServesBatchesOnItsOwnThread) {
+    work_ = 1'000;
+    EXPECT_FALSE(is_lent());
 }
 
 TEST_F(LendingRunnerTest, ClosesOnItsOwnThreadAndToleratesLaterVisits) {

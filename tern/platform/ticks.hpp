@@ -18,16 +18,13 @@ namespace tern::platform {
 class Ticks {
   public:
     static constexpr std::int64_t kActiveIntervalNs = 5 * kNanosPerMilli;
-    static constexpr std::int64_t kQuietIntervalNs = 50 * kNanosPerMilli;
+    static constexpr std::int64_t kQuietIntervalNs = 100 * kNanosPerMilli;
     /// Ticks stay frequent for this long after activity.
     static constexpr std::int64_t kActivePeriodNs = 200 * kNanosPerMilli;
     /// An agent whose output is blocked tries again after this time, if no event will tell it.
     static constexpr std::int64_t kRetryNs = 50 * kNanosPerMicro;
     /// A thread that needs more passes than this without a sleep is busy, and postpones nothing.
     static constexpr int kShortRun = 8;
-
-    explicit Ticks(std::int64_t quiet_interval_ns = kQuietIntervalNs) noexcept
-        : quiet_interval_ns_(quiet_interval_ns) {}
 
     // Agents call these three through their Clock, which describes them.
     void wake_by(std::int64_t deadline_ns) noexcept {
@@ -59,7 +56,7 @@ class Ticks {
     /// Follows a pass without work. Returns when the next pass is due, which may be at once.
     std::int64_t begin_sleep(std::int64_t now_ns) noexcept {
         const bool is_active = this->is_active(now_ns);
-        const std::int64_t interval_ns = is_active ? kActiveIntervalNs : quiet_interval_ns_;
+        const std::int64_t interval_ns = is_active ? kActiveIntervalNs : kQuietIntervalNs;
         // A quiet thread that a heartbeat has woken ticks early, which saves a wake-up.
         if (now_ns >= ticked_ns_ + (is_active ? interval_ns : interval_ns / 2)) wake_by(now_ns);
         if (now_ns < deadline_ns_) passes_ = 0;
@@ -67,7 +64,6 @@ class Ticks {
     }
 
   private:
-    std::int64_t quiet_interval_ns_;
     std::int64_t deadline_ns_ = INT64_MIN;
     std::int64_t ticked_ns_ = INT64_MIN;
     std::int64_t active_end_ns_ = INT64_MIN;

@@ -54,10 +54,7 @@ WakeSet::Scope::Scope(WakeSet& set) noexcept : previous_(std::exchange(scoped_se
 
 WakeSet::Scope::~Scope() { scoped_set = previous_; }
 
-WakeSet::WakeSet(bool lists_ready, Ticks ticks) noexcept
-    : ticks_(ticks), lists_ready_(lists_ready) {
-    clear();
-}
+WakeSet::WakeSet(bool lists_ready) noexcept : lists_ready_(lists_ready) { clear(); }
 
 WakeSet& WakeSet::of_this_thread() noexcept {
     if (scoped_set != nullptr) return *scoped_set;

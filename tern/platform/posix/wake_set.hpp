@@ -31,7 +31,7 @@ class WakeSet {
     [[nodiscard]] static WakeSet& of_this_thread() noexcept;
     /// With `lists_ready`, the owner promises to call poll() or park() between its duty cycles.
     /// Pollers then use ready(), and make no system calls of their own.
-    explicit WakeSet(bool lists_ready = false, Ticks ticks = Ticks()) noexcept;
+    explicit WakeSet(bool lists_ready = false) noexcept;
     WakeSet(const WakeSet&) = delete;
     WakeSet& operator=(const WakeSet&) = delete;
 

@@ -115,6 +115,7 @@ bool Follower::suspects_leader() {
     const auto now_ns = core_.now_ns();
     const auto timeout_ns = core_.ctx.suspicion_timeout_ns;
     const bool has_paused = now_ns - std::exchange(checked_ns_, now_ns) > timeout_ns / 2;
+    if (timeout_ns > 0) core_.platform.clock.wake_by(now_ns + timeout_ns / 4);
     if (has_paused || !core_.may_apply() || core_.is_in_snapshot_grace()) listening_ns_ = now_ns;
     const auto committed = core_.terms.notified_commit_position();
     if (std::exchange(checked_commit_, committed) != committed || recorded_position_ <= committed)
