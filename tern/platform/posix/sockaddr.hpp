@@ -1,5 +1,5 @@
 #pragma once
-// SocketAddress to and from the system's form.
+// SocketAddress to and from the system's form. Internal to posix/.
 
 #include <netinet/in.h>
 #include <sys/socket.h>

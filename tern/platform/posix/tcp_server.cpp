@@ -1,4 +1,4 @@
-#include "tern/observe/web/tcp_server.hpp"
+#include "tern/platform/posix/tcp_server.hpp"
 
 #include <fmt/format.h>
 #include <netinet/tcp.h>
@@ -18,10 +18,8 @@
 #include "tern/platform/posix/sockaddr.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 
-namespace tern::observe::web {
+namespace tern::platform::posix {
 namespace {
-
-using platform::posix::FileDescriptor;
 
 constexpr int kStepsPerPoll = 64;
 constexpr std::int64_t kSweepIntervalNs = 500 * kNanosPerMilli;
@@ -184,7 +182,7 @@ class TcpServer::Connection : public std::enable_shared_from_this<Connection> {
 };
 
 bool TcpServer::Loop::may_have_events() {
-    auto& set = platform::posix::WakeSet::of_this_thread();
+    auto& set = WakeSet::of_this_thread();
     if (!set.lists_ready()) return true;
     if (std::exchange(wake_set_number, set.number()) != set.number()) set.add(epoll.get());
     return std::exchange(wake_set_polls, set.polls()) != set.polls() &&
@@ -241,8 +239,8 @@ TcpServer::TcpServer(Options options) : loop_(new Loop{std::move(options)}) {
             fmt::format("cannot listen on {}: {}", loop_->options.address.to_string(), reason));
     };
     require(loop_->epoll.valid());
-    platform::posix::SystemAddress address{};
-    socklen_t length = platform::posix::to_system(loop_->options.address, address);
+    SystemAddress address{};
+    socklen_t length = to_system(loop_->options.address, address);
     FileDescriptor& listener = loop_->listener;
     listener = FileDescriptor(
         ::socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
@@ -252,7 +250,7 @@ TcpServer::TcpServer(Options options) : loop_(new Loop{std::move(options)}) {
             ::listen(listener.get(), SOMAXCONN) == 0 &&
             ::getsockname(listener.get(), &address.any, &length) == 0 &&
             loop_->watch(listener, nullptr));
-    loop_->port = platform::posix::from_system(address).port();
+    loop_->port = from_system(address).port();
 }
 
 TcpServer::~TcpServer() { close(); }
@@ -294,4 +292,4 @@ void TcpServer::stop_listening() {
     loop_->may_accept = false;
 }
 
-}  // namespace tern::observe::web
+}  // namespace tern::platform::posix
