@@ -38,6 +38,14 @@ class LendingRunnerTest : public testing::Test, protected Clock, protected Agent
         for (int i = 0; i < 100; ++i) count += is_served_by_host(true, is_welcome) ? 1 : 0;
         return count > 50;
     }
+    /// The own thread keeps serving until it has had a CPU and noticed the loan.
+    bool becomes_lent() {
+        const auto end_ns = posix::PosixClock().nano_time() + 60 * kNanosPerSecond;
+        while (posix::PosixClock().nano_time() < end_ns) {
+            if (is_lent()) return true;
+        }
+        return false;
+    }
 
     int do_work() override {
         posix::WakeSet::of_this_thread().add(requests_.get());
@@ -67,13 +75,13 @@ class LendingRunnerTest : public testing::Test, protected Clock, protected Agent
 
 TEST_F(LendingRunnerTest, ServesOnTheHostsThreadOnlyWhileItIsWelcome) {
     EXPECT_FALSE(is_served_by_host(false));
-    EXPECT_TRUE(is_lent());
+    EXPECT_TRUE(becomes_lent());
     EXPECT_FALSE(is_lent(false));
-    EXPECT_TRUE(is_lent());
+    EXPECT_TRUE(becomes_lent());
 }
 
 TEST_F(LendingRunnerTest, GoesOnWhenTheHostStopsVisiting) {
-    EXPECT_TRUE(is_lent());
+    EXPECT_TRUE(becomes_lent());
     EXPECT_FALSE(is_served_by_host(false));
 }
 
@@ -91,7 +99,7 @@ TEST_F(LendingRunnerTest, ServesBatchesOnItsOwnThread) {
 }
 
 TEST_F(LendingRunnerTest, ClosesOnItsOwnThreadAndToleratesLaterVisits) {
-    EXPECT_TRUE(is_lent());
+    EXPECT_TRUE(becomes_lent());
     runner_.close();
     EXPECT_NE(closer_.load(), std::this_thread::get_id());
     ::eventfd_write(requests_.get(), 1);
