@@ -68,7 +68,8 @@ class LendingRunner final : private Agent {
     bool is_busy_ = false;
 
     // The host uses these.
-    std::uint64_t host_number_ = 0;  // of the WakeSet that has the descriptor of events_, or 0
+    // This is the number of the host's WakeSet during a loan, and otherwise 0.
+    std::uint64_t host_number_ = 0;
     std::uint64_t host_polls_ = 0;
     bool has_more_work_ = false;
 

@@ -1,5 +1,5 @@
-// The agent and thread of a gateway. It has a private media driver, so that it outlives a restart
-// of the member in its process. Under light load it runs on that member's thread.
+// The agent and thread of a gateway. Its private media driver lets it outlive a member's restart.
+// Under light load, it runs on that member's thread.
 
 #include <algorithm>
 
