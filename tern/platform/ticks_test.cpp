@@ -5,7 +5,7 @@
 namespace tern::platform {
 namespace {
 
-class TicksTest : public testing::Test {
+class TicksTest : public ::testing::Test {
   protected:
     /// Runs passes without work until the thread may sleep, and returns for how long.
     std::int64_t settle() {

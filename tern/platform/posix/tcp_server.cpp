@@ -232,24 +232,23 @@ void TcpServer::Loop::sweep(std::int64_t now_ns) {
 }
 
 TcpServer::TcpServer(Options options) : loop_(new Loop{std::move(options)}) {
-    const auto require = [this](bool has_succeeded) {
-        if (has_succeeded) return;
+    const auto failure = [this] {
         const std::string reason = std::generic_category().message(errno);
-        throw Error(
+        return Error(
             fmt::format("cannot listen on {}: {}", loop_->options.address.to_string(), reason));
     };
-    require(loop_->epoll.valid());
+    if (!loop_->epoll.valid()) throw failure();
     SystemAddress address{};
     socklen_t length = to_system(loop_->options.address, address);
     FileDescriptor& listener = loop_->listener;
     listener = FileDescriptor(
         ::socket(address.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-    require(listener.valid());
+    const int socket = listener.get();
+    if (socket < 0) throw failure();
     set_socket_option(listener, SOL_SOCKET, SO_REUSEADDR, 1);
-    require(::bind(listener.get(), &address.any, length) == 0 &&
-            ::listen(listener.get(), SOMAXCONN) == 0 &&
-            ::getsockname(listener.get(), &address.any, &length) == 0 &&
-            loop_->watch(listener, nullptr));
+    if (::bind(socket, &address.any, length) != 0 || ::listen(socket, SOMAXCONN) != 0 ||
+        ::getsockname(socket, &address.any, &length) != 0 || !loop_->watch(listener, nullptr))
+        throw failure();
     loop_->port = from_system(address).port();
 }
 
