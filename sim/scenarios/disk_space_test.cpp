@@ -48,20 +48,23 @@ TEST(ShortDiskSpace, MakesTheMembersSnapshotAndDeleteEarly) {
             return has_line(trio.first->node->notices, text) ||
                    has_line(trio.second->node->notices, text);
         });
-        // That follower's disk can fill before its own first snapshot. It must then ask for space,
-        // and rejoin when it has some. The others must have served without more space until then.
-        const auto asks_for_space = [](const StagedMember* follower) {
-            return has_line(follower->node->notices, "bytes of free space");
-        };
-        run.await("the followers to follow or to ask for space", kStoryPatienceNs, [&] {
-            trio.start_all();
-            return trio.are_all_active() ||
-                   asks_for_space(trio.first) != asks_for_space(trio.second);
-        });
-        if (!trio.are_all_active()) {
-            trio.serve_again("while one follower waits for space");
-            heal_lasting_faults(run, trio);
-        }
+        trio.end();
+    });
+}
+
+TEST(FullDisks, AreClearedOfDataThatTheOthersHaveLeftBehind) {
+    expect_to_depend_on(Fault::outdated_data_fills_disk, [](sim::Run& run) {
+        BusyTrio trio(run, {{"aeron.archive.low.storage.space.threshold", "256k"},
+                            {"tern.cluster.retention.snapshots", "1"}});
+        trio.write(3 * kMebibyte);
+        trio.stop(*trio.second);
+        trio.lose(*trio.second, true);
+        auto& disk = trio.second->host->disk();
+        disk.options().capacity = disk.used_space("/") + 200'000;
+        trio.write(kMebibyte);
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        trio.snapshot(run);
+        trio.await_notice(*trio.leader, "deleted");
         trio.end();
     });
 }

@@ -280,6 +280,10 @@
     X(slow_disk_keeps_leading, "cluster", "a leader whose disk stalls does not resign")            \
     X(full_disk_takes_commands, "cluster", "a leader appends until the disks have no space")       \
     X(nothing_deleted_early, "cluster", "retention ignores that disk space is short")              \
+    X(outdated_data_fills_disk, "cluster", "useless data leaves no room for a snapshot")           \
+    X(failed_entry_keeps_rows, "cluster", "an exception does not undo changes to the store")       \
+    X(failed_entry_keeps_effects, "cluster", "an exception does not undo timers or events")        \
+    X(store_pages_unchecked, "cluster", "a damaged page of the store is used")                     \
     X(joining_member_outrun, "cluster", "the log that a joining member needs is deleted")          \
     X(scrub_blocks_deletion, "cluster", "the scrub keeps reading data that is to be deleted")      \
     X(missing_data_not_repaired, "cluster", "a missing file does not count as damage")             \

@@ -172,7 +172,29 @@ void MemberStartup::make_room() {
         return;
     }
     if (core_.conditions.may(rules::Permission::purge)) retention_.poll();
+    await_space();
+}
+
+/// Data that the member must replace in any case may be what fills its disk. Deleting it first is
+/// like losing the disk, so the others must be able to do without this member.
+void MemberStartup::await_space() {
     if (core_.now_ns() < next_explanation_ns_) return;
+    auto& standing = core_.standing;
+    const auto has_moved_on = [&](const PeerStatus& peer) {
+        return peer.identity == standing.state().identity &&
+               peer.testimony.office == rules::Office::leader &&
+               condition_of(peer).may(rules::Permission::supply) &&
+               is_before_log_of(peer, *log_end_);
+    };
+    if (!core_.files.listed_recordings().empty() && !retention_.is_deleting() &&
+        standing.peers().count(has_moved_on) > 0 && do_others_serve() &&
+        !standing.is_cluster_mixed() && !planted(Fault::outdated_data_fills_disk)) {
+        standing.set_pending(PendingInstall::everything);
+        replace_data(core_, standing, {});
+        throw RestartNeeded(
+            "it needs a snapshot from the others, and its disk has no room beside its old data. It "
+            "will delete that data first");
+    }
     explain(
         fmt::format("this member is waiting until {} has more than {} bytes of free space "
                     "(aeron.archive.low.storage.space.threshold)",
@@ -209,6 +231,14 @@ void MemberStartup::install() {
     }
 }
 
+bool MemberStartup::do_others_serve() const {
+    const auto fresh_ns = core_.now_ns() - core_.ctx.leader_heartbeat_timeout_ns;
+    const auto& peers = core_.standing.peers();
+    return peers.count([&](const PeerStatus& peer) {
+        return peer.asked_ns >= fresh_ns && peer.testimony.office != rules::Office::none;
+    }) >= peers.quorum();
+}
+
 bool MemberStartup::is_useful(const PeerStatus& source) const {
     if (planted(Fault::snapshot_not_installed)) return false;
     if (core_.standing.state().pending == PendingInstall::snapshot) {
@@ -226,8 +256,9 @@ void MemberStartup::choose_source() {
     const auto sources = snapshot_sources(standing.peers(), standing.state().identity,
                                           [&](const auto& source) { return is_useful(source); });
     if (!sources.empty()) {
-        if (cleanup_.poll() && core_.fitness.space().can_record())
-            installation_.emplace(core_, standing, sources[failures_ % sources.size()]);
+        if (!cleanup_.poll()) return;
+        if (!core_.fitness.space().can_record()) return await_space();
+        installation_.emplace(core_, standing, sources[failures_ % sources.size()]);
     } else if (pending == PendingInstall::everything) {
         replace_data(core_, standing, {});  // The whole log will come from the leader.
         plan_again();
@@ -257,12 +288,8 @@ void MemberStartup::choose_replacement() {
                     holds_snapshot_entry(peer, core_.files.recording_log(), *log_end_));
         });
     if (sources.empty() || !core_.fitness.space().can_record()) {
-        const auto serving = standing.peers().count([&](const PeerStatus& peer) {
-            return peer.asked_ns >= fresh_ns && peer.testimony.office != rules::Office::none;
-        });
         if (core_.now_ns() < next_explanation_ns_) return;
-        if (serving >= standing.peers().quorum() || standing.is_cluster_mixed())
-            throw DamagedData(snapshot_damage_);
+        if (do_others_serve() || standing.is_cluster_mixed()) throw DamagedData(snapshot_damage_);
         const auto is_up = [&](const PeerStatus& peer) { return peer.asked_ns >= fresh_ns; };
         if (sources.empty() && standing.peers().are_all(is_up)) return use_earlier_snapshot();
         return explain(

@@ -57,11 +57,13 @@ class MemberStartup {
     void await_admission();
     void install();
     void make_room();
+    void await_space();
     void verify();
     void choose_source();
     void choose_replacement();
     void use_earlier_snapshot();
     void plan_again();
+    [[nodiscard]] bool do_others_serve() const;
     [[nodiscard]] bool is_useful(const PeerStatus& source) const;
     [[nodiscard]] std::string reason_to_wait() const;
     void explain(const std::string& reason);
