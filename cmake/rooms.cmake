@@ -138,14 +138,14 @@ function(tern_thread_tests)
     tern_test_target(thread_tests)
 endfunction()
 
-# tern_part(NAME OF room FILES patterns... USES libs...): the library tern_NAME of some of a room's
+# tern_part(NAME OF room FILES patterns... [WITHOUT pattern] USES libs...): the library tern_NAME of some of a room's
 # sources, for programs that can do without the rest and what that links.
 function(tern_part name)
-    cmake_parse_arguments(PART "" "OF" "FILES;USES" ${ARGN})
+    cmake_parse_arguments(PART "" "OF;WITHOUT" "FILES;USES" ${ARGN})
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${TERN_ROOT}/tern/${PART_OF}/*.cpp)
     list(JOIN PART_FILES "|" patterns)
     list(FILTER sources INCLUDE REGEX "^${TERN_ROOT}/tern/${PART_OF}/(${patterns})$")
-    list(FILTER sources EXCLUDE REGEX "_test\\.cpp$")
+    list(FILTER sources EXCLUDE REGEX "_test\\.cpp$|^${TERN_ROOT}/tern/${PART_OF}/${PART_WITHOUT}$")
     tern_library(${name} SOURCES ${sources} USES ${PART_USES})
 endfunction()
 

@@ -22,6 +22,7 @@
 #include "sim/scenarios/persistent.hpp"
 #include "sim/scenarios/replication.hpp"
 #include "sim/scenarios/shutdown_cycle.hpp"
+#include "sim/scenarios/store.hpp"
 #include "sim/scenarios/streams.hpp"
 
 namespace tern::sim {
@@ -45,6 +46,8 @@ constexpr std::array kScenarios{
     Scenario{"events",
              "idempotency keys, a consumer and a relay through failovers, lost disks and purges",
              "cluster", play_events},
+    Scenario{"store", "a service whose state is in SQL, through failed commands and damaged pages",
+             "cluster", play_store},
     Scenario{"elections",
              "scripted partitions and crashes in which weaker consensus rules would lose commands",
              "cluster", play_elections},

@@ -106,7 +106,7 @@ std::int64_t checked_entry_position(const cluster::StoredLog& log, std::int64_t 
 class ServiceReplay {
   public:
     ServiceReplay(std::shared_ptr<cluster::ClusteredService> service, const cluster::StoredLog& log,
-                  std::int64_t until, const ReplayOptions& options)
+                  std::int64_t until, const ReplayOptions& options, cluster::StorePlace store)
         : log_(log),
           until_(until),
           steps_(options.events_after ? stderr : stdout),
@@ -122,7 +122,8 @@ class ServiceReplay {
                          if (!is_shown()) return;
                          print_replay_line(steps_, "  the service " + describe_output(output));
                      },
-                 .service_id = options.service_id}) {}
+                 .service_id = options.service_id,
+                 .store = std::move(store)}) {}
 
     /// Starts the service, and returns the position of its state.
     std::int64_t start(const ReplayOptions& options) {
@@ -357,7 +358,12 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
         print_replay_warning(fmt::format(
             "the entries after position {} are not known to be committed", log.committed()));
     }
-    ServiceReplay replay(std::move(service), log, until, options);
+    // The directory that is replayed may be read-only, and /tmp may be memory.
+    const std::string store_path =
+        platform::join_path(platform.system.environment("TMPDIR").value_or("/var/tmp"),
+                            fmt::format("tern-replay-{:x}.working", platform.random.next_u64()));
+    ServiceReplay replay(std::move(service), log, until, options,
+                         {.storage = &platform.storage, .path = store_path});
     const std::int64_t from = replay.start(options);
     return replay.apply_entries(from, *recording, platform.clock, options);
 }

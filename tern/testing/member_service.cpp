@@ -34,6 +34,7 @@ class MemberService final : public cluster::ClusteredService {
         if (replica_.service() == nullptr) return {};
         cluster::ServiceInterfaces interfaces = replica_.service()->service_interfaces();
         interfaces.tables = nullptr;  // Only the replica's own host may change its state.
+        interfaces.transact = nullptr;
         if (!interfaces.query) return interfaces;
         // The replica's own host must know of the query, in order to refuse what it sends.
         interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {

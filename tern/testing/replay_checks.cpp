@@ -29,6 +29,7 @@ struct Variation {
     std::string_view cause_at_once;  ///< if the disturbance itself changes the outcome
     std::string_view cause;          ///< if the outcome of an entry differs
     bool answers_queries = true;
+    bool reverses_rows = false;  ///< Its store may then have the same rows in other pages.
 };
 
 /// In order of precedence: a service that differs from its own twin differs from all the others.
@@ -59,6 +60,9 @@ constexpr std::array kVariations{
               },
               "do_background_work changes the state or sends something. Use a timer.",
               "The service depends on state that do_background_work sets. Use a timer."},
+    Variation{"a replica whose store returns unordered rows backwards", 0, nullptr, "",
+              "The service depends on the order of rows that SQL does not define. Add ORDER BY.",
+              true, true},
 };
 
 constexpr const Variation& kUnqueried = kVariations[1];
@@ -98,7 +102,7 @@ class Replay {
     Replay(SimulationOptions options, std::vector<AnsweredQuery> queries)
         : options_(std::move(options)), queries_(std::move(queries)) {
         for (const Variation& variation : kVariations)
-            variants_.emplace_back(options_, variation.member_id);
+            variants_.emplace_back(options_, variation.member_id, variation.reverses_rows);
     }
 
     std::optional<Divergence> run(std::span<const AppliedEntry> log) {
@@ -119,13 +123,19 @@ class Replay {
     [[nodiscard]] const std::vector<AnsweredQuery>& queries() const { return queries_; }
 
   private:
+    [[nodiscard]] bool is_needed(const Variation& variation) const {
+        if (!variation.reverses_rows) return variation.answers_queries || !queries_.empty();
+        return service() != nullptr && service()->service_interfaces().transact;
+    }
+
     std::optional<Divergence> compare(std::size_t index, bool is_before_entry,
                                       FunctionRef<Outcome(Replica&)> step) {
         expected_ = step(reference_);
         for (std::size_t i = 0; i < kVariations.size(); ++i) {
-            if (!kVariations[i].answers_queries && queries_.empty()) continue;
+            if (!is_needed(kVariations[i])) continue;
             heap_.shuffle();
             Outcome actual = step(variants_[i]);
+            if (kVariations[i].reverses_rows) actual.state = expected_.state;
             if (actual == expected_) continue;
             return Divergence{index, &kVariations[i], is_before_entry, expected_,
                               std::move(actual)};
@@ -156,7 +166,7 @@ class Replay {
         if (Outcome again = answer(reference_, repeat); again != reply)
             return Divergence{index, &kQueriedTwice, false, reply, std::move(again)};
         for (std::size_t i = 0; i < kVariations.size(); ++i) {
-            if (!kVariations[i].answers_queries) continue;
+            if (!kVariations[i].answers_queries || !is_needed(kVariations[i])) continue;
             answer(variants_[i], repeat);  // It must differ from the reference in one way only.
             if (Outcome actual = answer(variants_[i], repeat); actual != reply)
                 return Divergence{index, &kVariations[i], false, reply, std::move(actual)};
@@ -192,6 +202,7 @@ std::string_view explain(const Divergence& found, const SimulationOptions& optio
                                again->index == found.index && again->actual == found.actual;
     const std::string_view cause =
         found.is_disturbance ? found.variation->cause_at_once : found.variation->cause;
+    if (is_repeatable && found.variation->reverses_rows) return cause;
     return guess_cause(found.expected, found.actual, is_repeatable ? cause : kUnrepeatableCause);
 }
 

@@ -22,7 +22,8 @@ Outcome Replica::start(const cluster::OfflineSnapshot* snapshot) {
                           .member_id = member_id_,
                           .on_output = [this](const auto& output) { outputs_.push_back(output); },
                           .snapshot_term_length = options_.snapshot_term_length,
-                          .is_new_log = true});
+                          .is_new_log = true,
+                          .store = {.reverses_unordered_rows = reverses_rows_}});
         snapshot == nullptr ? host_->start() : host_->start(*snapshot);
         cursor_ = events_of(*service_, {.sequence = UINT64_MAX}).cursor;
     });

@@ -32,8 +32,8 @@ void deliver_entry(cluster::OfflineHost& host, const LogEntry& entry);
 class Replica {
   public:
     /// `options` must outlive every step.
-    Replica(const SimulationOptions& options, std::int32_t member_id)
-        : options_(options), member_id_(member_id) {}
+    Replica(const SimulationOptions& options, std::int32_t member_id, bool reverses_rows = false)
+        : options_(options), member_id_(member_id), reverses_rows_(reverses_rows) {}
     Replica(const Replica&) = delete;
     Replica& operator=(const Replica&) = delete;
 
@@ -58,6 +58,7 @@ class Replica {
 
     const SimulationOptions& options_;
     std::int32_t member_id_;
+    bool reverses_rows_;  // of an SQL query without ORDER BY
     std::shared_ptr<cluster::ClusteredService> service_;
     std::optional<cluster::OfflineHost> host_;
     std::vector<cluster::ServiceOutput> outputs_;

@@ -25,8 +25,10 @@
 #include <string_view>
 
 #include "tern/base/bytes.hpp"
+#include "tern/base/function_ref.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/service_versions.hpp"
+#include "tern/cluster/store/store_place.hpp"
 
 namespace tern::client {
 class Aeron;
@@ -67,6 +69,8 @@ class ClientSession {
     /// duration of one call.
     virtual void swap_principal(std::string& /*principal*/) noexcept {}
 };
+
+class HeldEffects;
 
 /// The cluster as a service sees it.
 class Cluster {
@@ -115,6 +119,12 @@ class Cluster {
 
     /// Throws Error if the current callback may not send messages, schedule timers or emit events.
     virtual void check_may_send() const {}
+
+    // These two are for Tern's own use, in a service with a store.
+    [[nodiscard]] virtual StorePlace store_place() const { return {}; }
+    /// Until the next call with null, what the service sends or requests is only added to
+    /// `effects`.
+    virtual void hold_effects(HeldEffects* /*effects*/) noexcept {}
 };
 
 class EventTable;
@@ -129,6 +139,12 @@ struct ServiceInterfaces {
     std::function<const EventTable*()> events{};
     ServiceTables* tables = nullptr;  ///< for Tern's own use
     const ServiceMetrics* metrics = nullptr;
+    /// Runs the callback of a log entry other than a message, as one transaction of the store.
+    std::function<void(FunctionRef<void()> callback)> transact{};
+
+    void apply_entry(FunctionRef<void()> callback) const {
+        transact ? transact(callback) : callback();
+    }
 };
 
 /// Sends a message to a client, or queues it if the client is behind. A negative result needs no

@@ -7,6 +7,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/peer_channels.hpp"
+#include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/sbe.hpp"
@@ -25,7 +26,12 @@ ContainerSession::ContainerSession(SessionHost& host, std::int64_t id,
 std::int64_t ContainerSession::offer(ConstBytes message) { return offer({&message, 1}); }
 
 std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
-    if (!host_.is_answering()) return kMockedOffer;
+    const bool is_answering = host_.is_answering();
+    if (HeldEffects* const held = host_.held_effects()) {  // Its limit must apply in every role.
+        held->add({HeldEffects::Kind::reply, this}, parts);
+        return kMockedOffer;
+    }
+    if (!is_answering) return kMockedOffer;
     const std::int64_t result = send(parts);
     if (publication_ && !planted(Fault::written_publication_skipped))
         host_.on_written(*publication_);
@@ -77,6 +83,10 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
 
 bool ContainerSession::close() {
     host_.check_may_send();
+    if (HeldEffects* const held = host_.held_effects()) {
+        held->add({HeldEffects::Kind::close, this});
+        return true;
+    }
     if (!is_closing_) is_closing_ = host_.request_close(id_);
     return is_closing_;
 }

@@ -41,6 +41,8 @@ class SessionHost {
     /// Whether clients hear this member. Throws as check_may_send().
     [[nodiscard]] virtual bool is_answering() const = 0;
     [[nodiscard]] virtual Stamp stamp() const = 0;
+    /// It is null unless the current entry can still be undone.
+    [[nodiscard]] HeldEffects* held_effects() const noexcept { return held_effects_; }
     /// Waits until the module has the request.
     virtual bool request_close(std::int64_t session_id) = 0;
     [[nodiscard]] virtual ResponseBacklog& backlog() = 0;
@@ -48,6 +50,9 @@ class SessionHost {
     virtual void on_written(const client::Publication& publication) noexcept = 0;
     /// Counts and logs.
     virtual void report(const std::exception& error) noexcept = 0;
+
+  protected:
+    HeldEffects* held_effects_ = nullptr;
 };
 
 class ContainerSession final : public ClientSession {

@@ -89,11 +89,15 @@ void EventTable::set_max_bytes(std::size_t max_bytes) {
     trim();
 }
 
-void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
+void EventTable::check_length(ConstBytes data) {
     if (data.size() > kMaxEventLength) {
         throw Error(fmt::format("an event of {} bytes cannot be emitted: the maximum is {}",
                                 data.size(), kMaxEventLength));
     }
+}
+
+void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
+    check_length(data);
     push(data, log_position, time_ns);
     trim(!is_in_result_);
 }

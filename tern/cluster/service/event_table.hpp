@@ -37,6 +37,8 @@ class EventTable {
 
     /// Throws Error if the event is too long.
     void append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
+    /// Throws what append() would.
+    static void check_length(ConstBytes data);
     [[nodiscard]] std::size_t bytes() const noexcept { return end_offset_ - begin_offset_; }
     [[nodiscard]] bool is_full() const noexcept { return bytes() > options().max_bytes; }
     /// From here on, a new consumer holds back at most half of the limit. It is a rule of log

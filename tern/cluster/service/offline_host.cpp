@@ -8,6 +8,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/client/fragment_assembler.hpp"
+#include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/service/memory_stream.hpp"
 #include "tern/cluster/service/query_answer.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
@@ -86,17 +87,23 @@ class OfflineHost::Impl final : public Cluster {
     void for_each_session(const std::function<void(ClientSession&)>& action) override {
         for (auto& [id, open] : sessions_) action(open);
     }
+    StorePlace store_place() const override { return options_.store; }
+    void hold_effects(HeldEffects* effects) noexcept override { held_effects_ = effects; }
     bool schedule_timer(std::int64_t id, std::int64_t deadline) override {
+        if (hold({.kind = HeldEffects::Kind::schedule_timer, .timer = id, .deadline = deadline}))
+            return true;
         emit({.kind = ServiceOutput::Kind::schedule_timer, .id = id, .deadline = deadline});
         if (tables_ != nullptr) tables_->outcomes().add_timer(id, deadline);
         return true;
     }
     bool cancel_timer(std::int64_t id) override {
+        if (hold({.kind = HeldEffects::Kind::cancel_timer, .timer = id})) return true;
         emit({.kind = ServiceOutput::Kind::cancel_timer, .id = id});
         if (tables_ != nullptr) tables_->outcomes().add_timer(id, std::nullopt);
         return true;
     }
     std::int64_t offer(ConstBytes bytes) override {
+        if (hold({HeldEffects::Kind::offer}, {&bytes, 1})) return kMockedOffer;
         emit({.kind = ServiceOutput::Kind::offer, .message = std::string(as_text(bytes))});
         if (tables_ != nullptr) tables_->outcomes().add_detail(OutcomeLedger::Detail::offer, bytes);
         return kMockedOffer;
@@ -120,7 +127,8 @@ class OfflineHost::Impl final : public Cluster {
         if (is_started_) throw Error("the service has already been started");
         const ScopedValue<std::string_view> scope(silent_callback_, "on_start");
         service_->on_start(*this, snapshot);
-        tables_ = service_->service_interfaces().tables;
+        interfaces_ = service_->service_interfaces();
+        tables_ = interfaces_.tables;
         if (tables_ != nullptr && options_.is_new_log) tables_->use_current_rules();
         is_started_ = true;
     }
@@ -201,6 +209,13 @@ class OfflineHost::Impl final : public Cluster {
         }
     }
 
+    /// The same for an entry other than a message, which the service makes atomic by itself.
+    template <typename Action>
+    void call_for_entry(LogPoint point, const Action& action) {
+        call_logged(point,
+                    [&](auto& service) { interfaces_.apply_entry([&] { action(service); }); });
+    }
+
     void apply_outcome_entry(std::int64_t position, ConstBytes entry) {
         enter({position, point_.time});
         try {
@@ -229,7 +244,7 @@ class OfflineHost::Impl final : public Cluster {
         enter(point);
         const auto closed = sessions_.extract(id);
         if (closed.empty()) throw Error(fmt::format("session {} is not open", id));
-        call_logged(point, [&](auto& service) {
+        call_for_entry(point, [&](auto& service) {
             service.on_session_close(closed.mapped(), point.time, reason);
         });
     }
@@ -269,6 +284,7 @@ class OfflineHost::Impl final : public Cluster {
         bool is_closing() const override { return is_closing_; }
         std::int64_t offer(ConstBytes bytes) override { return offer({&bytes, 1}); }
         std::int64_t offer(std::span<const ConstBytes> parts) override {
+            if (host_.hold({HeldEffects::Kind::reply, this}, parts)) return kMockedOffer;
             ServiceOutput reply{.kind = ServiceOutput::Kind::reply, .id = id()};
             for (const ConstBytes part : parts) reply.message += as_text(part);
             host_.emit(reply);
@@ -276,6 +292,7 @@ class OfflineHost::Impl final : public Cluster {
         }
         /// Every call is reported, because `is_closing_` does not survive a restart.
         bool close() override {
+            if (host_.hold({HeldEffects::Kind::close, this})) return true;
             if (host_.session(id()) != nullptr) {
                 host_.emit({.kind = ServiceOutput::Kind::close_session, .id = id()});
             }
@@ -291,6 +308,12 @@ class OfflineHost::Impl final : public Cluster {
         bool is_closing_ = false;
     };
 
+    /// Returns false if the request must be carried out at once.
+    bool hold(const HeldEffects::Effect& effect, std::span<const ConstBytes> parts = {}) {
+        if (held_effects_ != nullptr) held_effects_->add(effect, parts);
+        return held_effects_ != nullptr;
+    }
+
     void emit(const ServiceOutput& output) const {
         check_may_send();
         if (options_.on_output) options_.on_output(output);
@@ -298,6 +321,8 @@ class OfflineHost::Impl final : public Cluster {
 
     std::shared_ptr<ClusteredService> service_;
     OfflineHostOptions options_;
+    ServiceInterfaces interfaces_;
+    HeldEffects* held_effects_ = nullptr;
     ServiceTables* tables_ = nullptr;  // the service's, if it has calls
     std::map<std::int64_t, Session> sessions_;
     LogPoint point_;
@@ -336,7 +361,8 @@ void OfflineHost::start_from_recording(const MessageSource& next, std::int64_t t
 void OfflineHost::open_session(LogPoint point, OfflineSession session) {
     impl_->enter(point);
     ClientSession& opened = impl_->add_session(std::move(session));
-    impl_->call_logged(point, [&](auto& service) { service.on_session_open(opened, point.time); });
+    impl_->call_for_entry(point,
+                          [&](auto& service) { service.on_session_open(opened, point.time); });
 }
 
 void OfflineHost::close_session(LogPoint point, std::int64_t session_id, CloseReason reason) {
@@ -360,7 +386,8 @@ void OfflineHost::deliver_message(LogPoint point, std::int64_t session_id, Const
 }
 
 void OfflineHost::fire_timer(LogPoint point, std::int64_t timer_id) {
-    impl_->call_logged(point, [&](auto& service) { service.on_timer_event(timer_id, point.time); });
+    impl_->call_for_entry(point,
+                          [&](auto& service) { service.on_timer_event(timer_id, point.time); });
 }
 
 void OfflineHost::begin_term(LogPoint point, const OfflineTerm& term) {
@@ -368,13 +395,24 @@ void OfflineHost::begin_term(LogPoint point, const OfflineTerm& term) {
     impl_->enter(point);
     const std::int32_t version = version_major(term.app_version);
     const std::int32_t previous = impl_->set_version(version, "log");
-    impl_->call_logged(point, [&](auto& service) {
-        if (previous != kNoServiceVersion && previous != version)
-            service.on_service_version_change(previous);
+    // As in a container, the second callback also runs after an exception from the first.
+    std::exception_ptr failure;
+    try {
+        if (previous != kNoServiceVersion && previous != version) {
+            impl_->call_for_entry(
+                point, [&](auto& service) { service.on_service_version_change(previous); });
+        }
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (const std::exception&) {
+        failure = std::current_exception();
+    }
+    impl_->call_for_entry(point, [&](auto& service) {
         service.on_new_leadership_term_event(term.leadership_term_id, point.position, point.time,
                                              term.term_base_log_position, term.leader_member_id,
                                              term.log_session_id, term.time_unit, term.app_version);
     });
+    if (failure) std::rethrow_exception(failure);
 }
 
 void OfflineHost::apply_outcome_entry(std::int64_t position, ConstBytes entry) {

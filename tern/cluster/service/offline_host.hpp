@@ -83,6 +83,7 @@ struct OfflineHostOptions {
     /// No earlier release has applied these entries, so the service's tables need not behave as
     /// one.
     bool is_new_log = false;
+    StorePlace store{};  ///< By default, the service's store is in memory.
 };
 
 class OfflineHost {

@@ -18,22 +18,8 @@ std::int64_t OutcomeLedger::unconfirmed() const noexcept {
 
 void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
     if (!is_on()) return;
-    constexpr std::size_t kLeastBytesForLanes = 64;
-    std::uint64_t hash = mix(windows_.open.details, bytes.size() << 8 | std::to_underlying(kind));
-    if (bytes.size() >= kLeastBytesForLanes) {  // The CPU works on independent lanes in parallel.
-        std::array<std::uint64_t, 4> lanes{};
-        for (; bytes.size() >= sizeof lanes; bytes = bytes.subspan(sizeof lanes)) {
-#pragma GCC unroll 4
-            for (std::size_t i = 0; i < lanes.size(); ++i)
-                lanes[i] = mix(lanes[i], load<std::uint64_t>(bytes.data() + (i * sizeof hash)));
-        }
-        for (const std::uint64_t lane : lanes) hash = mix(hash, lane);
-    }
-    for (; bytes.size() >= sizeof hash; bytes = bytes.subspan(sizeof hash))
-        hash = mix(hash, load<std::uint64_t>(bytes.data()));
-    std::uint64_t rest = 0;
-    for (const std::byte byte : bytes) rest = rest << 8 | static_cast<std::uint64_t>(byte);
-    windows_.open.details = mix(hash, rest);
+    const std::uint64_t head = bytes.size() << 8 | std::to_underlying(kind);
+    windows_.open.details = mix_bytes(mix_word(windows_.open.details, head), bytes);
 }
 
 void OutcomeLedger::add_timer(std::int64_t id, std::optional<std::int64_t> deadline) noexcept {

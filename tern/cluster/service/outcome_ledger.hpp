@@ -9,6 +9,7 @@
 #include <optional>
 
 #include "tern/base/bytes.hpp"
+#include "tern/cluster/word_hash.hpp"
 
 namespace tern::cluster {
 
@@ -71,7 +72,7 @@ class OutcomeLedger {
 
     // These do nothing before log format 2.
     void add_status(std::uint64_t status) noexcept {
-        if (is_on()) windows_.open.decisions = mix(windows_.open.decisions, status);
+        if (is_on()) windows_.open.decisions = mix_word(windows_.open.decisions, status);
     }
     void add_detail(Detail kind, ConstBytes bytes) noexcept;
     /// A timer without a deadline is cancelled.
@@ -84,13 +85,6 @@ class OutcomeLedger {
     bool decide(std::int64_t window_end, OutcomeDigest logged, Agreement agreement) noexcept;
 
   private:
-    /// The log stores its results, so it must never change. Each step is a bijection of the hash.
-    [[nodiscard]] static constexpr std::uint64_t mix(std::uint64_t hash, std::uint64_t word) {
-        constexpr std::uint64_t kOddFactor = 0x9E37'79B9'7F4A'7C15;
-        hash = ((hash ^ word) + 1) * kOddFactor;
-        return hash ^ (hash >> 32);
-    }
-
     Windows windows_;
     Findings findings_;
     std::int64_t accepted_until_ = 0;

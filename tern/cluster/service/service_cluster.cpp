@@ -57,13 +57,30 @@ bool ServiceContainer::Impl::hand_over(std::string_view request, const Attempt& 
     return true;
 }
 
+StorePlace ServiceContainer::Impl::store_place() const {
+    return {.storage = &platform_.storage,
+            .path = platform::join_path(context_.cluster_directory,
+                                        fmt::format("store-{}.working", context_.service_id)),
+            .cache_length = context_.store_cache_length};
+}
+
+bool ServiceContainer::Impl::hold(const HeldEffects::Effect& effect, ConstBytes bytes) {
+    if (held_effects_ == nullptr) return false;
+    check_may_send();
+    held_effects_->add(effect, {&bytes, 1});
+    return true;
+}
+
 bool ServiceContainer::Impl::schedule_timer(std::int64_t id, std::int64_t deadline) {
+    if (hold({.kind = HeldEffects::Kind::schedule_timer, .timer = id, .deadline = deadline}))
+        return true;
     const bool is_sent = hand_over("timer", [&] { return module_->schedule_timer(id, deadline); });
     outcomes_->add_timer(id, deadline);
     return is_sent;
 }
 
 bool ServiceContainer::Impl::cancel_timer(std::int64_t id) {
+    if (hold({.kind = HeldEffects::Kind::cancel_timer, .timer = id})) return true;
     const bool is_sent = hand_over("timer cancellation", [&] { return module_->cancel_timer(id); });
     outcomes_->add_timer(id, std::nullopt);
     return is_sent;
@@ -79,6 +96,7 @@ std::int64_t ServiceContainer::Impl::offer(ConstBytes message) {
                 message.size(), max_length));
         }
     }
+    if (hold({HeldEffects::Kind::offer}, message)) return kMockedOffer;
     std::int64_t result = 0;
     hand_over("message", [&] {
         result = module_->offer(leadership_term_id_, message);

@@ -57,6 +57,8 @@ ServiceContainerContext ServiceContainerContext::from_properties(const Propertie
         properties.get_int("tern.cluster.accept.outcomes.until", 0, 0, INT64_MAX);
     context.confirms_replies =
         properties.get_bool("tern.cluster.confirm.replies", context.confirms_replies);
+    context.store_cache_length = properties.get_size(
+        "tern.cluster.store.cache.size", context.store_cache_length, 64 << 10, INT64_MAX);
     text("aeron.cluster.idle.strategy", context.idle_strategy);
     context.threads = platform::ThreadSettings::from_properties(properties);
     context.cpu_affinity =

@@ -85,6 +85,8 @@ struct ServiceContainerContext {
     std::int64_t accepted_outcomes_position = 0;
     /// Every response waits until a quorum has computed the same outcomes.
     bool confirms_replies = false;
+    /// The memory for the pages of the service's store, if it has one.
+    std::int64_t store_cache_length = kDefaultStoreCacheLength;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive.
     [[nodiscard]] static ServiceContainerContext from_properties(const Properties& properties);

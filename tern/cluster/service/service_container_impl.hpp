@@ -11,6 +11,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/callback_errors.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
+#include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/service/module_link.hpp"
 #include "tern/cluster/service/query_server.hpp"
 #include "tern/cluster/service/response_backlog.hpp"
@@ -64,6 +65,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void idle(int work_count) override;
     bool wait_for(ClientSession& session) override;
     [[nodiscard]] std::int32_t service_version() const override { return service_version_; }
+    [[nodiscard]] StorePlace store_place() const override;
+    void hold_effects(HeldEffects* effects) noexcept override { held_effects_ = effects; }
 
     // SessionHost.
     void on_written(const client::Publication& publication) noexcept override {
@@ -158,6 +161,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // service_cluster.cpp
     template <typename Attempt>
     bool hand_over(std::string_view request, const Attempt& attempt);
+    /// Returns false if the request must be carried out at once.
+    bool hold(const HeldEffects::Effect& effect, ConstBytes bytes = {});
     /// Idles once, and returns the time that counts as waited.
     std::int64_t timed_idle();
     int flush_responses();
@@ -175,6 +180,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // service_log.cpp
     template <typename Action>
     void call_service(const CallbackSite& site, const Action& action);
+    /// The same for an entry other than a message, which the service makes atomic by itself.
+    void call_for_entry(const CallbackSite& site, FunctionRef<void()> action);
     void begin_join();
     int do_join();
     void attach_image();

@@ -56,6 +56,10 @@ void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action
     tick();
 }
 
+void ServiceContainer::Impl::call_for_entry(const CallbackSite& site, FunctionRef<void()> action) {
+    call_service(site, [&] { interfaces_.apply_entry(action); });
+}
+
 void ServiceContainer::Impl::begin_join() {
     joining_ = std::move(*requests_.join);
     requests_.join.reset();
@@ -274,8 +278,8 @@ client::ControlledAction ServiceContainer::Impl::on_session_open(ConstBytes byte
                         open.cluster_session_id, open.leadership_term_id, position));
     }
     ClientSession& session = *entry->second;
-    call_service({"on_session_open", "session", session.id()},
-                 [&] { context_.service->on_session_open(session, cluster_time_); });
+    call_for_entry({"on_session_open", "session", session.id()},
+                   [&] { context_.service->on_session_open(session, cluster_time_); });
     return client::ControlledAction::continue_;
 }
 
@@ -293,7 +297,7 @@ void ServiceContainer::Impl::on_session_close(ConstBytes bytes, std::int64_t pos
                     kGenericError, Severity::warn);
     }
     session.mapped()->disconnect(*aeron_);
-    call_service({"on_session_close", "session", close.cluster_session_id}, [&] {
+    call_for_entry({"on_session_close", "session", close.cluster_session_id}, [&] {
         context_.service->on_session_close(*session.mapped(), cluster_time_,
                                            static_cast<CloseReason>(close.close_reason));
     });
@@ -303,8 +307,8 @@ void ServiceContainer::Impl::on_timer(ConstBytes bytes, std::int64_t position) {
     const auto timer = decode_logged<message::TimerEvent>(bytes);
     log_position_ = position;
     cluster_time_ = timer.timestamp;
-    call_service({"on_timer_event", "timer", timer.correlation_id},
-                 [&] { context_.service->on_timer_event(timer.correlation_id, cluster_time_); });
+    call_for_entry({"on_timer_event", "timer", timer.correlation_id},
+                   [&] { context_.service->on_timer_event(timer.correlation_id, cluster_time_); });
 }
 
 client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
@@ -355,10 +359,10 @@ void ServiceContainer::Impl::on_new_term(ConstBytes bytes) {
     }
     const std::int32_t previous = std::exchange(service_version_, version);
     if (previous != kNoServiceVersion && previous != version) {
-        call_service({"on_service_version_change", "version", version},
-                     [&] { context_.service->on_service_version_change(previous); });
+        call_for_entry({"on_service_version_change", "version", version},
+                       [&] { context_.service->on_service_version_change(previous); });
     }
-    call_service({"on_new_leadership_term_event", "term", term.leadership_term_id}, [&] {
+    call_for_entry({"on_new_leadership_term_event", "term", term.leadership_term_id}, [&] {
         context_.service->on_new_leadership_term_event(
             term.leadership_term_id, term.log_position, term.timestamp, term.term_base_log_position,
             term.leader_member_id, term.log_session_id, time_unit_, term.app_version);

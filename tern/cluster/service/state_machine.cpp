@@ -1,9 +1,13 @@
 #include "tern/cluster/service/state_machine.hpp"
 
+#include <fmt/format.h>
+
+#include <algorithm>
 #include <utility>
 
 #include "tern/cluster/service/call_dispatcher.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
+#include "tern/cluster/service/service_store.hpp"
 
 namespace tern::cluster {
 
@@ -23,6 +27,30 @@ void StateMachine::enable_events(EventOptions options) {
     event_options_.push_back(std::move(options));
 }
 
+void StateMachine::enable_store(std::vector<std::string> schema) {
+    if (cluster_ != nullptr) throw Error("call enable_store() in the service's constructor");
+    if (std::ranges::all_of(schema, &std::string::empty))
+        throw Error("the store's schema needs at least one step that is not empty");
+    if (!exactly_once_) enable_exactly_once();
+    schema_ = std::move(schema);
+}
+
+Store& StateMachine::store() const {
+    if (store_) return store_->store();
+    throw Error(schema_.empty() ? "the service has no store, because it declares no schema"
+                                : "the store cannot be used before the service has started");
+}
+
+void StateMachine::apply_atomically(FunctionRef<void()> entry) {
+    store_->apply(entry, [this](ConstBytes event) { emit(event); });
+}
+
+void StoredStateMachine::load(ConstBytes /*record*/) {
+    throw Error(
+        "the snapshot has state outside the store. Derive the service from StateMachine, call "
+        "enable_store(), and implement load()");
+}
+
 void StateMachine::on_query(std::string_view /*caller*/, ConstBytes /*request*/,
                             std::string& /*reply*/) const {
     throw Error("the service has called enable_queries(), but does not override on_query() const");
@@ -33,6 +61,13 @@ ServiceInterfaces StateMachine::service_interfaces() {
     if (calls_) interfaces.tables = &calls_->tables();
     if (has_queries_) interfaces.query = std::bind_front(&StateMachine::on_query, this);
     if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };
+    if (!store_) return interfaces;
+    interfaces.transact = std::bind_front(&StateMachine::apply_atomically, this);
+    if (has_queries_) {
+        interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {
+            store_->query([&] { on_query(caller, request, reply); });
+        };
+    }
     return interfaces;
 }
 
@@ -44,6 +79,10 @@ void StateMachine::emit(ConstBytes event) {
     cluster_->check_may_send();
     auto* const table = calls_->events();
     if (table == nullptr) return;
+    if (HeldEffects* const held = store_ ? store_->held_effects() : nullptr) {
+        EventTable::check_length(event);
+        return held->add({HeldEffects::Kind::event}, {&event, 1});
+    }
     table->append(event, cluster_->log_position(), calls_->now_ns());
     calls_->tables().outcomes().add_status(table->newest().checksum);
 }
@@ -54,26 +93,45 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
     cluster_ = &cluster;
     if (exactly_once_)
         calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, true, event_options_);
+    if (!schema_.empty()) {
+        const std::int32_t last_step = static_cast<std::int32_t>(schema_.size()) - 1;
+        if (last_step > implemented_versions().value_or(ServiceVersions{}).newest) {
+            throw Error(
+                fmt::format("the schema has a step for service version {0}, so the service must "
+                            "declare that it "
+                            "implements version {0}",
+                            last_step));
+        }
+        store_ = std::make_shared<ServiceStore>(cluster, schema_, calls_->tables().outcomes());
+    }
     if (snapshot == nullptr) return;
     const std::int32_t version = cluster.service_version();
     bool is_first = true;
+    bool has_own_records = false;
     read_snapshot(cluster, *snapshot, [&](ConstBytes record) {
         if (std::exchange(is_first, false) && !calls_ && ReplyTable::is_first_record(record)) {
             throw Error(
                 "the snapshot has exactly-once clients or events, so the service must call "
                 "enable_exactly_once() or enable_events() in its constructor");
         }
-        if (!calls_ || !calls_->tables().load(version, record)) load(record);
+        if (calls_ && calls_->tables().load(version, record)) return;
+        if (!has_own_records && store_ && store_->load(record)) return;
+        if (!std::exchange(has_own_records, true) && ServiceStore::is_first_record(record))
+            throw Error("the snapshot has a store, so the service must declare its schema");
+        load(record);
     });
     if (calls_) calls_->tables().finish_loading(version);
+    if (store_) store_->finish_loading();
 }
 
 void StateMachine::on_session_message(ClientSession* session, std::int64_t /*timestamp*/,
                                       ConstBytes message, const client::Header& /*header*/) {
     if (calls_) {
-        calls_->dispatch(
-            session, message, [&](ConstBytes command) { on_message(session, command); },
-            stops_on_exception());
+        const auto apply = [&](ConstBytes command) {
+            if (!store_) return on_message(session, command);
+            apply_atomically([&] { on_message(session, command); });
+        };
+        calls_->dispatch(session, message, apply, stops_on_exception());
     } else {
         on_message(session, message);
     }
@@ -84,6 +142,7 @@ void StateMachine::on_take_snapshot(client::ExclusivePublication& snapshot) {
     if (calls_)
         calls_->tables().save(cluster_->service_version(),
                               [&](ConstBytes record) { writer.write(record); });
+    if (store_) store_->save([&](ConstBytes record) { writer.write(record); });
     const ScopedValue saving(is_saving_, true);
     save(writer);
     writer.finish();

@@ -28,10 +28,12 @@
 #include "tern/cluster/service/exactly_once_limits.hpp"
 #include "tern/cluster/service/service_metrics.hpp"
 #include "tern/cluster/service/snapshot_records.hpp"
+#include "tern/cluster/store/store.hpp"
 
 namespace tern::cluster {
 
 class CallDispatcher;
+class ServiceStore;
 
 class StateMachine : public ClusteredService {
   public:
@@ -61,6 +63,14 @@ class StateMachine : public ClusteredService {
     /// Call it in the constructor to use emit(), once for each service version that changes the
     /// options. It implies enable_exactly_once().
     void enable_events(EventOptions options = {});
+    /// Call it in the constructor to use store(). `schema` has a script for each service version
+    /// from 0 on, which runs once, when the log reaches that version. From the first script that is
+    /// not empty, an exception undoes all that its log entry did, apart from changes to the
+    /// service's memory. It implies enable_exactly_once().
+    void enable_store(std::vector<std::string> schema);
+
+    /// The service's SQL database.
+    [[nodiscard]] Store& store() const;
 
     /// Appends an event of up to 64 KiB to the service's stream. It is allowed in the callbacks of
     /// log entries, and does nothing before EventOptions::since_version.
@@ -90,6 +100,8 @@ class StateMachine : public ClusteredService {
     }
 
   private:
+    void apply_atomically(FunctionRef<void()> entry);
+
     Cluster* cluster_ = nullptr;
     std::optional<ExactlyOnceLimits> exactly_once_;
     std::vector<EventOptions> event_options_;
@@ -97,6 +109,18 @@ class StateMachine : public ClusteredService {
     bool has_queries_ = false;
     bool is_saving_ = false;
     std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_
+    std::vector<std::string> schema_;
+    std::shared_ptr<ServiceStore> store_;  // from on_start() on, with schema_
+};
+
+/// A service whose whole state is in its store, so that it needs neither save() nor load().
+class StoredStateMachine : public StateMachine {
+  public:
+    /// See enable_store().
+    explicit StoredStateMachine(std::initializer_list<std::string> schema) { enable_store(schema); }
+
+    void save(SnapshotWriter& /*snapshot*/) final {}
+    void load(ConstBytes record) final;
 };
 
 }  // namespace tern::cluster

@@ -735,6 +735,8 @@ constexpr SettingMeaning kService[] = {
      "If false, the service opens no response streams and never sends to clients."},
     {"tern.cluster.service.slow.session.limit",
      "Sets how long a client may leave its queued responses unread before its session is closed."},
+    {"tern.cluster.store.cache.size",
+     "Sets how much memory a member uses for the pages of its service's store."},
     {"tern.cluster.accept.outcomes.until",
      "Lets the service go on although its outcomes up to this log position differ from those that "
      "callers were given."},

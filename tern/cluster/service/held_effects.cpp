@@ -1,0 +1,50 @@
+#include "tern/cluster/service/held_effects.hpp"
+
+#include "tern/base/error.hpp"
+
+namespace tern::cluster {
+
+void HeldEffects::add(Effect effect, std::span<const ConstBytes> parts) {
+    for (const ConstBytes part : parts) effect.length += part.size();
+    if (bytes_.size() + (effects_.size() * sizeof effect) + effect.length > kMaxLength)
+        throw Error("one log entry cannot send more than 1 GiB");
+    for (const ConstBytes part : parts) bytes_.insert(bytes_.end(), part.begin(), part.end());
+    effects_.push_back(effect);
+}
+
+void HeldEffects::clear() noexcept {
+    constexpr std::size_t kKeptLength = 1 << 20;
+    if (bytes_.size() + (effects_.size() * sizeof(Effect)) > kKeptLength) *this = {};
+    effects_.clear();
+    bytes_.clear();
+}
+
+void HeldEffects::release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const {
+    ConstBytes rest = bytes_;
+    for (const Effect& effect : effects_) {
+        const ConstBytes bytes = rest.first(effect.length);
+        rest = rest.subspan(effect.length);
+        switch (effect.kind) {
+            case Kind::reply:
+                answer(cluster, *effect.session, bytes);
+                break;
+            case Kind::close:
+                effect.session->close();
+                break;
+            case Kind::offer:
+                cluster.offer(bytes);
+                break;
+            case Kind::schedule_timer:
+                cluster.schedule_timer(effect.timer, effect.deadline);
+                break;
+            case Kind::cancel_timer:
+                cluster.cancel_timer(effect.timer);
+                break;
+            case Kind::event:
+                emit(bytes);
+                break;
+        }
+    }
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,39 @@
+#pragma once
+// What a log entry has sent or requested, while its transaction can still be undone (STO-1).
+//
+// Thread safety: none; the service's thread.
+
+#include <cstdint>
+#include <span>
+#include <vector>
+
+#include "tern/base/function_ref.hpp"
+#include "tern/cluster/service/clustered_service.hpp"
+
+namespace tern::cluster {
+
+class HeldEffects {
+  public:
+    static constexpr std::size_t kMaxLength = std::size_t{1} << 30;
+
+    enum class Kind : std::uint8_t { reply, close, offer, schedule_timer, cancel_timer, event };
+    struct Effect {
+        Kind kind;
+        ClientSession* session = nullptr;
+        std::int64_t timer = 0;
+        std::int64_t deadline = 0;
+        std::size_t length = 0;  ///< add() sets it
+    };
+
+    /// Throws Error beyond kMaxLength.
+    void add(Effect effect, std::span<const ConstBytes> parts = {});
+    void clear() noexcept;
+    /// Carries them out in their order. The cluster must no longer hold them.
+    void release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const;
+
+  private:
+    std::vector<Effect> effects_;
+    std::vector<std::byte> bytes_;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,157 @@
+#include "tern/cluster/service/service_store.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <ranges>
+#include <utility>
+
+#include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/client/packed.hpp"
+#include "tern/cluster/word_hash.hpp"
+
+namespace tern::cluster {
+namespace {
+
+constexpr std::string_view kStoreMark{"\0TERNSTORE\xFF\x01\xFE\x02\xFD\x03", 16};
+
+struct StoreRecord {
+    std::uint32_t format = 1;
+    std::uint32_t page_length = Database::kPageLength;
+    std::int64_t page_count = 0;
+    std::uint64_t schema_hash = 0;
+};
+
+}  // namespace
+
+ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema,
+                           OutcomeLedger& outcomes)
+    : cluster_(cluster),
+      schema_(std::move(schema)),
+      outcomes_(outcomes),
+      database_(make_database(cluster.store_place())) {}
+
+Store& ServiceStore::store() {
+    if (!exists_in(schema_version_)) {
+        throw Error(
+            "the store does not exist yet. It is created when the log reaches the first service "
+            "version that has a schema step");
+    }
+    return *database_;
+}
+
+bool ServiceStore::exists_in(std::int32_t version) const noexcept {
+    return std::ranges::any_of(std::views::take(schema_, version + 1),
+                               [](const std::string& script) { return !script.empty(); });
+}
+
+std::uint64_t ServiceStore::schema_hash(std::int32_t version) const {
+    std::uint64_t hash = 0;
+    for (std::uint64_t index = 0; const auto& script : std::views::take(schema_, version + 1)) {
+        ++index;
+        if (!script.empty()) hash = mix_bytes(mix_word(hash, index), as_bytes(script));
+    }
+    return hash;
+}
+
+Database::Moment ServiceStore::moment() const {
+    return {cluster_.log_position(),
+            cluster_.time() / (kNanosPerMilli / nanos_per(cluster_.time_unit()))};
+}
+
+void ServiceStore::apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)> emit) {
+    update_schema();
+    if (!exists_in(schema_version_)) return entry();
+    std::uint64_t rows_hash = 0;
+    held_.clear();
+    hold(!planted(Fault::failed_entry_keeps_effects));
+    try {
+        rows_hash = database_->transact(moment(), entry);
+    } catch (...) {
+        hold(false);
+        throw;
+    }
+    hold(false);
+    if (rows_hash != 0) outcomes_.add_status(rows_hash);
+    held_.release(cluster_, emit);
+}
+
+void ServiceStore::hold(bool is_holding) {
+    is_holding_ = is_holding;
+    cluster_.hold_effects(held_effects());
+}
+
+/// The service cannot run without its schema, so a step that fails stops every member.
+void ServiceStore::update_schema() {
+    for (; schema_version_ < cluster_.service_version(); ++schema_version_) {
+        const auto step = static_cast<std::size_t>(schema_version_ + 1);
+        if (step >= schema_.size() || schema_[step].empty()) continue;
+        try {
+            outcomes_.add_status(database_->migrate(moment(), schema_[step]));
+        } catch (const SqlError& error) {
+            throw AgentTermination(
+                fmt::format("the schema step of service version {} has failed at log position {}: "
+                            "{}. Correct that step, and restart the members with the new build",
+                            step, cluster_.log_position(), error.what()),
+                false);
+        }
+    }
+}
+
+void ServiceStore::save(FunctionRef<void(ConstBytes)> write) {
+    if (!exists_in(schema_version_)) return;
+    std::string first(kStoreMark);
+    append_packed(first, StoreRecord{.page_count = database_->page_count(),
+                                     .schema_hash = schema_hash(schema_version_)});
+    write(as_bytes(first));
+    database_->save(write);
+}
+
+bool ServiceStore::is_first_record(ConstBytes record) noexcept {
+    return as_text(record).starts_with(kStoreMark);
+}
+
+bool ServiceStore::load(ConstBytes record) {
+    PackedReader reader(record, "the snapshot's store");
+    if (unread_pages_ > 0) {
+        const std::int64_t count = std::ssize(record) / Database::kPageLength;
+        reader.require(count <= unread_pages_ && std::ssize(record) % Database::kPageLength == 0,
+                       "a record is not a part of its pages");
+        database_->load(record);
+        unread_pages_ -= count;
+        return true;
+    }
+    if (schema_version_ != kNoServiceVersion || !is_first_record(record)) return false;
+    reader.bytes(kStoreMark.size());
+    const auto first = reader.value<StoreRecord>();
+    if (first.format != StoreRecord{}.format) {
+        throw Error(
+            fmt::format("the snapshot's store has format {}, which needs a later release of Tern",
+                        first.format));
+    }
+    reader.require(first.page_length == Database::kPageLength && first.page_count >= 0,
+                   "its size is invalid");
+    schema_version_ = cluster_.service_version();
+    if (first.schema_hash != schema_hash(schema_version_)) {
+        throw Error(fmt::format(
+            "the service's schema steps up to version {} differ from those that created the "
+            "snapshot's store. Restore their text, and put the change into the step of a new "
+            "version",
+            schema_version_));
+    }
+    unread_pages_ = first.page_count;
+    return true;
+}
+
+void ServiceStore::finish_loading() const {
+    if (unread_pages_ > 0) throw Error("the snapshot ends inside its store");
+    const std::int32_t version = cluster_.service_version();
+    if (schema_version_ != kNoServiceVersion || !exists_in(version)) return;
+    throw Error(fmt::format(
+        "service version {} has run without a store. To add one, implement version {} as well, and "
+        "leave the schema steps before it empty",
+        version, version + 1));
+}
+
+}  // namespace tern::cluster

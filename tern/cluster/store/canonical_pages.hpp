@@ -1,0 +1,28 @@
+#pragma once
+// Reads an SQLite file without the bytes that depend on one member's past: two counters and the
+// library's version in the header, and what an undone transaction has left in free pages (STO-4).
+//
+// The file must not change meanwhile. Thread safety: none.
+
+#include <cstdint>
+#include <vector>
+
+#include "tern/cluster/store/working_file.hpp"
+
+namespace tern::cluster {
+
+class CanonicalPages {
+  public:
+    explicit CanonicalPages(WorkingFile& file);
+
+    /// Returns the next few pages, which are valid until the next call, or nothing at the end.
+    [[nodiscard]] ConstBytes next();
+
+  private:
+    WorkingFile& file_;
+    std::vector<bool> is_free_;
+    std::size_t next_page_ = 0;
+    std::vector<std::byte> part_;
+};
+
+}  // namespace tern::cluster

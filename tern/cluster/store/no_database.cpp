@@ -1,0 +1,13 @@
+// This takes the place of the files that need sqlite3.h, in a build that did not find it.
+
+#include "tern/cluster/store/database.hpp"
+
+namespace tern::cluster {
+
+std::unique_ptr<Database> make_database(const StorePlace& /*place*/) {
+    throw ConfigurationError(
+        "the service has a store, but Tern was built without SQLite's header. Install "
+        "libsqlite3-dev, and build Tern again");
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,50 @@
+#pragma once
+// Watches the statements of a service through SQLite's hooks. It refuses what could make members
+// differ, counts steps, and hashes the changed rows (STO-2, STO-3). Thread safety: none.
+
+#include <cstdint>
+#include <string_view>
+
+#include "tern/cluster/store/sqlite_connection.hpp"
+
+namespace tern::cluster {
+
+class SqlGuard {
+  public:
+    /// What has happened since the last call of begin().
+    struct Findings {
+        std::string_view refusal;  ///< why SQLite was stopped, or why the entry must fail
+        bool changes_schema = false;
+        bool is_out_of_memory = false;
+        std::uint64_t rows_hash = 0;
+    };
+
+    explicit SqlGuard(const SqliteConnection& connection);
+    SqlGuard(const SqlGuard&) = delete;
+    SqlGuard& operator=(const SqlGuard&) = delete;
+
+    /// Call these around each statement of the service. Tern's own are not watched.
+    void begin() noexcept;
+    Findings end() noexcept;
+
+    void allow_steps(std::int64_t count) noexcept { steps_left_ = count; }
+    /// Steps count only between these two, because whether SQLite must first prepare a statement or
+    /// read the schema depends on when the member started.
+    void start_counting() noexcept { is_counting_ = true; }
+    void stop_counting(sqlite3_stmt* statement) noexcept;
+    [[nodiscard]] bool is_out_of_steps() const noexcept { return steps_left_ < 0; }
+
+  private:
+    static constexpr int kStepsPerCheck = 1000;
+
+    int authorize(int action, const char* subject, const char* database) noexcept;
+    void on_row(sqlite3* connection, int action, std::string_view table, std::int64_t old_id,
+                std::int64_t new_id) noexcept;
+
+    Findings findings_;
+    bool is_watching_ = false;
+    bool is_counting_ = false;
+    std::int64_t steps_left_ = 0;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,310 @@
+// The Database on SQLite. Every entry commits, which only copies its pages into the working file's
+// cache. Whatever undoes a whole transaction in SQLite therefore undoes just one entry.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <map>
+#include <optional>
+#include <utility>
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
+#include "tern/cluster/store/canonical_pages.hpp"
+#include "tern/cluster/store/database.hpp"
+#include "tern/cluster/store/sql_functions.hpp"
+#include "tern/cluster/store/sql_guard.hpp"
+#include "tern/cluster/store/sqlite_system.hpp"
+#include "tern/cluster/word_hash.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// The part of the cache that is SQLite's own.
+constexpr std::int64_t kSqliteCacheDivisor = 8;
+
+/// Sets everything that the build of the library could otherwise decide.
+const SqliteConnection& configure_store(const SqliteConnection& connection,
+                                        const StorePlace& place) {
+    connection.run_script(fmt::format(
+        "PRAGMA page_size={}; PRAGMA auto_vacuum=NONE; PRAGMA locking_mode=EXCLUSIVE;"
+        "PRAGMA journal_mode=PERSIST; PRAGMA journal_size_limit=1048576; PRAGMA synchronous=OFF;"
+        "PRAGMA temp_store=FILE; PRAGMA threads=0; PRAGMA mmap_size=0; PRAGMA secure_delete=ON;"
+        "PRAGMA foreign_keys=ON; PRAGMA recursive_triggers=OFF; PRAGMA automatic_index=ON;"
+        "PRAGMA trusted_schema=ON; PRAGMA cache_size={}; PRAGMA reverse_unordered_selects={};",
+        Database::kPageLength, place.cache_length / kSqliteCacheDivisor / Database::kPageLength,
+        place.reverses_unordered_rows));
+    for (const auto& [option, value] :
+         {std::pair(SQLITE_DBCONFIG_DEFENSIVE, 1), std::pair(SQLITE_DBCONFIG_ENABLE_QPSG, 1),
+          std::pair(SQLITE_DBCONFIG_DQS_DML, 0), std::pair(SQLITE_DBCONFIG_DQS_DDL, 0)})
+        connection.check(sqlite().db_config(connection.get(), option, value, nullptr));
+    for (const auto& [limit, value] :
+         {std::pair(SQLITE_LIMIT_LENGTH, static_cast<int>(kMaxSqlValueLength)),
+          std::pair(SQLITE_LIMIT_SQL_LENGTH, 1 << 20), std::pair(SQLITE_LIMIT_EXPR_DEPTH, 100),
+          std::pair(SQLITE_LIMIT_TRIGGER_DEPTH, 32), std::pair(SQLITE_LIMIT_VARIABLE_NUMBER, 32766),
+          std::pair(SQLITE_LIMIT_FUNCTION_ARG, 127), std::pair(SQLITE_LIMIT_ATTACHED, 0)})
+        sqlite().limit(connection.get(), limit, value);
+    std::array<const char*, 3> kept{"json_each", "json_tree", nullptr};
+    connection.check(sqlite().drop_modules(connection.get(), kept.data()));
+    return connection;
+}
+
+class SqliteDatabase final : public Database {
+  public:
+    explicit SqliteDatabase(const StorePlace& place) : place_(place), system_(own_share(place)) {}
+
+    SqlResult execute_with(std::string_view sql,
+                           std::span<const SqlParameter> parameters) override {
+        return checked([&] {
+            if (mode_ == Mode::idle) begin({}, kMaxSqlStepsPerEntry);
+            Statement& statement = prepare(sql);
+            const bool writes = sqlite().stmt_readonly(statement.get()) == 0;
+            if (writes) begin_writing();
+            if (mode_ == Mode::entry && sqlite().stmt_isexplain(statement.get()) != 0)
+                throw SqlError("EXPLAIN is allowed only in a query", SQLITE_AUTH);
+            if (statement.changes_schema) note_schema_change(sql);
+            SqlResult result;
+            watch([&] {
+                open_->guard.start_counting();
+                const std::unique_ptr<SqlGuard, CountingEnd> counting(&open_->guard,
+                                                                      {statement.get()});
+                result = statement.run(parameters);
+            });
+            if (writes && !statement.changes_schema)
+                result.changes = sqlite().changes64(open_->connection.get());
+            return result;
+        });
+    }
+
+    std::uint64_t transact(Moment moment, FunctionRef<void()> entry) override {
+        const ScopedValue mode(mode_, Mode::entry);
+        checked([&] { begin(moment, kMaxSqlStepsPerEntry); });
+        try {
+            entry();
+        } catch (...) {
+            checked([&] { planted(Fault::failed_entry_keeps_rows) ? commit() : roll_back(); });
+            throw;
+        }
+        checked([&] { commit(); });
+        return rows_hash_;
+    }
+
+    std::uint64_t migrate(Moment moment, const std::string& script) override {
+        return transact(moment, [&] {
+            checked([&] {
+                begin_writing();
+                note_schema_change(script);
+                watch([&] { open_->connection.run_script(script); });
+            });
+        });
+    }
+
+    void read(Moment moment, FunctionRef<void()> query) override {
+        const ScopedValue mode(mode_, Mode::query);
+        checked([&] { begin(moment, kMaxSqlStepsPerQuery); });
+        query();
+        if (failure_) throw AgentTermination(*failure_);
+    }
+
+    std::int64_t page_count() override { return system_.database().size() / kPageLength; }
+
+    void save(FunctionRef<void(ConstBytes)> write) override {
+        CanonicalPages pages = checked([&] { return CanonicalPages(system_.database()); });
+        for (ConstBytes part; !(part = checked([&] { return pages.next(); })).empty();) write(part);
+    }
+
+    void load(ConstBytes pages) override {
+        checked([&] { system_.database().write(system_.database().size(), pages); });
+    }
+
+  private:
+    enum class Mode : std::uint8_t { idle, entry, query };
+    static constexpr std::size_t kMaxCachedStatements = 256;
+    static constexpr std::size_t kMaxCachedSqlLength = 4096;
+
+    struct Statement : SqliteStatement {
+        using SqliteStatement::SqliteStatement;
+        bool changes_schema = false;
+    };
+    struct CountingEnd {
+        sqlite3_stmt* statement;
+        void operator()(SqlGuard* guard) const { guard->stop_counting(statement); }
+    };
+    /// It is made after load().
+    struct Open {
+        Open(const SqliteSystem& system, const StorePlace& place)
+            : connection("store", system.name()),
+              functions(configure_store(connection, place), system.name()) {}
+
+        SqliteConnection connection;
+        SqlFunctions functions;
+        SqlGuard guard{connection};
+        SqliteStatement begin{connection, "BEGIN"};
+        SqliteStatement commit{connection, "COMMIT"};
+        SqliteStatement roll_back{connection, "ROLLBACK"};
+        std::map<std::string, std::unique_ptr<Statement>, std::less<>> cached;
+        std::unique_ptr<Statement> uncached;
+    };
+
+    static StorePlace own_share(StorePlace place) {
+        place.cache_length -= place.cache_length / kSqliteCacheDivisor;
+        return place;
+    }
+
+    /// Remembers any failure that other members do not share, because the service may catch it.
+    template <typename Action>
+    std::invoke_result_t<Action> checked(const Action& action) {
+        if (failure_) throw AgentTermination(*failure_);
+        try {
+            return action();
+        } catch (const SqlError& error) {
+            const int code = error.code() & 0xFF;
+            const auto [cause, is_in_database] = system_.take_failure();
+            if (cause && !is_in_database && mode_ == Mode::query) std::rethrow_exception(cause);
+            constexpr std::array kLocal{SQLITE_CORRUPT, SQLITE_NOTADB, SQLITE_IOERR,
+                                        SQLITE_CANTOPEN};
+            if (!cause && open_ && std::ranges::count(kLocal, code) == 0) throw;
+            fail(cause ? cause : std::current_exception());
+        } catch (...) {
+            fail(std::current_exception());
+        }
+    }
+
+    [[noreturn]] void fail(const std::exception_ptr& cause) {
+        try {
+            std::rethrow_exception(cause);
+        } catch (const AgentTermination& termination) {
+            failure_ = termination;
+        } catch (const std::exception& error) {
+            failure_.emplace(
+                fmt::format(
+                    "the service's store has failed: {}. This member stops so that its state "
+                    "cannot diverge. Check its disk and its memory, and restart it",
+                    error.what()),
+                false);
+        }
+        throw AgentTermination(*failure_);
+    }
+
+    void begin(Moment moment, std::int64_t steps) {
+        if (!open_) open_.emplace(system_, place_);
+        if (mode_ != Mode::idle) system_.set_time(moment.epoch_ms);
+        open_->functions.seed(static_cast<std::uint64_t>(moment.log_position));
+        open_->guard.allow_steps(steps);
+        sqlite().set_last_insert_rowid(open_->connection.get(), 0);
+        abort_.reset();
+        rows_hash_ = 0;
+    }
+
+    /// After a change of the schema, a cached statement would take other steps than a new one.
+    Statement& prepare(std::string_view sql) {
+        if (abort_) throw SqlError(*abort_);
+        auto& cached = open_->cached;
+        if (has_changed_schema_) cached.clear();
+        if (const auto found = cached.find(sql); found != cached.end()) return *found->second;
+        auto& made = open_->uncached;
+        const auto findings =
+            watch([&] { made = std::make_unique<Statement>(open_->connection, sql); });
+        made->changes_schema = findings.changes_schema;
+        if (made->changes_schema || has_changed_schema_ || sql.size() > kMaxCachedSqlLength)
+            return *made;
+        if (cached.size() == kMaxCachedStatements) cached.clear();
+        return *cached.emplace(sql, std::move(made)).first->second;
+    }
+
+    /// Runs SQL of the service. Some failures end its transaction, even if it catches them.
+    SqlGuard::Findings watch(FunctionRef<void()> action) {
+        SqlGuard& guard = open_->guard;
+        std::optional<SqlError> error;
+        guard.begin();
+        try {
+            action();
+        } catch (const SqlError& failure) {
+            error = failure;
+        } catch (...) {
+            guard.end();
+            throw;
+        }
+        const SqlGuard::Findings findings = guard.end();
+        if (findings.is_out_of_memory) throw std::bad_alloc();
+        const int code = error ? error->code() : SQLITE_OK;
+        if (!findings.refusal.empty()) error.emplace(std::string(findings.refusal), SQLITE_AUTH);
+        if (guard.is_out_of_steps() && (code & 0xFF) != SQLITE_IOERR) {
+            abort_ = error.emplace(
+                fmt::format(
+                    "the SQL has taken more than {} steps. Add an index, or do the work in parts",
+                    mode_ == Mode::query ? kMaxSqlStepsPerQuery : kMaxSqlStepsPerEntry),
+                SQLITE_INTERRUPT);
+        }
+        if (!error) {
+            rows_hash_ += findings.rows_hash;
+            return findings;
+        }
+        // The statement may have kept its changes, or SQLite may have undone earlier ones.
+        const bool has_refused_row = !findings.refusal.empty() && findings.rows_hash != 0;
+        if (is_writing_ && (has_refused_row || code == SQLITE_ABORT || !is_in_transaction()))
+            abort_ = error;
+        throw SqlError(*error);
+    }
+
+    [[nodiscard]] bool is_in_transaction() const {
+        return sqlite().get_autocommit(open_->connection.get()) == 0;
+    }
+
+    void begin_writing() {
+        if (mode_ != Mode::entry) {
+            throw SqlError("the store can be changed only in the callbacks of log entries",
+                           SQLITE_READONLY);
+        }
+        if (!std::exchange(is_writing_, true)) open_->begin.run();
+    }
+
+    void note_schema_change(std::string_view sql) {
+        has_changed_schema_ = true;
+        rows_hash_ += mix_bytes(0, as_bytes(sql));
+    }
+
+    /// It fails if a deferred foreign key is still violated.
+    void commit() {
+        try {
+            if (abort_) throw SqlError(*abort_);
+            if (is_writing_) open_->commit.run();
+        } catch (const SqlError&) {
+            roll_back();
+            throw;
+        }
+        end_transaction();
+    }
+
+    void roll_back() {
+        if (is_in_transaction()) open_->roll_back.run();
+        end_transaction();
+    }
+
+    void end_transaction() {
+        is_writing_ = false;
+        if (std::exchange(has_changed_schema_, false)) open_->cached.clear();
+        // SQLite does not report an I/O error during a rollback that it has begun by itself.
+        if (const auto failure = system_.take_failure(); failure.exception)
+            std::rethrow_exception(failure.exception);
+    }
+
+    StorePlace place_;
+    SqliteSystem system_;
+    std::optional<Open> open_;
+    std::optional<AgentTermination> failure_;
+    Mode mode_ = Mode::idle;
+    // The current entry or query:
+    bool is_writing_ = false;
+    bool has_changed_schema_ = false;
+    std::optional<SqlError> abort_;  // why it can only fail
+    std::uint64_t rows_hash_ = 0;
+};
+
+}  // namespace
+
+std::unique_ptr<Database> make_database(const StorePlace& place) {
+    return std::make_unique<SqliteDatabase>(place);
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,121 @@
+#include "tern/cluster/store/sqlite_system.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+
+namespace tern::cluster {
+
+/// SQLite allocates this, and passes a pointer to its first member.
+struct SqliteSystem::OpenFile {
+    sqlite3_file base;
+    SqliteSystem* system;
+    WorkingFile* file;  // It is owned, unless it is the database.
+
+    static OpenFile& of(sqlite3_file* base) { return *reinterpret_cast<OpenFile*>(base); }
+    [[nodiscard]] bool is_database() const { return file == &system->database_; }
+
+    /// No exception may pass through SQLite.
+    template <typename Action>
+    int attempt(const Action& action) noexcept {
+        try {
+            action(*file);
+            return SQLITE_OK;
+        } catch (...) {
+            if (!system->failure_.is_in_database)
+                system->failure_ = {std::current_exception(), is_database()};
+            return SQLITE_IOERR;
+        }
+    }
+
+    static int close(sqlite3_file* base) {
+        if (!of(base).is_database()) delete of(base).file;
+        return SQLITE_OK;
+    }
+    static int read(sqlite3_file* base, void* into, int length, sqlite3_int64 offset) {
+        const Bytes bytes(static_cast<std::byte*>(into), static_cast<std::size_t>(length));
+        const int status = of(base).attempt([&](WorkingFile& file) { file.read(offset, bytes); });
+        const bool is_short = offset + length > of(base).file->size();
+        return status == SQLITE_OK && is_short ? SQLITE_IOERR_SHORT_READ : status;
+    }
+    static int write(sqlite3_file* base, const void* from, int length, sqlite3_int64 offset) {
+        const ConstBytes bytes(static_cast<const std::byte*>(from),
+                               static_cast<std::size_t>(length));
+        return of(base).attempt([&](WorkingFile& file) { file.write(offset, bytes); });
+    }
+    static int truncate(sqlite3_file* base, sqlite3_int64 size) {
+        return of(base).attempt([&](WorkingFile& file) { file.truncate(size); });
+    }
+
+    /// Nobody else can open these files, and no crash leaves them behind, so they need neither
+    /// locks nor syncs.
+    static const sqlite3_io_methods* methods() {
+        static const sqlite3_io_methods all = [] {
+            sqlite3_io_methods made{};
+            made.iVersion = 1;
+            made.xClose = close;
+            made.xRead = read;
+            made.xWrite = write;
+            made.xTruncate = truncate;
+            made.xSync = made.xLock = made.xUnlock = [](sqlite3_file*, int) { return SQLITE_OK; };
+            made.xFileSize = [](sqlite3_file* base, sqlite3_int64* size) {
+                *size = of(base).file->size();
+                return SQLITE_OK;
+            };
+            made.xCheckReservedLock = [](sqlite3_file*, int* is_locked) { return *is_locked = 0; };
+            made.xFileControl = [](sqlite3_file*, int, void*) { return SQLITE_NOTFOUND; };
+            made.xSectorSize = [](sqlite3_file*) { return 0; };
+            made.xDeviceCharacteristics = [](sqlite3_file*) {
+                return SQLITE_IOCAP_POWERSAFE_OVERWRITE;
+            };
+            return made;
+        }();
+        return &all;
+    }
+};
+
+SqliteSystem::SqliteSystem(const StorePlace& place)
+    : name_(fmt::format("tern-{}", fmt::ptr(this))), temporary_place_(place), database_(place) {
+    constexpr std::int64_t kTemporaryCacheLength = 1 << 20;
+    temporary_place_.cache_length = std::min(place.cache_length, kTemporaryCacheLength);
+    vfs_.iVersion = 2;
+    vfs_.szOsFile = sizeof(OpenFile);
+    vfs_.mxPathname = 64;
+    vfs_.zName = name();
+    vfs_.pAppData = this;
+    vfs_.xOpen = [](sqlite3_vfs* vfs, const char*, sqlite3_file* file, int flags, int* granted) {
+        if (granted != nullptr) *granted = flags;
+        return static_cast<SqliteSystem*>(vfs->pAppData)->open(file, flags);
+    };
+    vfs_.xDelete = [](sqlite3_vfs*, const char*, int) { return SQLITE_OK; };
+    vfs_.xAccess = [](sqlite3_vfs*, const char*, int, int* exists) { return *exists = 0; };
+    vfs_.xFullPathname = [](sqlite3_vfs*, const char* path, int length, char* full) {
+        *fmt::format_to_n(full, static_cast<std::size_t>(length - 1), "{}", path).out = '\0';
+        return SQLITE_OK;
+    };
+    vfs_.xRandomness = [](sqlite3_vfs*, int, char*) { return 0; };
+    vfs_.xSleep = [](sqlite3_vfs*, int) { return 0; };
+    vfs_.xCurrentTimeInt64 = [](sqlite3_vfs* vfs, sqlite3_int64* julian_ms) {
+        constexpr std::int64_t kEpochAsJulianMs = 210'866'760'000'000;
+        *julian_ms = kEpochAsJulianMs + static_cast<SqliteSystem*>(vfs->pAppData)->epoch_ms_;
+        return SQLITE_OK;
+    };
+    if (sqlite().vfs_register(&vfs_, 0) != SQLITE_OK) throw std::bad_alloc();
+}
+
+SqliteSystem::~SqliteSystem() { sqlite().vfs_unregister(&vfs_); }
+
+int SqliteSystem::open(sqlite3_file* memory, int flags) noexcept {
+    memory->pMethods = nullptr;
+    try {
+        WorkingFile* const file =
+            (flags & SQLITE_OPEN_MAIN_DB) != 0 ? &database_ : new WorkingFile(temporary_place_);
+        OpenFile::of(memory) = {{OpenFile::methods()}, this, file};
+        return SQLITE_OK;
+    } catch (const std::bad_alloc&) {
+        return SQLITE_NOMEM;
+    }
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,46 @@
+#pragma once
+// All that one SQLite connection sees of the machine (its VFS): working files, and the log's time.
+// SQLite can open no other file. Thread safety: none.
+
+#include <cstdint>
+#include <exception>
+#include <string>
+#include <utility>
+
+#include "tern/cluster/store/sqlite_library.hpp"
+#include "tern/cluster/store/working_file.hpp"
+
+namespace tern::cluster {
+
+class SqliteSystem {
+  public:
+    struct Failure {
+        std::exception_ptr exception;
+        bool is_in_database = false;  ///< and not in a journal or a temporary file
+    };
+
+    explicit SqliteSystem(const StorePlace& place);
+    ~SqliteSystem();
+    SqliteSystem(const SqliteSystem&) = delete;
+    SqliteSystem& operator=(const SqliteSystem&) = delete;
+
+    [[nodiscard]] const char* name() const noexcept { return name_.c_str(); }
+    [[nodiscard]] WorkingFile& database() noexcept { return database_; }
+    void set_time(std::int64_t epoch_ms) noexcept { epoch_ms_ = epoch_ms; }
+    /// Why SQLite has been given an I/O error, if it has.
+    [[nodiscard]] Failure take_failure() noexcept { return std::exchange(failure_, {}); }
+
+  private:
+    struct OpenFile;
+
+    int open(sqlite3_file* memory, int flags) noexcept;
+
+    std::string name_;
+    StorePlace temporary_place_;
+    WorkingFile database_;
+    sqlite3_vfs vfs_{};
+    std::int64_t epoch_ms_ = 0;
+    Failure failure_;
+};
+
+}  // namespace tern::cluster

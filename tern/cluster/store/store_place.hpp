@@ -1,0 +1,24 @@
+#pragma once
+// What the host of a service decides about its store. None of it may affect a correct service.
+
+#include <cstdint>
+#include <string>
+
+namespace tern::platform {
+class Storage;
+}
+
+namespace tern::cluster {
+
+inline constexpr std::int64_t kDefaultStoreCacheLength = std::int64_t{128} << 20;
+
+struct StorePlace {
+    platform::Storage* storage = nullptr;  ///< Without it, the whole store stays in memory.
+    /// The working file has this name only while it is being created.
+    std::string path{};
+    std::int64_t cache_length = kDefaultStoreCacheLength;
+    /// For tests: a SELECT without ORDER BY returns its rows in the opposite order.
+    bool reverses_unordered_rows = false;
+};
+
+}  // namespace tern::cluster
