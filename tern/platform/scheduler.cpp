@@ -5,6 +5,8 @@
 
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/idle_strategy.hpp"
+#include "tern/platform/lingering.hpp"
+#include "tern/platform/posix/cpu_quota.hpp"
 #include "tern/platform/posix/doorbell.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/wake_set.hpp"
@@ -60,6 +62,7 @@ class Scheduler::Lane final : private Agent {
         const int work = pass(false);
         count_passes(1);
         if (work > 0) {
+            lingering_.on_work(begin_ns);
             now_ns_ = scheduler_.clock_.nano_time();
             busy_ns_ += now_ns_ - begin_ns;
             if (busy_ns_ >= kLoadStepNs && scheduler_.options_.spreading == Spreading::under_load)
@@ -179,7 +182,11 @@ class Scheduler::Lane final : private Agent {
         if (must_poll() || (scheduler_.graph_.ready() & tasks_) != 0)
             return bell_.wait([this] { idle_->idle(0); });
         const std::int64_t end_ns = events_.ticks().begin_sleep(now_ns_);
-        if (end_ns > now_ns_) bell_.park(end_ns - now_ns_);
+        if (end_ns <= now_ns_) return;
+        if (!lingering_.should_yield(now_ns_) || has_cpu_quota_ || scheduler_.is_spread())
+            return bell_.park(end_ns - now_ns_);
+        posix::yield_thread();
+        lingering_.on_yield(now_ns_, scheduler_.clock_.nano_time());
     }
 
     Scheduler& scheduler_;
@@ -188,7 +195,9 @@ class Scheduler::Lane final : private Agent {
     posix::WakeSet events_;
     posix::Doorbell bell_;
     std::unique_ptr<IdleStrategy> idle_;
-    TaskSet tasks_ = 0;  // in the latest pass
+    Lingering lingering_;
+    const bool has_cpu_quota_ = posix::cpu_quota().has_value();  // Yielding would use it up.
+    TaskSet tasks_ = 0;                                          // in the latest pass
     std::int64_t now_ns_ = 0;
     std::int64_t next_poll_ns_ = 0;
     std::uint64_t seen_polls_ = 0;

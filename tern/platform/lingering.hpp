@@ -1,0 +1,51 @@
+#pragma once
+// Decides whether a thread that has run out of work yields for a moment before it sleeps.
+//
+// That saves a wake-up when requests follow each other without a pause, as those of a client that
+// waits for each reply. It needs a run of short waits, so a member at an ordinary rate always
+// sleeps. A long yield means that another thread needs the CPU, and ends the lingering for a while.
+//
+// It does no I/O. Thread safety: one thread.
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include "tern/base/duration.hpp"
+
+namespace tern::platform {
+
+class Lingering {
+  public:
+    static constexpr std::int64_t kShortWaitNs = 300 * kNanosPerMicro;
+    static constexpr int kShortWaitsNeeded = 16;
+    static constexpr std::int64_t kLongYieldNs = kNanosPerMilli;
+    /// After a long yield, the thread does not linger for this many times as long.
+    static constexpr std::int64_t kSleepsForYield = 50;
+
+    /// Call it after each pass without work.
+    [[nodiscard]] bool should_yield(std::int64_t now_ns) noexcept {
+        if (wait_begin_ns_ == kNotWaiting) wait_begin_ns_ = now_ns;
+        return short_waits_ == kShortWaitsNeeded && now_ns - wait_begin_ns_ < kShortWaitNs &&
+               now_ns >= crowded_until_ns_;
+    }
+    void on_yield(std::int64_t begin_ns, std::int64_t end_ns) noexcept {
+        if (end_ns - begin_ns > kLongYieldNs)
+            crowded_until_ns_ = end_ns + (kSleepsForYield * (end_ns - begin_ns));
+    }
+    /// A pass that began at this time has found work.
+    void on_work(std::int64_t now_ns) noexcept {
+        if (wait_begin_ns_ == kNotWaiting) return;
+        const bool is_short = now_ns - std::exchange(wait_begin_ns_, kNotWaiting) < kShortWaitNs;
+        short_waits_ = is_short ? std::min(short_waits_ + 1, kShortWaitsNeeded) : 0;
+    }
+
+  private:
+    static constexpr std::int64_t kNotWaiting = INT64_MIN;
+
+    std::int64_t wait_begin_ns_ = kNotWaiting;
+    std::int64_t crowded_until_ns_ = INT64_MIN;
+    int short_waits_ = 0;
+};
+
+}  // namespace tern::platform
