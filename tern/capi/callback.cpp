@@ -51,6 +51,13 @@ const Callback& callback_of(tern_context context, Callback::Kind kind, std::stri
                       fmt::format("{} is not allowed in `{}`", action, callback.name));
 }
 
+ForeignService& service_of(tern_context context) {
+    const Callback& callback = callback_of(context);
+    if (callback.service != nullptr) return *callback.service;
+    throw StatusError(TERN_ERROR_STATE,
+                      fmt::format("`{}` is not a callback of a service", callback.name));
+}
+
 bool is_inside_callback() noexcept { return innermost_callback != nullptr; }
 
 bool is_inside_callback_of(const void* owner) noexcept {

@@ -41,6 +41,8 @@ struct Callback {
 /// The same, but it also throws if the callback is of another kind. `action` is for the message.
 [[nodiscard]] const Callback& callback_of(tern_context context, Callback::Kind kind,
                                           std::string_view action);
+/// It also throws if the callback is not a service's.
+[[nodiscard]] ForeignService& service_of(tern_context context);
 
 [[nodiscard]] bool is_inside_callback() noexcept;
 [[nodiscard]] bool is_inside_callback_of(const void* owner) noexcept;

@@ -1,7 +1,5 @@
 // The functions that a service calls with its context.
 
-#include <fmt/format.h>
-
 #include "tern/capi/boundary.hpp"
 #include "tern/capi/foreign_service.hpp"
 
@@ -10,13 +8,6 @@ using namespace tern::capi;
 namespace {
 
 using Request = ForeignService::Request;
-
-ForeignService& service_of(tern_context context) {
-    const Callback& callback = callback_of(context);
-    if (callback.service != nullptr) return *callback.service;
-    throw StatusError(TERN_ERROR_STATE,
-                      fmt::format("`{}` is not a callback of a service", callback.name));
-}
 
 ForeignService& sender_of(tern_context context) {
     return *callback_of(context, Callback::Kind::log_entry,

@@ -43,6 +43,16 @@ std::vector<cluster::EventOptions> copy_event_options(const tern_event_options* 
     return all;
 }
 
+std::vector<std::string> copy_schema(const char* const* scripts, std::size_t count) {
+    if (count == 0) return {};
+    if (count > cluster::kMaxServiceVersion + 1)
+        refuse_argument("schema", "has more steps than there are versions");
+    std::vector<std::string> steps;
+    for (const char* script : std::span(&required(scripts, "schema"), count))
+        steps.emplace_back(&required(script, "a step of the schema"));
+    return steps;
+}
+
 /// Rounds up, so that a timer never fires early.
 std::int64_t to_cluster_time(std::int64_t time_ns, cluster::TimeUnit unit) {
     const std::int64_t unit_ns = cluster::nanos_per(unit);
@@ -51,13 +61,17 @@ std::int64_t to_cluster_time(std::int64_t time_ns, cluster::TimeUnit unit) {
 
 }  // namespace
 
-ServiceTable checked_service(const tern_service* service) {
+ServiceTable checked_service(const tern_service* service, bool has_schema) {
     tern_service table =
         input_structure(service, "service", offsetof(tern_service, canonical_snapshots));
     required(table.create, "service->create");
     required(table.on_message, "service->on_message");
-    required(table.save, "service->save");
-    required(table.load, "service->load");
+    auto schema =
+        copy_schema(std::exchange(table.schema, nullptr), std::exchange(table.schema_count, 0));
+    if (schema.empty() && !has_schema) {
+        required(table.save, "service->save");
+        required(table.load, "service->load");
+    }
     if (!cluster::ServiceVersions{table.oldest_version, table.newest_version}.is_valid()) {
         refuse_argument(
             "service",
@@ -66,7 +80,7 @@ ServiceTable checked_service(const tern_service* service) {
     }
     auto events = copy_event_options(std::exchange(table.events, nullptr));
     const cluster::ServiceTables checks_the_limits(limits_of(table), events);
-    return {table, std::move(events)};
+    return {table, std::move(events), std::move(schema)};
 }
 
 ForeignService::ForeignService(ServiceTable table, const void* owner)
@@ -106,8 +120,9 @@ std::int32_t ForeignService::invoke(const Site& site,
     if (status == TERN_OK || (status == TERN_AGAIN && site.kind == Callback::Kind::save)) {
         return status;
     }
-    if (table_.continues_after_failure != 0 && site.kind == Callback::Kind::log_entry &&
-        status == TERN_ERROR_CALLBACK && !is_queueing_) {
+    const bool continues = table_.continues_after_failure != 0 || !table_.schema_steps.empty();
+    if (continues && site.kind == Callback::Kind::log_entry &&
+        (status == TERN_ERROR_CALLBACK || status == TERN_ERROR_SQL) && !is_queueing_) {
         throw Error(describe_callback_failure(status));
     }
     fail(site.name, describe_callback_failure(status));
@@ -213,8 +228,9 @@ void ForeignService::create_and_configure() {
     tern_service table = table_;
     invoke({"configure", Callback::Kind::read_only},
            [&](tern_context) { return table_.configure(instance_, &table); });
-    ServiceTable configured = checked_service(&table);
+    ServiceTable configured = checked_service(&table, !table_.schema_steps.empty());
     if (table.events == nullptr) configured.event_options = table_.event_options;
+    if (configured.schema_steps.empty()) configured.schema_steps = table_.schema_steps;
     table_ = std::move(configured);
 }
 
@@ -224,6 +240,7 @@ void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot
         enable_exactly_once(limits_of(table_));
     for (const auto& options : table_.event_options) enable_events(options);
     if (table_.on_query != nullptr) enable_queries();
+    if (!table_.schema_steps.empty()) enable_store(table_.schema_steps);
     is_started_ = true;
     StateMachine::on_start(cluster, snapshot);
 }
@@ -236,6 +253,7 @@ void ForeignService::on_message(cluster::ClientSession* sender, ConstBytes messa
 }
 
 void ForeignService::save(cluster::SnapshotWriter& snapshot) {
+    if (table_.save == nullptr) return check_not_failed();
     const auto save_part = [&](tern_save_step step) {
         return invoke({"save", Callback::Kind::save},
                       [&](tern_context context) { return table_.save(instance_, context, step); });
@@ -256,6 +274,7 @@ void ForeignService::save(cluster::SnapshotWriter& snapshot) {
 }
 
 void ForeignService::load(ConstBytes record) {
+    if (table_.load == nullptr) fail("load", "the snapshot has state outside the store");
     const tern_bytes bytes = output_bytes(as_text(record));
     notify({"load", Callback::Kind::read_only}, table_.load, bytes.data, bytes.length);
 }

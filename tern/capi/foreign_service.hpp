@@ -17,13 +17,21 @@
 
 namespace tern::capi {
 
-/// A tern_service that owns its event options.
+/// A tern_service that owns its event options and its schema.
 struct ServiceTable : tern_service {
     std::vector<cluster::EventOptions> event_options;
+    std::vector<std::string> schema_steps;
 };
 
-/// Returns a copy of the table. Throws if it cannot be used.
-[[nodiscard]] ServiceTable checked_service(const tern_service* service);
+/// Returns a copy of the table. Throws if it cannot be used. With `has_schema`, it inherits one.
+[[nodiscard]] ServiceTable checked_service(const tern_service* service, bool has_schema = false);
+
+/// What the latest tern_sql_result points to.
+struct SqlOutput {
+    cluster::SqlResult result;
+    std::vector<tern_sql_value> values;
+    std::vector<tern_bytes> columns;
+};
 
 class ForeignService final : public cluster::StateMachine {
   public:
@@ -57,6 +65,8 @@ class ForeignService final : public cluster::StateMachine {
     void emit_now(ConstBytes event);
     using StateMachine::events_full;
     using StateMachine::set_metric;
+    using StateMachine::store;
+    [[nodiscard]] SqlOutput& sql_output() noexcept { return sql_output_; }
     [[nodiscard]] tern_cluster_info cluster_info();
     [[nodiscard]] std::span<const std::int64_t> session_ids();
     [[nodiscard]] cluster::ClientSession* find_session(std::int64_t id);
@@ -116,6 +126,7 @@ class ForeignService final : public cluster::StateMachine {
     std::vector<QueuedRequest> requests_;
     std::vector<std::byte> queued_bytes_;
     std::vector<std::int64_t> session_ids_;
+    SqlOutput sql_output_;
 };
 
 }  // namespace tern::capi

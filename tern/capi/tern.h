@@ -50,7 +50,8 @@ enum tern_status {
     TERN_ERROR_TIMEOUT = -7,        ///< no member answered in time
     TERN_ERROR_DISCONNECTED = -8,   ///< the session has ended; open a new client
     TERN_ERROR_CALLBACK = -9,       ///< one of your callbacks failed
-    TERN_ERROR_DIVERGED = -10       ///< a harness has found that members would differ
+    TERN_ERROR_DIVERGED = -10,      ///< a harness has found that members would differ
+    TERN_ERROR_SQL = -11            ///< a statement has failed, as it does on every member
 };
 
 typedef uint64_t tern_handle;
@@ -183,6 +184,13 @@ typedef struct tern_service {
     const tern_event_options* events;
     int64_t key_timeout_ns;  ///< how long an unused idempotency key is kept; default: 10 minutes
     uint64_t max_key_bytes;  ///< for all keys and their replies; default: 256 MiB
+
+    /// Optional. It allows tern_execute(), and has an SQL script for each service version from 0
+    /// on. It implies `exactly_once` and `continues_after_failure`, and makes `save` and `load`
+    /// optional. From the first script that is not empty, a failure undoes its entry's rows and
+    /// events. `configure` sees null here, and may set scripts that outlive its call.
+    const char* const* schema;
+    size_t schema_count;
 } tern_service;
 
 typedef struct tern_cluster_info {
@@ -228,6 +236,36 @@ int32_t tern_reply(tern_context context, const void* reply, size_t length);
 
 /// Adds a record to the snapshot. It is allowed only in `save`.
 int32_t tern_write_record(tern_context context, const void* record, size_t length);
+
+enum tern_sql_type {
+    TERN_SQL_NULL = 0,
+    TERN_SQL_INTEGER = 1,
+    TERN_SQL_REAL = 2,
+    TERN_SQL_TEXT = 3,
+    TERN_SQL_BLOB = 4
+};
+
+typedef struct tern_sql_value {
+    int32_t type;  ///< a tern_sql_type, which says which of the other fields counts
+    int64_t integer;
+    double real;
+    tern_bytes bytes;  ///< UTF-8 text, or a blob
+} tern_sql_value;
+
+typedef struct tern_sql_result {
+    const tern_sql_value* values;  ///< row after row
+    size_t row_count;
+    const tern_bytes* columns;  ///< their names
+    size_t column_count;
+    int64_t changes;     ///< the rows that an INSERT, UPDATE or DELETE has changed
+    int32_t error_code;  ///< after TERN_ERROR_SQL: SQLite's extended result code
+} tern_sql_result;
+
+/// Runs one statement in the service's store (docs/store.md), with an argument for each `?`. It may
+/// write only where tern_offer() is allowed. `result` may be null, and is valid until the next call
+/// or the end of the callback. A callback that returns TERN_ERROR_SQL fails only its own entry.
+int32_t tern_execute(tern_context context, const char* sql, size_t length,
+                     const tern_sql_value* arguments, size_t count, tern_sql_result* result);
 
 // ---- A member in this process -------------------------------------------------------------------
 

@@ -11,7 +11,7 @@ use std::ptr::NonNull;
 use std::thread::{self, ThreadId};
 
 use crate::ffi::{self, Handle, Zeroed};
-use crate::{events, sys, CloseReason, Context, Result, Role, Session, StateMachine};
+use crate::{events, store, sys, CloseReason, Context, Result, Role, Session, StateMachine};
 
 /// `save` hands over about this much of a snapshot at a time.
 const SAVE_PART_BYTES: usize = 64 * 1024;
@@ -35,7 +35,12 @@ impl<S: StateMachine> Hosted<S> {
         let mut table = table::<S>()?;
         let factory = NonNull::from(Box::leak(Box::new(Box::new(factory) as Factory<S>)));
         table.user = factory.as_ptr().cast();
-        let open = |events| Handle::open(|raw| open(&sys::tern_service { events, ..table }, raw));
+        let open = |events| {
+            store::with_schema(S::SCHEMA, |steps| {
+                (table.schema, table.schema_count) = (steps.as_ptr(), steps.len());
+                Handle::open(|raw| open(&sys::tern_service { events, ..table }, raw))
+            })
+        };
         match events::with_options(S::EVENTS, std::ptr::null(), open) {
             Ok(handle) => Ok(Self { handle: ManuallyDrop::new(handle), factory }),
             Err(error) => {
@@ -141,7 +146,7 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         continues_after_failure: (!S::STOPS_ON_PANIC).into(),
         ..Zeroed::zeroed()
     };
-    if S::EXACTLY_ONCE || !S::EVENTS.is_empty() {
+    if S::EXACTLY_ONCE || !S::EVENTS.is_empty() || !S::SCHEMA.is_empty() {
         let limits = S::EXACTLY_ONCE_LIMITS;
         table.exactly_once = 1;
         table.client_timeout_ns =

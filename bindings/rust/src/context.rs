@@ -1,9 +1,10 @@
 //! What a service can ask of the cluster while it applies an entry.
 
+use std::fmt::Display;
 use std::marker::PhantomData;
 use std::time::Duration;
 
-use crate::{ffi, sys, Error, Result};
+use crate::{ffi, store, sys, Error, ErrorKind, Result, Rows, SqlError, Value};
 
 /// The id of a client's session. It is the same on every member, so a service may save it.
 #[derive(Clone, Copy, Debug, Eq, Hash, Ord, PartialEq, PartialOrd)]
@@ -81,6 +82,17 @@ impl Context {
         // SAFETY: The library validates the context and copies the bytes.
         let status = unsafe { sys::tern_emit(self.raw, bytes.as_ptr().cast(), bytes.len()) };
         ffi::check(status).expect("cannot emit the event");
+    }
+
+    /// Runs one statement in the service's store, with an argument for each `?`. It needs a
+    /// [`SCHEMA`](crate::StateMachine::SCHEMA), and may write only in the callbacks of log entries.
+    pub fn execute(&self, sql: &str, arguments: &[Value]) -> Result<Rows, SqlError> {
+        store::execute(self.raw, sql, arguments)
+    }
+
+    /// Makes the current entry fail when its callback returns, as a panic would.
+    pub fn fail(&mut self, reason: impl Display) {
+        self.refused.get_or_insert_with(|| Error::new(ErrorKind::Service, reason.to_string()));
     }
 
     /// Returns whether the consumers of events are so far behind that calls are refused.

@@ -80,7 +80,7 @@ macro_rules! zeroed {
     )*};
 }
 zeroed!(tern_bytes tern_service tern_cluster_info tern_client_options tern_event);
-zeroed!(tern_simulation_result tern_run tern_client_event tern_entry tern_output);
+zeroed!(tern_sql_result tern_simulation_result tern_run tern_client_event tern_entry tern_output);
 zeroed!(tern_cursor tern_request tern_response tern_service_event tern_answered_query);
 
 /// Runs a function that fills in a structure and returns a status.

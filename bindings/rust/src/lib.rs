@@ -20,6 +20,7 @@ mod request;
 mod signals;
 mod simulation;
 mod state_machine;
+mod store;
 #[allow(dead_code, non_camel_case_types)]
 mod sys;
 
@@ -35,3 +36,4 @@ pub use simulation::{simulate, simulate_with_queries, CommandRequest, Simulation
 pub use state_machine::{
     CloseReason, ExactlyOnceLimits, KeyLimits, LoadResult, QueryResult, Role, StateMachine,
 };
+pub use store::{Rows, SqlError, Value};

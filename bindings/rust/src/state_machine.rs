@@ -39,6 +39,11 @@ pub trait StateMachine: 'static {
     /// `EXACTLY_ONCE`. Every member must have the same value.
     const EVENTS: &'static [EventOptions] = &[];
 
+    /// An SQL script for each service version from 0 on, which allows [`Context::execute`]. It
+    /// implies `EXACTLY_ONCE`. A panic or [`Context::fail`] then undoes the entry's rows, events and
+    /// requests, and fails only that entry, whatever `STOPS_ON_PANIC` says.
+    const SCHEMA: &'static [&'static str] = &[];
+
     /// Whether equal states always give byte-identical snapshots. A member whose snapshot differs
     /// from a quorum's then restarts from theirs. Saving must then not change the state.
     const CANONICAL_SNAPSHOTS: bool = false;
@@ -52,12 +57,18 @@ pub trait StateMachine: 'static {
 
     /// Returns the whole state as records in a format of your choice. `version` is the service
     /// version in force. Records are taken as they are written, so a lazy iterator saves a large
-    /// state without copying all of it.
-    fn save(&self, version: u8) -> impl IntoIterator<Item = Vec<u8>>;
+    /// state without copying all of it. Only a service with a `SCHEMA` may omit `save` and `load`.
+    fn save(&self, version: u8) -> impl IntoIterator<Item = Vec<u8>> {
+        const { assert!(!Self::SCHEMA.is_empty(), "a service without a SCHEMA needs `save`") };
+        []
+    }
 
     /// Takes back one record, in the order of `save`, before the first message. `version` is the
     /// one that `save` was given.
-    fn load(&mut self, record: &[u8], version: u8) -> LoadResult;
+    fn load(&mut self, record: &[u8], version: u8) -> LoadResult {
+        const { assert!(!Self::SCHEMA.is_empty(), "a service without a SCHEMA needs `load`") };
+        Err("the snapshot has state outside the store, so the service needs `load`".into())
+    }
 
     /// Answers a query on this member alone, between two log entries. `caller` is the client's
     /// principal. An error or a panic fails only this query.

@@ -16,6 +16,7 @@ pub const TERN_ERROR_TIMEOUT: tern_status = -7;
 pub const TERN_ERROR_DISCONNECTED: tern_status = -8;
 pub const TERN_ERROR_CALLBACK: tern_status = -9;
 pub const TERN_ERROR_DIVERGED: tern_status = -10;
+pub const TERN_ERROR_SQL: tern_status = -11;
 pub type tern_status = ::std::os::raw::c_int;
 pub type tern_handle = u64;
 pub type tern_context = tern_handle;
@@ -176,6 +177,8 @@ pub struct tern_service {
     pub events: *const tern_event_options,
     pub key_timeout_ns: i64,
     pub max_key_bytes: u64,
+    pub schema: *const *const ::std::os::raw::c_char,
+    pub schema_count: usize,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]
@@ -257,6 +260,40 @@ extern "C" {
         context: tern_context,
         record: *const ::std::os::raw::c_void,
         length: usize,
+    ) -> i32;
+}
+pub const TERN_SQL_NULL: tern_sql_type = 0;
+pub const TERN_SQL_INTEGER: tern_sql_type = 1;
+pub const TERN_SQL_REAL: tern_sql_type = 2;
+pub const TERN_SQL_TEXT: tern_sql_type = 3;
+pub const TERN_SQL_BLOB: tern_sql_type = 4;
+pub type tern_sql_type = ::std::os::raw::c_uint;
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_sql_value {
+    pub type_: i32,
+    pub integer: i64,
+    pub real: f64,
+    pub bytes: tern_bytes,
+}
+#[repr(C)]
+#[derive(Debug, Copy, Clone)]
+pub struct tern_sql_result {
+    pub values: *const tern_sql_value,
+    pub row_count: usize,
+    pub columns: *const tern_bytes,
+    pub column_count: usize,
+    pub changes: i64,
+    pub error_code: i32,
+}
+extern "C" {
+    pub fn tern_execute(
+        context: tern_context,
+        sql: *const ::std::os::raw::c_char,
+        length: usize,
+        arguments: *const tern_sql_value,
+        count: usize,
+        result: *mut tern_sql_result,
     ) -> i32;
 }
 extern "C" {

@@ -19,14 +19,16 @@ from .errors import (
     Refusal,
     RejectedError,
     ReplyLostError,
+    SqlError,
     StateError,
 )
 from .events import Cursor, EventOptions, EventStatus, QueryReply, ServiceEvent
 from .harness import Harness, Snapshot
 from .history import AnsweredQuery, ClientEvent, EntryKind, LogEntry, Output, OutputKind, Run
 from .member import Member, run_service
-from .service import CloseReason, Cluster, ExactlyOnceLimits, Role, StateMachine
+from .service import CloseReason, Cluster, ExactlyOnceLimits, Role, StateMachine, StoredStateMachine
 from .simulation import CommandRequest, Culprit, SimulationError, simulate
+from .store import Rows, SqlValue, Store
 
 __version__ = library_version()
 
@@ -68,12 +70,17 @@ __all__ = [
     "RejectedError",
     "ReplyLostError",
     "Role",
+    "Rows",
     "Run",
     "ServiceEvent",
     "SimulationError",
     "Snapshot",
+    "SqlError",
+    "SqlValue",
     "StateError",
     "StateMachine",
+    "Store",
+    "StoredStateMachine",
     "run_service",
     "simulate",
 ]

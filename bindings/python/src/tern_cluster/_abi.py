@@ -3,6 +3,7 @@
 import contextlib
 import math
 import operator
+import threading
 import time
 import weakref
 from collections.abc import Iterator
@@ -31,6 +32,14 @@ _ERRORS: dict[int, type[Exception]] = {
     lib.TERN_ERROR_TIMEOUT: errors.ConnectTimeoutError,
     lib.TERN_ERROR_DISCONNECTED: errors.DisconnectedError,
 }
+
+
+class _Running(threading.local):
+    context = 0  # the context of the callback that this thread is running, or 0
+
+
+# The context is kept outside the service, so that vars() and pickle see only the user's state.
+running = _Running()
 
 
 def library_version() -> str:

@@ -6,11 +6,11 @@ import threading
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ._abi import CData, Data, check, to_bytes, to_c_string, to_integer, to_positive_nanos
+from ._abi import CData, Data, check, running, to_bytes, to_c_string, to_integer, to_positive_nanos
 from ._failures import callback, query_callback, void_callback
 from ._native import ffi, lib
 from .events import EventOptions
-from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine, running
+from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine
 
 # The library holds one part of a snapshot in memory. A part ends at either of these limits.
 _PART_BYTES = 64 * 1024
@@ -128,7 +128,16 @@ def _set_options(table: CData, machine: StateMachine) -> list[CData]:
     if machine.answers_queries:
         _require_plain_function(machine.on_query, "on_query")
         table.on_query = lib.py_on_query
-    return _set_event_options(table, machine.event_options)
+    return _set_event_options(table, machine.event_options) + _set_schema(table, machine.schema)
+
+
+def _set_schema(table: CData, schema: Sequence[str]) -> list[CData]:
+    if isinstance(schema, str):
+        raise TypeError("schema must be a list with a script for each service version, not a str")
+    steps = [to_c_string(to_bytes(step, "a schema step"), "a schema step") for step in schema]
+    table.schema = array = ffi.new("char*[]", steps)
+    table.schema_count = len(steps)
+    return [array, *steps]
 
 
 def _set_event_options(table: CData, given: object) -> list[CData]:

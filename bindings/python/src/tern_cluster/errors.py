@@ -35,6 +35,20 @@ class ConfigurationError(Error):
     """A setting, flag or option cannot be used."""
 
 
+class SqlError(Error):
+    """A statement has failed, as it does on every member. `code` is SQLite's extended result code."""
+
+    def __init__(self, message: str, code: int = 0) -> None:
+        super().__init__(message)
+        self.code = code
+
+    @property
+    def is_constraint(self) -> bool:
+        """Whether it has violated a CHECK, UNIQUE, NOT NULL or foreign key constraint."""
+        sqlite_constraint = 19
+        return self.code & 0xFF == sqlite_constraint
+
+
 class ClosedError(Error):
     """The object is closed, or it belongs to the process that this one was forked from."""
 

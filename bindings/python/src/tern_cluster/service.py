@@ -3,25 +3,18 @@
 import abc
 import dataclasses
 import enum
-import threading
 from collections.abc import Iterable, Sequence
 from typing import ClassVar
 
-from ._abi import CData, Data, check, copy_bytes, to_bytes, to_integer
+from ._abi import CData, Data, check, copy_bytes, running, to_bytes, to_integer
 from ._native import ffi, lib
 from .errors import StateError
 from .events import EventOptions
+from .store import Store
 
 _NO_SESSION: int = lib.TERN_NO_SESSION
 _answer = lib.tern_answer
-
-
-class _Running(threading.local):
-    context = 0  # the context of the callback that this thread is running, or 0
-
-
-# The context is kept outside the service, so that vars() and pickle see only the user's state.
-running = _Running()
+_STORE = Store()
 
 
 class Role(enum.Enum):
@@ -158,6 +151,13 @@ class StateMachine(abc.ABC):
     event_options: ClassVar[EventOptions | Sequence[EventOptions]] = ()
     """They allow emit(), and imply `exactly_once`. List several if versions differ in them."""
 
+    schema: ClassVar[Sequence[str]] = ()
+    """An SQL script for each service version from 0 on, which allows `store`.
+
+    It implies `exactly_once`. An exception then undoes its entry's rows, events and requests, and
+    fails only that entry, whatever `stops_on_exception` says.
+    """
+
     canonical_snapshots: ClassVar[bool] = False
     """Whether equal states always give byte-identical snapshots.
 
@@ -219,6 +219,11 @@ class StateMachine(abc.ABC):
             raise _outside_callback("self.cluster")
         return Cluster(running.context)
 
+    @property
+    def store(self) -> Store:
+        """The service's SQL database. It needs a `schema`."""
+        return _STORE
+
     def emit(self, event: Data) -> None:
         """Appends an event of up to 64 KiB to the service's stream. It needs `event_options`."""
         if not running.context:
@@ -241,6 +246,18 @@ class StateMachine(abc.ABC):
             session = _NO_SESSION if session is None else to_integer(session, "session")
         if status := _answer(context, session, message, len(message)):
             check(status)
+
+
+class StoredStateMachine(StateMachine):
+    """A service whose whole state is in its store, so it needs a `schema`, but no save or load."""
+
+    def save(self) -> Iterable[Data]:
+        if not self.schema:
+            raise TypeError(f"{type(self).__name__} is a StoredStateMachine, but has no schema")
+        return ()
+
+    def load(self, record: bytes, /) -> None:
+        raise TypeError("the snapshot has state outside the store, so the service needs a load()")
 
 
 def _outside_callback(name: str) -> StateError:

@@ -9,5 +9,6 @@ mod harness;
 mod processes;
 mod reads;
 mod simulation;
+mod store;
 mod support;
 mod threads;

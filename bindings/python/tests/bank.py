@@ -1,0 +1,42 @@
+"""A service with a store. A command is a JSON list of statements, each with its arguments."""
+
+import json
+import sys
+
+import tern_cluster as tern
+
+
+class Bank(tern.StoredStateMachine):
+    schema = ("CREATE TABLE accounts(name PRIMARY KEY, balance CHECK (balance >= 0), photo)",)
+    answers_queries = True
+    canonical_snapshots = True
+    event_options = tern.EventOptions()
+
+    def on_message(self, sender, message):
+        self.emit(message)
+        self.answer(sender, json.dumps([self.store.execute(*each) for each in json.loads(message)]))
+
+    def on_query(self, caller, request):
+        return json.dumps(self.store.execute(request.decode()))
+
+
+class WrongBank(Bank):
+    """It sends the same replies and events, but opens an account with another balance."""
+
+    def on_message(self, sender, message):
+        super().on_message(sender, message)
+        if message == OPEN.encode():
+            self.store.execute("UPDATE accounts SET balance = 99 WHERE name = 'ada'")
+
+
+def transfer(amount):
+    update = "UPDATE accounts SET balance = balance + ? WHERE name = ?"
+    return json.dumps([[update, amount, "grace"], [update, -amount, "ada"]])
+
+
+OPEN = json.dumps([["INSERT INTO accounts VALUES ('ada', 100, NULL), ('grace', 0, NULL)"]])
+BALANCES = "SELECT balance FROM accounts WHERE name IN ('ada', 'grace') ORDER BY name"
+
+if __name__ == "__main__":
+    is_wrong = sys.argv[1] == "--other-rows" and sys.argv.pop(1)
+    tern.run_service(WrongBank if is_wrong else Bank)

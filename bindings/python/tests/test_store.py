@@ -1,0 +1,86 @@
+"""A service with a store, in the test kit and on real members."""
+
+import contextlib
+import json
+import pathlib
+import sqlite3
+import subprocess
+import sys
+
+import pytest
+import tern_cluster as tern
+from bank import BALANCES, OPEN, Bank, transfer
+from members import PATIENCE_SECONDS, TERN, running_cluster, wait_for
+
+BANK = [sys.executable, pathlib.Path(__file__).with_name("bank.py")]
+
+
+def test_values_come_back_as_they_were_given():
+    given = (None, -(2**63), 0.5, "é\0", b"\xff", "", b"")
+
+    class Checker(Bank):
+        def on_message(self, sender, message):
+            assert self.store.execute("SELECT ?, ?, ?, ?, ?, ?, ?", *given) == [given]
+            assert self.store.execute("INSERT INTO accounts(name) VALUES (1), (2)").changes == 2
+            with pytest.raises(tern.SqlError) as failure:
+                self.store.execute("INSERT INTO accounts(name) VALUES (?)", True)
+            assert failure.value.is_constraint
+            with pytest.raises(OverflowError):
+                self.store.execute("SELECT ?", 2**63)
+            with pytest.raises(TypeError):
+                self.store.execute("SELECT ?", [1])
+            self.answer(sender, str(self.store.execute("SELECT count(*) FROM accounts").value()))
+
+    with tern.Harness(Checker) as harness:
+        assert harness.call("") == b"2"
+
+
+def test_a_large_store_survives_a_failed_call_a_lost_disk_and_a_restore(tmp_path):
+    fill = """WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 8000)
+        INSERT INTO accounts SELECT i, 0, randomblob(1000) FROM n"""
+    member = [*BANK, "-Dtern.cluster.store.cache.size=1m"]
+    with (
+        running_cluster(*[member] * 3) as cluster,
+        tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
+    ):
+        for command in [OPEN, json.dumps([[fill]]), transfer(30)]:
+            client.call(command)
+        with pytest.raises(tern.CallFailedError):
+            client.call(transfer(80))
+        assert json.loads(client.query(BALANCES)) == [[70], [30]]
+        assert client.event_status().newest.sequence == 3
+
+        leader = cluster.leader()
+        wait_for("the snapshot", lambda: leader.tool("snapshot"))
+        client.call(transfer(1))
+        export = [TERN, "store", "export", leader.data, tmp_path / "bank.db", "--json"]
+        assert json.loads(subprocess.check_output(export))["bytes"] > 8_000_000
+        assert subprocess.call(export) == 1
+        with contextlib.closing(sqlite3.connect(tmp_path / "bank.db")) as copy:
+            assert copy.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
+            assert copy.execute(BALANCES).fetchall() == [(70,), (30,)]
+
+        follower = next(each for each in cluster.members if each is not leader)
+        follower.kill()
+        follower.wipe()
+        follower.start()
+        follower.await_output(": ready")
+        wait_for("the transfer", lambda: leader.tool("transfer-leadership", str(follower.id)))
+        assert json.loads(client.call(json.dumps([[BALANCES]]))) == [[[69], [31]]]
+        leader.kill()
+        subprocess.check_output([*BANK, "--replay", leader.data])
+        subprocess.check_output([TERN, "restore", leader.data, tmp_path / "restored"])
+    subprocess.check_output([TERN, "store", "export", tmp_path / "restored", tmp_path / "again.db"])
+    assert (tmp_path / "again.db").read_bytes() == (tmp_path / "bank.db").read_bytes()
+
+
+def test_a_member_whose_rows_differ_is_repaired():
+    other = [*BANK, "--other-rows"]
+    with (
+        running_cluster(BANK, BANK, other) as cluster,
+        tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
+    ):
+        client.call(OPEN)
+        cluster.members[2].await_output("differ")
+        client.call(transfer(30))
+        assert json.loads(client.query(BALANCES)) == [[70], [30]]
