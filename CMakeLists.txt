@@ -54,7 +54,15 @@ endif()
 # of users need without the rest of a room is a part.
 set(archive_client client/.* error_codes.cpp protocol.cpp segment_file.cpp)
 set(cluster_client client/.* cluster_types.cpp)
-set(cluster_service service/.* mark_file_places.cpp)
+set(cluster_service service/.* store/.* mark_file_places.cpp)
+
+# A store loads SQLite when it opens, so only the header is needed here. Without it, a store refuses to open.
+find_path(TERN_SQLITE_INCLUDE_DIR sqlite3.h)
+set(unused_store_files store/no_database.cpp)
+if(NOT TERN_SQLITE_INCLUDE_DIR)
+    message(STATUS "sqlite3.h was not found, so services cannot have a store. Install libsqlite3-dev.")
+    set(unused_store_files store/sql.*)
+endif()
 
 # A new version recompiles only this file.
 set_source_files_properties(tern/base/release.cpp PROPERTIES COMPILE_DEFINITIONS TERN_VERSION="${PROJECT_VERSION}"
@@ -68,7 +76,11 @@ tern_room(logbuffer USES tern_wire)
 tern_room(client    USES tern_logbuffer)
 tern_part(archive_client OF archive FILES ${archive_client} USES tern_client)
 tern_part(cluster_client OF cluster FILES ${cluster_client} USES tern_client)
-tern_part(cluster_service OF cluster FILES ${cluster_service} USES tern_cluster_client tern_archive_client)
+tern_part(cluster_service OF cluster FILES ${cluster_service} WITHOUT ${unused_store_files}
+    USES tern_cluster_client tern_archive_client)
+if(TERN_SQLITE_INCLUDE_DIR)
+    target_include_directories(tern_cluster_service SYSTEM PRIVATE ${TERN_SQLITE_INCLUDE_DIR})
+endif()
 if(ZLIB_FOUND AND ISAL_FOUND AND OPENSSL_FOUND)
     tern_room(driver  USES tern_logbuffer OpenSSL::SSL)
     tern_room(archive USES tern_archive_client ZLIB::ZLIB PkgConfig::ISAL OpenSSL::Crypto WITHOUT ${archive_client})
@@ -257,6 +269,8 @@ foreach(program paced_member event_quorum)  # ./dev bench paced runs these.
     target_include_directories(${program} PRIVATE ${TERN_ROOT})
 endforeach()
 target_link_libraries(paced_member PRIVATE tern_shared)
+add_executable(store_member EXCLUDE_FROM_ALL tests/bench/store_member.cpp)
+target_link_libraries(store_member PRIVATE tern_node sqlite3)
 include(cmake/tidy.cmake)
 get_property(examples GLOBAL PROPERTY TERN_EXAMPLES)
 add_dependencies(integration_tests tern_demo ${examples})  # it runs them

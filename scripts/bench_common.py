@@ -1,11 +1,17 @@
-"""Runs the programs of `./dev bench links`, `manual` and `paced`."""
+"""Runs the programs of `./dev bench links`, `manual`, `paced` and `store`."""
 
+import socket
 import subprocess
 import sys
+import tempfile
+import time
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 PEERS = ROOT / "build/peers"
+PORTS_PER_MEMBER = 30
 
 
 def find_tern(given: Path | None) -> str:
@@ -31,3 +37,54 @@ def output_of(*command: str | Path, timeout: float | None = None) -> str:
     if process.returncode != 0:
         raise subprocess.CalledProcessError(process.returncode, command)
     return output
+
+
+@contextmanager
+def port_block() -> Iterator[int]:
+    """As in tests/support/free_endpoint.hpp, holding a block's first port reserves the block."""
+    with socket.socket() as holder:
+        for first in range(10_000, 30_000, 1_000):
+            try:
+                holder.bind(("127.0.0.1", first))
+            except OSError:
+                continue
+            yield first + PORTS_PER_MEMBER
+            return
+    raise OSError("no block of ports is free")
+
+
+class Members:
+    """The ports, directories and processes of three members, which `stack` releases."""
+
+    def __init__(self, stack: ExitStack, parent: Path, ready_timeout_s: float) -> None:
+        self.data, self._memory = (
+            Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tern-bench-", dir=where)))
+            for where in [parent, Path("/dev/shm")]
+        )
+        self.port = stack.enter_context(port_block())
+        self.addresses = ",".join(f"127.0.0.1:{self.port + i * PORTS_PER_MEMBER}" for i in range(3))
+        self.processes: list[subprocess.Popen[bytes]] = []
+        self._stack = stack
+        self._ready_timeout_s = ready_timeout_s
+
+    def start_tern(self, program: Sequence[str | Path]) -> None:
+        def command(i: int) -> list[str | Path]:
+            own = [f"--data={self.data}/{i}", f"--id={i}", f"-Daeron.dir={self._memory}/{i}"]
+            return [*program, *own, f"--members={self.addresses}"]
+
+        self.start(command)
+
+    def start(self, command: Callable[[int], Sequence[str | Path]]) -> None:
+        """Returns when each has printed that it is ready."""
+        for i in range(3):
+            with (self.data / f"{i}.log").open("wb") as log:
+                member = subprocess.Popen(command(i), stdout=log, stderr=log)
+            self._stack.enter_context(member)
+            self._stack.callback(member.kill)
+            self.processes.append(member)
+        deadline = time.monotonic() + self._ready_timeout_s
+        for i, member in enumerate(self.processes):
+            while ": ready" not in (text := (self.data / f"{i}.log").read_text()):
+                if member.poll() is not None or time.monotonic() > deadline:
+                    raise OSError(f"member {i} of `{command(i)[0]}` did not become ready:\n{text}")
+                time.sleep(0.02)

@@ -50,6 +50,9 @@ SECTIONS = {
         tables.cluster,
     ),
     "paced": Section("paced", "--rounds=5 --seconds=1.5", "--rounds=1 --seconds=0.1", tables.paced),
+    "store": Section(
+        "store", "--rounds=3 --seconds=5", "--rounds=1 --seconds=1 --accounts=10", tables.printed
+    ),
     "links": Section(
         "links", "--rounds=5 --seconds=0.7", "--rounds=1 --seconds=0.1", tables.printed
     ),
@@ -152,6 +155,7 @@ def run_bench(tern: str, name: str, *options: str) -> str:
     program = {
         "links": [sys.executable, f"{ROOT}/scripts/bench_links.py", f"--tern={tern}"],
         "paced": [sys.executable, f"{ROOT}/scripts/bench_paced.py"],
+        "store": [sys.executable, f"{ROOT}/scripts/bench_store.py"],
         "http": [f"{PEERS}/bench", f"--tern={tern}", *peers],
     }.get(name, [tern, "bench", name])
     return output_of(*program, *options, timeout=SECTION_TIMEOUT_S)

@@ -7,10 +7,8 @@ median of the rounds' ratios to the better of the two bare programs.
 import argparse
 import json
 import signal
-import socket
 import subprocess
 import sys
-import tempfile
 import time
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
@@ -18,61 +16,30 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from statistics import median
 
-from bench_common import ROOT, output_of
+from bench_common import ROOT, Members, output_of
 
 TERN = ["single", "shared"]
 BARE = ["thread", "direct"]
 LOADS = {"one call at a time": 0, "1,000 calls/s": 1_000, "10,000 calls/s": 10_000}
 IDLE = "idle with a timer: CPU, %"
 READY_TIMEOUT_S = 30
-PORTS_PER_MEMBER = 30
 
 Rounds = dict[str, dict[str, list[float]]]  # by figure and system
-
-
-@contextmanager
-def port_block() -> Iterator[int]:
-    """As in tests/support/free_endpoint.hpp, holding a block's first port reserves the block."""
-    with socket.socket() as holder:
-        for first in range(10_000, 30_000, 1_000):
-            try:
-                holder.bind(("127.0.0.1", first))
-            except OSError:
-                continue
-            yield first + PORTS_PER_MEMBER
-            return
-    raise OSError("no block of ports is free")
 
 
 class Cluster:
     """Three running members, which `stack` stops."""
 
     def __init__(self, stack: ExitStack, programs: Path, parent: Path, system: str) -> None:
-        data, memory = (
-            Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="tern-bench-", dir=where)))
-            for where in [parent, Path("/dev/shm")]
-        )
-        port = stack.enter_context(port_block())
-        members = ",".join(f"127.0.0.1:{port + i * PORTS_PER_MEMBER}" for i in range(3))
+        members = Members(stack, parent, READY_TIMEOUT_S)
         self._program = programs / ("paced_member" if system in TERN else "event_quorum")
-        self._address = members if system in TERN else str(port)
-        self._members: list[subprocess.Popen[bytes]] = []
-        for i in range(3):
-            flags = [str(port), str(i), f"{data}/{i}", system]
-            if system in TERN:
-                flags = [f"--data={data}/{i}", f"--id={i}", f"--members={members}"]
-                flags += [f"-Daeron.dir={memory}/{i}", f"-Dtern.node.threading={system}"]
-            with (data / f"{i}.log").open("wb") as log:
-                member = subprocess.Popen([self._program, "member", *flags], stdout=log, stderr=log)
-            stack.enter_context(member)
-            stack.callback(member.kill)
-            self._members.append(member)
-        deadline = time.monotonic() + READY_TIMEOUT_S
-        for i, member in enumerate(self._members):
-            while ": ready" not in (text := (data / f"{i}.log").read_text()):
-                if member.poll() is not None or time.monotonic() > deadline:
-                    raise OSError(f"member {i} of `{system}` did not become ready:\n{text}")
-                time.sleep(0.02)
+        self._address = members.addresses if system in TERN else str(members.port)
+        self._members = members.processes
+        if system in TERN:
+            members.start_tern([self._program, "member", f"-Dtern.node.threading={system}"])
+        else:
+            command = [str(self._program), "member", self._address]
+            members.start(lambda i: [*command, str(i), f"{members.data}/{i}", system])
 
     def run(self, role: str, *arguments: float, timeout: float = READY_TIMEOUT_S) -> str:
         return output_of(self._program, role, self._address, *map(str, arguments), timeout=timeout)

@@ -225,6 +225,7 @@ def bench(tier: Tier) -> None:
     """Checks only that the benchmarks still run."""
     tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
     tier.step("paced", "./dev", "bench", "paced", "--rounds=1", "--seconds=0.1")
+    tier.step("store", "./dev", "bench", "store", "--rounds=1", "--seconds=1", "--accounts=10")
     tier.step("hosts", "./dev", "bench", "links", "--check")
     tier.step("links", "./dev", "bench", "links", "--rounds=1")
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/cluster/service/snapshot_records.hpp"
+#include "tern/cluster/store/store_records.hpp"
 #include "tests/fuzz/target.hpp"
 
 using namespace tern;
@@ -14,7 +15,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     snapshot = snapshot.subspan(1);
     fuzz::allow_errors([&] {
         std::size_t sum = 0;
-        cluster::SnapshotRecords records([&](ConstBytes record) { sum += record.size(); });
+        cluster::StoreRecords store;
+        cluster::SnapshotRecords records([&](ConstBytes record) {
+            sum += record.size();
+            store.take(record, [](ConstBytes pages) { fuzz::require(pages.size() % 4096 == 0); });
+        });
         while (!snapshot.empty() && !records.is_complete()) {
             records.take(snapshot.first(std::min(length, snapshot.size())));
             snapshot = snapshot.subspan(std::min(length, snapshot.size()));

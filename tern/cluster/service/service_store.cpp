@@ -8,22 +8,9 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/client/packed.hpp"
 #include "tern/cluster/word_hash.hpp"
 
 namespace tern::cluster {
-namespace {
-
-constexpr std::string_view kStoreMark{"\0TERNSTORE\xFF\x01\xFE\x02\xFD\x03", 16};
-
-struct StoreRecord {
-    std::uint32_t format = 1;
-    std::uint32_t page_length = Database::kPageLength;
-    std::int64_t page_count = 0;
-    std::uint64_t schema_hash = 0;
-};
-
-}  // namespace
 
 ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema,
                            OutcomeLedger& outcomes)
@@ -101,53 +88,24 @@ void ServiceStore::update_schema() {
 
 void ServiceStore::save(FunctionRef<void(ConstBytes)> write) {
     if (!exists_in(schema_version_)) return;
-    std::string first(kStoreMark);
-    append_packed(first, StoreRecord{.page_count = database_->page_count(),
-                                     .schema_hash = schema_hash(schema_version_)});
-    write(as_bytes(first));
+    write(as_bytes(StoreHeader{database_->page_count(), schema_hash(schema_version_)}.encode()));
     database_->save(write);
 }
 
-bool ServiceStore::is_first_record(ConstBytes record) noexcept {
-    return as_text(record).starts_with(kStoreMark);
-}
-
 bool ServiceStore::load(ConstBytes record) {
-    PackedReader reader(record, "the snapshot's store");
-    if (unread_pages_ > 0) {
-        const std::int64_t count = std::ssize(record) / Database::kPageLength;
-        reader.require(count <= unread_pages_ && std::ssize(record) % Database::kPageLength == 0,
-                       "a record is not a part of its pages");
-        database_->load(record);
-        unread_pages_ -= count;
-        return true;
-    }
-    if (schema_version_ != kNoServiceVersion || !is_first_record(record)) return false;
-    reader.bytes(kStoreMark.size());
-    const auto first = reader.value<StoreRecord>();
-    if (first.format != StoreRecord{}.format) {
-        throw Error(
-            fmt::format("the snapshot's store has format {}, which needs a later release of Tern",
-                        first.format));
-    }
-    reader.require(first.page_length == Database::kPageLength && first.page_count >= 0,
-                   "its size is invalid");
+    if (!loaded_.take(record, [this](ConstBytes pages) { database_->load(pages); })) return false;
+    if (schema_version_ != kNoServiceVersion) return true;
     schema_version_ = cluster_.service_version();
-    if (first.schema_hash != schema_hash(schema_version_)) {
-        throw Error(fmt::format(
-            "the service's schema steps up to version {} differ from those that created the "
-            "snapshot's store. Restore their text, and put the change into the step of a new "
-            "version",
-            schema_version_));
-    }
-    unread_pages_ = first.page_count;
-    return true;
+    if (loaded_.header()->schema_hash == schema_hash(schema_version_)) return true;
+    throw Error(fmt::format(
+        "the service's schema steps up to version {} differ from those that created the snapshot's "
+        "store. Restore their text, and put the change into the step of a new version",
+        schema_version_));
 }
 
 void ServiceStore::finish_loading() const {
-    if (unread_pages_ > 0) throw Error("the snapshot ends inside its store");
     const std::int32_t version = cluster_.service_version();
-    if (schema_version_ != kNoServiceVersion || !exists_in(version)) return;
+    if (loaded_.finish() || !exists_in(version)) return;
     throw Error(fmt::format(
         "service version {} has run without a store. To add one, implement version {} as well, and "
         "leave the schema steps before it empty",

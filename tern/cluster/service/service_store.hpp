@@ -12,6 +12,7 @@
 #include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/service/outcome_ledger.hpp"
 #include "tern/cluster/store/database.hpp"
+#include "tern/cluster/store/store_records.hpp"
 
 namespace tern::cluster {
 
@@ -30,7 +31,6 @@ class ServiceStore {
     void query(FunctionRef<void()> query) { database_->read(moment(), query); }
 
     void save(FunctionRef<void(ConstBytes)> write);
-    [[nodiscard]] static bool is_first_record(ConstBytes record) noexcept;
     /// Returns false once the store's records have ended.
     bool load(ConstBytes record);
     void finish_loading() const;
@@ -47,7 +47,7 @@ class ServiceStore {
     OutcomeLedger& outcomes_;
     std::unique_ptr<Database> database_;
     std::int32_t schema_version_ = kNoServiceVersion;  // The scripts up to this one have run.
-    std::int64_t unread_pages_ = 0;
+    StoreRecords loaded_;
     HeldEffects held_;
     bool is_holding_ = false;
 };

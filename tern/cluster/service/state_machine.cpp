@@ -116,7 +116,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
         }
         if (calls_ && calls_->tables().load(version, record)) return;
         if (!has_own_records && store_ && store_->load(record)) return;
-        if (!std::exchange(has_own_records, true) && ServiceStore::is_first_record(record))
+        if (!std::exchange(has_own_records, true) && StoreHeader::begins(record))
             throw Error("the snapshot has a store, so the service must declare its schema");
         load(record);
     });

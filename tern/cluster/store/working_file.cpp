@@ -59,7 +59,11 @@ void WorkingFile::truncate(std::int64_t size) {
         std::ranges::fill(Bytes(cache(count - 1, true)).subspan(kept), std::byte{});
     bool is_on_disk = false;
     for (; pages_.size() > count; pages_.pop_back()) {
-        if (pages_.back().slot != kNone) slots_[pages_.back().slot].page = kNone;
+        if (const std::uint32_t slot = pages_.back().slot; slot != kNone) {
+            std::swap(slots_[slot], slots_.back());
+            if (slots_[slot].page != kNone) pages_[slots_[slot].page].slot = slot;
+            slots_.pop_back();
+        }
         is_on_disk = is_on_disk || pages_.back().checksum != 0;
     }
     if (is_on_disk) file_->truncate(static_cast<std::int64_t>(count) * kPageLength);

@@ -1,0 +1,53 @@
+// Pays out the holds of example_bank_member, and tells the bank. It can be killed at any moment
+// without paying twice, because the provider knows each payout by the id of its hold.
+//
+//   example_bank_worker alpha:9000,beta:9000,gamma:9000 DIRECTORY
+
+#include <fmt/format.h>
+
+#include <cstdio>
+#include <filesystem>
+#include <fstream>
+
+#include "tern/node/embedded_client.hpp"
+
+namespace {
+
+/// This mock provider keeps a file for each idempotency key, so a repeated request changes nothing.
+void request_payout(const std::filesystem::path& directory, const std::string& key,
+                    const std::string& payout) {
+    std::filesystem::create_directories(directory);
+    std::ofstream file(directory / key);
+    if (!(file << payout << '\n' << std::flush)) throw tern::Error("the provider has failed");
+}
+
+void work(tern::cluster::ExactlyOnceClient& bank, const char* provider) {
+    tern::cluster::EventCursor done;
+    for (const auto& consumer : bank.event_status().consumers) {
+        if (consumer.name == "payouts") done = consumer.cursor;
+    }
+    for (;;) {
+        for (const auto& event : bank.read_events(done)) {
+            const std::string hold = event.data.substr(0, event.data.find(' '));
+            request_payout(provider, hold, event.data);
+            bank.call("paid " + hold, {.cursor = event.cursor, .consumer = "payouts"});
+            done = event.cursor;
+            fmt::print("paid {}\n", event.data);
+            std::fflush(stdout);
+        }
+    }
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+    if (argc != 3) {
+        std::fputs("usage: example_bank_worker MEMBERS DIRECTORY\n", stderr);
+        return 2;
+    }
+    work(*tern::node::exactly_once_client({.ingress_endpoints = argv[1]}), argv[2]);
+} catch (const std::exception& error) {
+    std::fprintf(stderr, "%s. Start the worker again, and it continues where it stopped.\n",
+                 error.what());
+    return 1;
+}

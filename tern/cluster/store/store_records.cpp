@@ -1,0 +1,56 @@
+#include "tern/cluster/store/store_records.hpp"
+
+#include <fmt/format.h>
+
+#include "tern/cluster/client/packed.hpp"
+#include "tern/cluster/store/database.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// A client cannot make another record begin like this.
+constexpr std::string_view kStoreMark{"\0TERN SQL STORE\0\xFF\x01\xFE\x02\xFD\x03\xFC\x84", 24};
+constexpr std::uint64_t kStoreFormat = 1;
+
+}  // namespace
+
+std::string StoreHeader::encode() const {
+    std::string record(kStoreMark);
+    append_packed(record, kStoreFormat);
+    append_packed(record, *this);
+    return record;
+}
+
+bool StoreHeader::begins(ConstBytes record) noexcept {
+    return as_text(record).starts_with(kStoreMark);
+}
+
+bool StoreRecords::take(ConstBytes record, FunctionRef<void(ConstBytes)> on_pages) {
+    PackedReader reader(record, "the snapshot's store");
+    if (unread_pages_ > 0) {
+        const std::int64_t count = std::ssize(record) / Database::kPageLength;
+        reader.require(count <= unread_pages_ && std::ssize(record) % Database::kPageLength == 0,
+                       "a record is not a part of its pages");
+        unread_pages_ -= count;
+        on_pages(record);
+        return true;
+    }
+    if (header_ || !StoreHeader::begins(record)) return false;
+    reader.bytes(kStoreMark.size());
+    if (const auto format = reader.value<std::uint64_t>(); format != kStoreFormat) {
+        throw Error(fmt::format(
+            "the snapshot's store has format {}, which needs a later release of Tern", format));
+    }
+    header_ = reader.value<StoreHeader>();
+    reader.require(header_->page_count >= 0 && header_->page_count < UINT32_MAX,
+                   "its size is invalid");
+    unread_pages_ = header_->page_count;
+    return true;
+}
+
+std::optional<StoreHeader> StoreRecords::finish() const {
+    if (unread_pages_ > 0) throw Error("the snapshot ends inside its store");
+    return header_;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,185 @@
+// The transaction of TPC-B on a store, for `./dev bench store`.
+//
+//   store_member member ACCOUNTS FLAG...      the flags of any member
+//   store_member client MEMBERS ACCOUNTS SECONDS
+//   store_member alone ACCOUNTS SECONDS       the same statements on SQLite alone, in memory
+
+#include <fmt/format.h>
+#include <sqlite3.h>
+
+#include <algorithm>
+#include <chrono>
+#include <random>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include "tern/cluster/service/state_machine.hpp"
+#include "tern/node/embedded_client.hpp"
+#include "tern/node/run_member.hpp"
+
+namespace tpcb {
+namespace {
+
+using Clock = std::chrono::steady_clock;
+
+struct Transaction {
+    std::int64_t account, teller, branch, delta;
+};
+
+constexpr std::array kStatements{"UPDATE accounts SET balance = balance + ?2 WHERE id = ?1",
+                                 "SELECT balance FROM accounts WHERE id = ?1",
+                                 "UPDATE tellers SET balance = balance + ?2 WHERE id = ?1",
+                                 "UPDATE branches SET balance = balance + ?2 WHERE id = ?1",
+                                 "INSERT INTO history VALUES (?1, ?2, ?3, ?4, ?5)"};
+
+/// As in pgbench, a branch has 10 tellers and 100,000 accounts.
+std::int64_t branches(std::int64_t accounts) {
+    return std::max<std::int64_t>(accounts / 100'000, 1);
+}
+
+std::string schema(std::int64_t accounts) {
+    return fmt::format(
+        "CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance, filler);"
+        "CREATE TABLE tellers(id INTEGER PRIMARY KEY, balance);"
+        "CREATE TABLE branches(id INTEGER PRIMARY KEY, balance);"
+        "CREATE TABLE history(account, delta, teller, branch, time);"
+        "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT {}) "
+        "INSERT INTO accounts SELECT i, 0, zeroblob(84) FROM n;"
+        "INSERT INTO tellers SELECT id, 0 FROM accounts ORDER BY id LIMIT {} * 10;"
+        "INSERT INTO branches SELECT id, 0 FROM accounts ORDER BY id LIMIT {};",
+        accounts, branches(accounts), branches(accounts));
+}
+
+Transaction draw(std::mt19937_64& random, std::int64_t accounts) {
+    const auto below = [&](std::int64_t limit) {
+        return static_cast<std::int64_t>(random() >> 1) % limit;
+    };
+    return {below(accounts), below(branches(accounts) * 10), below(branches(accounts)),
+            below(10'001) - 5000};
+}
+
+class Bank final : public tern::cluster::StoredStateMachine {
+  public:
+    explicit Bank(std::int64_t accounts) : StoredStateMachine({schema(accounts)}) {}
+
+    void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes message) override {
+        if (message.size() != sizeof(Transaction)) return answer(sender, message);
+        const auto [account, teller, branch, delta] = tern::load<Transaction>(message.data());
+        store().execute(kStatements[0], account, delta);
+        const std::int64_t balance = store().execute(kStatements[1], account).value().integer();
+        store().execute(kStatements[2], teller, delta);
+        store().execute(kStatements[3], branch, delta);
+        store().execute(kStatements[4], account, delta, teller, branch, cluster().time());
+        answer(sender, std::to_string(balance));
+    }
+};
+
+double seconds_since(Clock::time_point begin) {
+    return std::chrono::duration<double>(Clock::now() - begin).count();
+}
+
+/// Transactions and echo calls take turns for the latency.
+void run_client(const char* members, std::int64_t accounts, double seconds) {
+    tern::cluster::ClusterClientContext context;
+    context.ingress_endpoints = members;
+    double replies = 0;
+    const auto on_result = [&](const tern::cluster::CallResult& result) {
+        if (result.status != tern::cluster::CallStatus::ok)
+            throw tern::Error(std::string(result.error));
+        ++replies;
+    };
+    const auto client = tern::node::exactly_once_client(
+        context, {.on_result = on_result, .timeout_ns = 600'000'000'000});
+    std::mt19937_64 random(std::random_device{}());
+    const auto next = [&] {
+        const Transaction transaction = draw(random, accounts);
+        return std::string(tern::as_text(std::as_bytes(std::span(&transaction, 1))));
+    };
+    client->call(next());
+    std::array<std::vector<double>, 2> latencies;
+    for (const auto begin = Clock::now(); seconds_since(begin) < seconds / 2;) {
+        for (auto& kind : latencies) {
+            const std::string command = &kind == latencies.data() ? next() : "echo";
+            const auto sent = Clock::now();
+            client->call(command);
+            kind.push_back(seconds_since(sent) * 1e6);
+        }
+    }
+    for (auto& kind : latencies) std::ranges::sort(kind);
+    replies = 0;
+    const auto begin = Clock::now();
+    while (seconds_since(begin) < seconds) {
+        while (client->call_async(next())) {
+        }
+        if (client->poll() == 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    }
+    fmt::print("{{\"per_second\": {}, \"p50_us\": {}, \"echo_p50_us\": {}}}\n",
+               replies / seconds_since(begin), latencies[0][latencies[0].size() / 2],
+               latencies[1][latencies[1].size() / 2]);
+}
+
+/// A savepoint for each transaction and rare commits are the cheapest way to make them atomic.
+void run_alone(std::int64_t accounts, double seconds) {
+    sqlite3* database = nullptr;
+    const auto check = [&](int status) {
+        if (status != SQLITE_OK && status != SQLITE_ROW && status != SQLITE_DONE)
+            throw tern::Error(sqlite3_errmsg(database));
+    };
+    check(sqlite3_open_v2(":memory:", &database, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+                          nullptr));
+    check(sqlite3_exec(database, (schema(accounts) + "BEGIN").c_str(), nullptr, nullptr, nullptr));
+    const auto prepare = [&](const char* sql) {
+        sqlite3_stmt* statement = nullptr;
+        check(sqlite3_prepare_v2(database, sql, -1, &statement, nullptr));
+        return statement;
+    };
+    const auto run = [&](sqlite3_stmt* statement, std::initializer_list<std::int64_t> arguments) {
+        for (int index = 0; const std::int64_t one : arguments)
+            sqlite3_bind_int64(statement, ++index, one);
+        check(sqlite3_step(statement));
+        sqlite3_reset(statement);
+    };
+    std::array<sqlite3_stmt*, kStatements.size()> statements{};
+    std::ranges::transform(kStatements, statements.begin(), prepare);
+    sqlite3_stmt* const savepoint = prepare("SAVEPOINT entry");
+    sqlite3_stmt* const release = prepare("RELEASE entry");
+    std::mt19937_64 random(1);
+    std::int64_t count = 0;
+    const auto begin = Clock::now();
+    for (; seconds_since(begin) < seconds; ++count) {
+        const auto [account, teller, branch, delta] = draw(random, accounts);
+        run(savepoint, {});
+        run(statements[0], {account, delta});
+        run(statements[1], {account});
+        run(statements[2], {teller, delta});
+        run(statements[3], {branch, delta});
+        run(statements[4], {account, delta, teller, branch, count});
+        run(release, {});
+    }
+    fmt::print("{}\n", static_cast<double>(count) / seconds_since(begin));
+}
+
+}  // namespace
+}  // namespace tpcb
+
+int main(int argc, char** argv) try {
+    const std::string_view role = argc > 3 ? argv[1] : "";
+    if (role == "member") {
+        const std::int64_t accounts = std::stoll(argv[2]);
+        argv[2] = argv[0];
+        return tern::node::run_member([=] { return std::make_shared<tpcb::Bank>(accounts); },
+                                      argc - 2, argv + 2);
+    }
+    if (role == "alone") {
+        tpcb::run_alone(std::stoll(argv[2]), std::stod(argv[3]));
+    } else if (role == "client" && argc == 5) {
+        tpcb::run_client(argv[2], std::stoll(argv[3]), std::stod(argv[4]));
+    } else {
+        return 2;
+    }
+    return 0;
+} catch (const std::exception& error) {
+    std::fprintf(stderr, "store_member: %s\n", error.what());
+    return 1;
+}
