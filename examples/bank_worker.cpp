@@ -45,7 +45,9 @@ int main(int argc, char** argv) try {
         std::fputs("usage: example_bank_worker MEMBERS DIRECTORY\n", stderr);
         return 2;
     }
-    work(*tern::node::exactly_once_client({.ingress_endpoints = argv[1]}), argv[2]);
+    tern::cluster::ClusterClientContext context;
+    context.ingress_endpoints = argv[1];
+    work(*tern::node::exactly_once_client(context), argv[2]);
 } catch (const std::exception& error) {
     std::fprintf(stderr, "%s. Start the worker again, and it continues where it stopped.\n",
                  error.what());

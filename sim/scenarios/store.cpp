@@ -118,7 +118,6 @@ class BankService final : public cluster::StoredStateMachine {
                   std::string& reply) const override {
         reply = std::to_string(store().execute("SELECT count(*) FROM history").value().integer());
     }
-    [[nodiscard]] bool canonical_snapshots() const override { return true; }
 
   private:
     void observe(const BankTransfer& entry) {

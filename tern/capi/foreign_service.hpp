@@ -89,7 +89,7 @@ class ForeignService final : public cluster::StateMachine {
     void on_role_change(cluster::Role role) override;
     [[nodiscard]] std::optional<cluster::ServiceVersions> implemented_versions() const override;
     [[nodiscard]] bool canonical_snapshots() const override {
-        return table_.canonical_snapshots != 0;
+        return table_.canonical_snapshots != 0 || table_.save == nullptr;
     }
 
   private:

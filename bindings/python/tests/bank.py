@@ -9,7 +9,6 @@ import tern_cluster as tern
 class Bank(tern.StoredStateMachine):
     schema = ("CREATE TABLE accounts(name PRIMARY KEY, balance CHECK (balance >= 0), photo)",)
     answers_queries = True
-    canonical_snapshots = True
     event_options = tern.EventOptions()
 
     def on_message(self, sender, message):

@@ -121,6 +121,7 @@ class StoredStateMachine : public StateMachine {
 
     void save(SnapshotWriter& /*snapshot*/) final {}
     void load(ConstBytes record) final;
+    [[nodiscard]] bool canonical_snapshots() const override { return true; }
 };
 
 }  // namespace tern::cluster

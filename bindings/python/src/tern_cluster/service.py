@@ -251,6 +251,8 @@ class StateMachine(abc.ABC):
 class StoredStateMachine(StateMachine):
     """A service whose whole state is in its store, so it needs a `schema`, but no save or load."""
 
+    canonical_snapshots = True
+
     def save(self) -> Iterable[Data]:
         if not self.schema:
             raise TypeError(f"{type(self).__name__} is a StoredStateMachine, but has no schema")
