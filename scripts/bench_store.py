@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
@@ -72,7 +72,9 @@ class Postgres:
         self._sql("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'")
         self._sql("SELECT pg_reload_conf()")
         deadline = time.monotonic() + 60
-        while self._sql("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'") != "2":
+        while (
+            self._sql("SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'") != "2"
+        ):
             if time.monotonic() > deadline:
                 raise OSError("PostgreSQL's standbys did not join the quorum")
             time.sleep(0.1)
@@ -94,7 +96,9 @@ class Postgres:
 
     def _run(self, program: str, *arguments: str) -> str:
         command = [str(self._programs / program), *arguments]
-        done = subprocess.run(command, cwd=self._home, user=self._user, text=True, capture_output=True, check=False)
+        done = subprocess.run(
+            command, cwd=self._home, user=self._user, text=True, capture_output=True, check=False
+        )
         if done.returncode != 0:
             raise OSError(f"{program} failed: {done.stderr}")
         return done.stdout
@@ -109,7 +113,12 @@ def measure_tern(arguments: argparse.Namespace, program: Sequence[str | Path]) -
         load = json.loads(output_of(MEMBER, *client, timeout=2 * PATIENCE_S))
         status = [Path(f"/proc/{each.pid}/status").read_text() for each in members.processes]
         memory_kib = max(int(re.findall(r"VmHWM:\s*(\d+)", text)[0]) for text in status)
-    return {RATE: load["per_second"], LATENCY: load["p50_us"], ECHO: load["echo_p50_us"], MEMORY: memory_kib / 1024}
+    return {
+        RATE: load["per_second"],
+        LATENCY: load["p50_us"],
+        ECHO: load["echo_p50_us"],
+        MEMORY: memory_kib / 1024,
+    }
 
 
 def measure_postgres(arguments: argparse.Namespace) -> Figures:
@@ -131,13 +140,24 @@ def main() -> None:
     parser.add_argument("--rounds", type=int, default=3, help="number of rounds (default: 3)")
     parser.add_argument("--seconds", type=int, default=5, help="time for each load (default: 5)")
     parser.add_argument("--accounts", type=int, default=1_000_000, help="(default: 1000000)")
-    parser.add_argument("--python", help="also run the service in this Python, which has tern_cluster")
+    parser.add_argument(
+        "--python", help="also run the service in this Python, which has tern_cluster"
+    )
     parser.add_argument("--json", action="store_true", help="print all rounds")
     arguments = parser.parse_args()
-    if min(arguments.rounds, arguments.seconds) < 1 or arguments.accounts < 10 or not arguments.dir.is_dir():
-        parser.error("--rounds and --seconds must be positive, --accounts at least 10, and --dir a directory")
-    subprocess.run(["./dev", "build", "release", MEMBER.name], cwd=ROOT, check=True, stdout=sys.stderr)
-    systems = {"Tern, C++": lambda: measure_tern(arguments, [MEMBER])}
+    if (
+        min(arguments.rounds, arguments.seconds) < 1
+        or arguments.accounts < 10
+        or not arguments.dir.is_dir()
+    ):
+        parser.error(
+            "--rounds and --seconds must be positive, --accounts at least 10, and --dir a directory"
+        )
+    subprocess.run(
+        ["./dev", "build", "release", MEMBER.name], cwd=ROOT, check=True, stdout=sys.stderr
+    )
+    systems: dict[str, Callable[[], Figures]] = {}
+    systems["Tern, C++"] = lambda: measure_tern(arguments, [MEMBER])
     if arguments.python:
         program = [arguments.python, ROOT / "tests/bench/store_member.py"]
         systems["Tern, Python"] = lambda: measure_tern(arguments, program)

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <array>
 #include <deque>
 #include <map>
@@ -49,7 +50,7 @@ class BankModel {
             run_.violation(fmt::format("transfer {} was told the wrong result", id));
     }
     [[nodiscard]] std::int64_t transfers() const { return transfers_; }
-    [[nodiscard]] bool has_pending() const { return !pending_.empty(); }
+    [[nodiscard]] std::size_t pending() const { return pending_.size(); }
 
   private:
     [[nodiscard]] std::string state() const {
@@ -285,7 +286,12 @@ void StoreScenario::play() {
     const std::int64_t before = model_.transfers();
     await("transfers after the faults", [&] { return model_.transfers() > before + 100; });
     is_ending_ = true;
-    await("every timer", [&] { return !model_.has_pending() && stage_.are_all_active(); });
+    // A timer that was set under a leader whose clock was a year ahead is not due yet.
+    await("each pending transfer, and no other, to have a timer", [&] {
+        return stage_.are_all_active() && std::ranges::all_of(stage_.members(), [&](auto& member) {
+                   return member.node->node()->module()->status().timer_count == model_.pending();
+               });
+    });
 }
 
 }  // namespace

@@ -243,7 +243,7 @@ class BareQuorum final : public LoadClient {
     }
 
     void send_heartbeats(std::int64_t sessions) {
-        constexpr std::int64_t kPerSecond = 15;  // ten heartbeats and five status messages
+        constexpr std::int64_t kPerSecond = 2;  // as in DSR-3.14
         QuorumSocket socket("127.0.0.1:0");
         for (auto due_ns = platform_.clock.nano_time(); !is_stopping_;) {
             platform::posix::park_thread(kNanosPerMilli);
