@@ -77,8 +77,9 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
     options.may_fail = spec.may_fail;
     options.has_data_defaults = spec.has_data_defaults;
     options.is_scheduled = spec.is_scheduled;
-    options.is_expected = [](std::string_view failure) {
-        return failure.contains("the member must restart") ||
+    options.is_expected = [expected = spec.expected_failure](std::string_view failure) {
+        return (expected != nullptr && failure.contains(expected)) ||
+               failure.contains("the member must restart") ||
                failure.contains("has been removed from the cluster");
     };
     member.node = std::make_unique<NodeActor>(run_, *member.host, std::move(options));

@@ -42,6 +42,7 @@ struct MembersSpec {
     bool has_data_defaults = false;  ///< as in NodeActorOptions
     bool has_queries = false;
     bool is_scheduled = false;  ///< as in NodeActorOptions
+    const char* expected_failure = nullptr;  ///< A member may stop with an error that has this text.
 };
 
 class MembersStage {

@@ -195,14 +195,15 @@ MembersSpec StoreScenario::make_spec() {
     MembersSpec spec{
         .clients = 0,
         .sync_level = 1,
-        .may_fail = true,
+        .may_fail = MemberTroubles::may_end_members(run_),
         .settings = {{"tern.cluster.store.cache.size", "64k"},
                      {"tern.cluster.snapshot.log.length", "32k"},
                      {"tern.cluster.snapshot.on.follower", run_.seed() % 2 == 0 ? "true" : "false"},
                      {"tern.cluster.snapshot.background.length", run_.seed() % 4 == 3 ? "1" : "0"},
                      {"tern.cluster.retention.snapshots", "1"},
                      {"aeron.archive.segment.file.length", "64k"}},
-        .has_data_defaults = true};
+        .has_data_defaults = true,
+        .expected_failure = ".working: Input/output error"};
     spec.wrap_service = [this](std::int32_t id, const auto& /*kv*/) {
         const auto& node = *stage_.members().at(static_cast<std::size_t>(id)).node;
         return std::make_shared<BankService>(model_, *node.process());
