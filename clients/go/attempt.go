@@ -70,7 +70,11 @@ func (c *Client) exchange(ctx context.Context, member string, batch []*request, 
 	}
 	if len(batch) > 1 {
 		header.Set("Content-Type", batchType)
-		body = nil
+		size := 0
+		for _, r := range batch {
+			size += itemHeader + len(r.body)
+		}
+		body = make([]byte, 0, size)
 		for _, r := range batch {
 			body = appendItem(body, r.body)
 		}

@@ -9,6 +9,7 @@
 package ternhttp
 
 import (
+	"container/list"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -54,6 +55,8 @@ type Client struct {
 	singleCalls             queue
 	preferred               int
 	lastFailure             string
+	watched                 list.List // the unfinished requests whose contexts have no deadline
+	hasTimer                bool
 }
 
 // New returns a client, which connects when it is first used.

@@ -31,14 +31,19 @@ type route struct {
 
 type request struct {
 	*route
-	body []byte
-	done chan struct{}
+	queue *queue
+	body  []byte
+	done  chan struct{}
 
 	// The client's mutex guards these.
 	position int  // in its batch
 	inDoubt  bool // An attempt may have applied it, or may yet do so.
 	isDone   bool
 	result   result
+	place    *list.Element // in its queue
+	deadline time.Time     // This and the next two are set by watch.
+	watched  *list.Element
+	watchers *list.List
 }
 
 // finish keeps only the first result.
@@ -52,6 +57,9 @@ func (r *request) finish(with result) {
 			own.Status = OutcomeUnknown
 		}
 		with.err = &own
+	}
+	if r.watched != nil {
+		r.watchers.Remove(r.watched)
 	}
 	r.result, r.isDone = with, true
 	close(r.done)
@@ -119,30 +127,26 @@ func (c *Client) run(ctx context.Context, q *queue, to *route, body []byte) (res
 	if len(body) > to.maxBody {
 		return result{}, invalid("the request has %d bytes, and the limit is %d", len(body), to.maxBody)
 	}
+	if _, ok := ctx.Deadline(); !ok && to.longPoll > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, c.config.Timeout+to.longPoll)
+		defer cancel()
+	}
 	// A batch may be repeated after this caller has left and has reused its buffer.
-	r := &request{route: to, body: append([]byte(nil), body...), done: make(chan struct{})}
-	place, err := c.submit(ctx, q, r)
-	if err != nil {
+	r := &request{route: to, queue: q, body: append([]byte(nil), body...), done: make(chan struct{})}
+	if err := c.submit(ctx, r); err != nil {
 		return result{}, err
 	}
-	var timeout <-chan time.Time
-	if _, ok := ctx.Deadline(); !ok {
-		timer := time.NewTimer(c.config.Timeout + to.longPoll)
-		defer timer.Stop()
-		timeout = timer.C
-	}
-	abandon := func() {
-		c.mutex.Lock()
-		defer c.mutex.Unlock()
-		q.waiting.Remove(place)
-		r.finish(result{err: c.interruption(ctx.Err())})
-	}
-	select {
-	case <-r.done:
-	case <-ctx.Done():
-		abandon()
-	case <-timeout:
-		abandon()
+	if cancelled := ctx.Done(); cancelled == nil {
+		<-r.done
+	} else {
+		select {
+		case <-r.done:
+		case <-cancelled:
+			c.mutex.Lock()
+			c.abandon(r, ctx.Err())
+			c.mutex.Unlock()
+		}
 	}
 	if r.result.err != nil {
 		return result{}, r.result.err
@@ -150,20 +154,31 @@ func (c *Client) run(ctx context.Context, q *queue, to *route, body []byte) (res
 	return r.result, nil
 }
 
-func (c *Client) submit(ctx context.Context, q *queue, r *request) (*list.Element, error) {
+func (c *Client) submit(ctx context.Context, r *request) error {
+	_, hasDeadline := ctx.Deadline()
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if err := ctx.Err(); err != nil {
-		return nil, c.interruption(err)
+		return c.interruption(err)
 	}
-	if q.busyLanes < q.maxLanes {
+	if q := r.queue; q.busyLanes < q.maxLanes {
 		l, err := q.takeLane()
 		if err != nil {
-			return nil, err
+			return err
 		}
 		go c.drain(q, l)
 	}
-	return q.waiting.PushBack(r), nil
+	r.place = r.queue.waiting.PushBack(r)
+	if !hasDeadline {
+		c.watch(r)
+	}
+	return nil
+}
+
+// abandon needs the mutex.
+func (c *Client) abandon(r *request, cause error) {
+	r.queue.waiting.Remove(r.place)
+	r.finish(result{err: c.interruption(cause)})
 }
 
 // interruption says why a request ends without a result. The mutex must be held.
