@@ -2,8 +2,9 @@
 // Decides whether a thread that has run out of work yields for a moment before it sleeps.
 //
 // That saves a wake-up when requests follow each other without a pause, as those of a client that
-// waits for each reply. It needs a run of short waits, so a member at an ordinary rate always
-// sleeps. A long yield means that another thread needs the CPU, and ends the lingering for a while.
+// waits for each reply. Nearly all recent waits must have been short, so a member at an ordinary
+// rate always sleeps. A long yield means that another thread needs the CPU, and ends the lingering
+// for a while.
 //
 // It does no I/O. Thread safety: one thread.
 
@@ -17,8 +18,11 @@ namespace tern::platform {
 
 class Lingering {
   public:
-    static constexpr std::int64_t kShortWaitNs = 300 * kNanosPerMicro;
-    static constexpr int kShortWaitsNeeded = 16;
+    static constexpr std::int64_t kShortWaitNs = 400 * kNanosPerMicro;
+    /// A short wait adds 1 to the score, and a long one subtracts more than a request has waits.
+    static constexpr int kScoreNeeded = 16;
+    static constexpr int kMaxScore = 64;
+    static constexpr int kLongWaitPenalty = 8;
     static constexpr std::int64_t kLongYieldNs = kNanosPerMilli;
     /// After a long yield, the thread does not linger for this many times as long.
     static constexpr std::int64_t kSleepsForYield = 50;
@@ -26,7 +30,7 @@ class Lingering {
     /// Call it after each pass without work.
     [[nodiscard]] bool should_yield(std::int64_t now_ns) noexcept {
         if (wait_begin_ns_ == kNotWaiting) wait_begin_ns_ = now_ns;
-        return short_waits_ == kShortWaitsNeeded && now_ns - wait_begin_ns_ < kShortWaitNs &&
+        return score_ >= kScoreNeeded && now_ns - wait_begin_ns_ < kShortWaitNs &&
                now_ns >= crowded_until_ns_;
     }
     void on_yield(std::int64_t begin_ns, std::int64_t end_ns) noexcept {
@@ -37,7 +41,7 @@ class Lingering {
     void on_work(std::int64_t now_ns) noexcept {
         if (wait_begin_ns_ == kNotWaiting) return;
         const bool is_short = now_ns - std::exchange(wait_begin_ns_, kNotWaiting) < kShortWaitNs;
-        short_waits_ = is_short ? std::min(short_waits_ + 1, kShortWaitsNeeded) : 0;
+        score_ = std::clamp(score_ + (is_short ? 1 : -kLongWaitPenalty), 0, kMaxScore);
     }
 
   private:
@@ -45,7 +49,7 @@ class Lingering {
 
     std::int64_t wait_begin_ns_ = kNotWaiting;
     std::int64_t crowded_until_ns_ = INT64_MIN;
-    int short_waits_ = 0;
+    int score_ = 0;
 };
 
 }  // namespace tern::platform

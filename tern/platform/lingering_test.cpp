@@ -29,10 +29,10 @@ TEST_F(LingeringTest, NeverYieldsAtAThousandCallsASecond) {
     EXPECT_EQ(yielded_us({20, 150, 30, 600}, 100), 0);
 }
 
-TEST_F(LingeringTest, YieldsBetweenCloseRequestsAndOnceAfterThem) {
+TEST_F(LingeringTest, YieldsBetweenCloseRequestsAndBrieflyAfterThem) {
     yielded_us({100}, 16);
     EXPECT_EQ(yielded_us({100}, 10), 1000);
-    EXPECT_EQ(yielded_us({50'000}, 10), 300);
+    EXPECT_EQ(yielded_us({50'000}, 10), 2 * 400);
 }
 
 TEST_F(LingeringTest, SleepsForAWhileAfterAnotherThreadHasTakenTheCpu) {
