@@ -58,7 +58,6 @@ set(cluster_service service/.* store/.* mark_file_places.cpp)
 
 # A store loads SQLite when it opens, so only the header is needed here. Without it, a store refuses to open.
 find_path(TERN_SQLITE_INCLUDE_DIR sqlite3.h)
-set(unused_store_files store/no_database.cpp)
 if(NOT TERN_SQLITE_INCLUDE_DIR)
     message(STATUS "sqlite3.h was not found, so services cannot have a store. Install libsqlite3-dev.")
     set(unused_store_files store/sql.*)
@@ -80,6 +79,8 @@ tern_part(cluster_service OF cluster FILES ${cluster_service} WITHOUT ${unused_s
     USES tern_cluster_client tern_archive_client)
 if(TERN_SQLITE_INCLUDE_DIR)
     target_include_directories(tern_cluster_service SYSTEM PRIVATE ${TERN_SQLITE_INCLUDE_DIR})
+else()
+    target_compile_definitions(tern_cluster_service PRIVATE TERN_WITHOUT_SQLITE)
 endif()
 if(ZLIB_FOUND AND ISAL_FOUND AND OPENSSL_FOUND)
     tern_room(driver  USES tern_logbuffer OpenSSL::SSL)

@@ -21,7 +21,7 @@ void request_payout(const std::filesystem::path& directory, const std::string& k
     if (!(file << payout << '\n' << std::flush)) throw tern::Error("the provider has failed");
 }
 
-void work(tern::cluster::ExactlyOnceClient& bank, const char* provider) {
+[[noreturn]] void work(tern::cluster::ExactlyOnceClient& bank, const char* provider) {
     tern::cluster::EventCursor done;
     for (const auto& consumer : bank.event_status().consumers) {
         if (consumer.name == "payouts") done = consumer.cursor;

@@ -41,8 +41,8 @@ struct MembersSpec {
         wrap_service{};
     bool has_data_defaults = false;  ///< as in NodeActorOptions
     bool has_queries = false;
-    bool is_scheduled = false;  ///< as in NodeActorOptions
-    const char* expected_failure = nullptr;  ///< A member may stop with an error that has this text.
+    bool is_scheduled = false;               ///< as in NodeActorOptions
+    const char* expected_failure = nullptr;  ///< A member may stop with this error.
 };
 
 class MembersStage {

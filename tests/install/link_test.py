@@ -262,6 +262,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "tern_reply": "TERN_1.2",
         "tern_simulation_get_event": "TERN_1.2",
         "tern_simulation_get_query": "TERN_1.2",
+        "tern_execute": "TERN_1.3",
         "tern_harness_verify_outcomes": "TERN_1.3",
         "tern_member_start_main": "TERN_1.3",
         "tern_set_metric": "TERN_1.3",

@@ -72,7 +72,7 @@ void ServiceStore::hold(bool is_holding) {
 /// The service cannot run without its schema, so a step that fails stops every member.
 void ServiceStore::update_schema() {
     for (; schema_version_ < cluster_.service_version(); ++schema_version_) {
-        const auto step = static_cast<std::size_t>(schema_version_ + 1);
+        const auto step = static_cast<std::size_t>(std::int64_t{schema_version_} + 1);
         if (step >= schema_.size() || schema_[step].empty()) continue;
         try {
             outcomes_.add_status(database_->migrate(moment(), schema_[step]));

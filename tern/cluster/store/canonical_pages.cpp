@@ -18,7 +18,8 @@ CanonicalPages::CanonicalPages(WorkingFile& file)
     constexpr std::size_t kWordOfFirstTrunk = 8;
     std::array<std::uint32_t, kStorePageLength / 4> words{};
     const auto read = [&](std::int64_t number) {
-        file.read((number - 1) * WorkingFile::kPageLength, std::as_writable_bytes(std::span(words)));
+        file.read((number - 1) * WorkingFile::kPageLength,
+                  std::as_writable_bytes(std::span(words)));
         for (std::uint32_t& word : words) word = std::byteswap(word);
     };
     const auto exists = [&](std::size_t number) { return number > 1 && number <= is_free_.size(); };

@@ -1,5 +1,7 @@
 // This takes the place of the files that need sqlite3.h, in a build that did not find it.
 
+#ifdef TERN_WITHOUT_SQLITE
+
 #include "tern/cluster/store/database.hpp"
 
 namespace tern::cluster {
@@ -11,3 +13,5 @@ std::unique_ptr<Database> make_database(const StorePlace& /*place*/) {
 }
 
 }  // namespace tern::cluster
+
+#endif

@@ -24,8 +24,8 @@ namespace {
 constexpr std::int64_t kSqliteCacheDivisor = 8;
 
 /// Sets everything that the build of the library could otherwise decide.
-const SqliteConnection& configure_store(const SqliteConnection& connection,
-                                        const StorePlace& place) {
+SqliteConnection connect_to_store(const char* vfs, const StorePlace& place) {
+    SqliteConnection connection("store", vfs);
     connection.run_script(fmt::format(
         "PRAGMA page_size={}; PRAGMA auto_vacuum=NONE; PRAGMA locking_mode=EXCLUSIVE;"
         "PRAGMA journal_mode=PERSIST; PRAGMA journal_size_limit=1048576; PRAGMA synchronous=OFF;"
@@ -133,8 +133,8 @@ class SqliteDatabase final : public Database {
     /// It is made after load().
     struct Open {
         Open(const SqliteSystem& system, const StorePlace& place)
-            : connection("store", system.name()),
-              functions(configure_store(connection, place), system.name()) {}
+            : connection(connect_to_store(system.name(), place)),
+              functions(connection, system.name()) {}
 
         SqliteConnection connection;
         SqlFunctions functions;
@@ -304,6 +304,7 @@ class SqliteDatabase final : public Database {
 }  // namespace
 
 std::unique_ptr<Database> make_database(const StorePlace& place) {
+    load_sqlite();
     return std::make_unique<SqliteDatabase>(place);
 }
 

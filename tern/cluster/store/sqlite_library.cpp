@@ -8,6 +8,8 @@
 namespace tern::cluster {
 namespace {
 
+constinit SqliteLibrary loaded_sqlite;
+
 template <typename Function>
 void find_sqlite_function(Function*& function, const char* name) {
     function = platform::posix::find_library_function<Function>("libsqlite3.so.0", name);
@@ -20,15 +22,15 @@ void find_sqlite_function(Function*& function, const char* name) {
 
 }  // namespace
 
-const SqliteLibrary& sqlite() {
-    static const SqliteLibrary library = [] {
-        SqliteLibrary found;
-#define TERN_SQLITE_FIND(name) find_sqlite_function(found.name, "sqlite3_" #name);
+void load_sqlite() {
+    [[maybe_unused]] static const bool is_loaded = [] {
+#define TERN_SQLITE_FIND(name) find_sqlite_function(loaded_sqlite.name, "sqlite3_" #name);
         TERN_SQLITE_FUNCTIONS(TERN_SQLITE_FIND)
 #undef TERN_SQLITE_FIND
-        return found;
+        return true;
     }();
-    return library;
 }
+
+const SqliteLibrary& sqlite() noexcept { return loaded_sqlite; }
 
 }  // namespace tern::cluster

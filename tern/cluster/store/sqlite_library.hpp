@@ -27,7 +27,10 @@ struct SqliteLibrary {
 #undef TERN_SQLITE_MEMBER
 };
 
-/// The first call throws ConfigurationError if the library is missing, or lacks a function.
-[[nodiscard]] const SqliteLibrary& sqlite();
+/// Throws ConfigurationError if the library is missing, or lacks a function. Any thread may call
+/// it.
+void load_sqlite();
+/// It needs a successful load_sqlite().
+[[nodiscard]] const SqliteLibrary& sqlite() noexcept;
 
 }  // namespace tern::cluster
