@@ -14,6 +14,11 @@ TEST(Stores, MatchTheirModelThroughFailuresSnapshotsAndDamage) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kStoreRuns.expect_good(seed);
 }
 
+/// The first has an I/O error after an accident, and the second a timer that is a year ahead.
+TEST(StoreRegressions, ExpectedFailuresAndDistantTimersAreNoViolations) {
+    for (const std::uint64_t seed : {17U, 38U}) TestRuns{"store", 60'000'000'000}.expect_good(seed);
+}
+
 #ifdef TERN_PLANTED_FAULTS
 class PlantedInStores : public ::testing::TestWithParam<Fault> {};
 
