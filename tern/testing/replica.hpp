@@ -58,7 +58,7 @@ class Replica {
 
     const SimulationOptions& options_;
     std::int32_t member_id_;
-    bool reverses_rows_;  // of an SQL query without ORDER BY
+    bool reverses_rows_;  // A SELECT without ORDER BY returns its rows backwards.
     std::shared_ptr<cluster::ClusteredService> service_;
     std::optional<cluster::OfflineHost> host_;
     std::vector<cluster::ServiceOutput> outputs_;
