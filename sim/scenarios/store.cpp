@@ -3,144 +3,31 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 #include <deque>
 #include <map>
-#include <set>
+#include <optional>
+#include <vector>
 
 #include "sim/actors/calling_actor.hpp"
 #include "sim/harness/nemesis.hpp"
+#include "sim/scenarios/backup_options.hpp"
 #include "sim/scenarios/member_troubles.hpp"
-#include "tern/cluster/service/state_machine.hpp"
+#include "sim/scenarios/store_bank.hpp"
+#include "tern/cluster/restore/restore.hpp"
+#include "tern/cluster/store/database.hpp"
+#include "tern/cluster/store/store_pages.hpp"
 
 namespace tern::sim {
 namespace {
 
 constexpr std::int64_t kStoreSettleNs = 120 * kNanosPerSecond;
-constexpr std::int64_t kBankAccounts = 60;
-constexpr std::int64_t kOpeningBalance = 100;
-
-/// A transfer is pending until its timer has fired. The timer's entry has only the id.
-struct BankTransfer {
-    std::int64_t id = 0;
-    std::int64_t source = 0;
-    std::int64_t target = 0;
-    std::int64_t amount = 0;
-};
-
-class BankModel {
-  public:
-    explicit BankModel(Run& run) : run_(run) { balances_.fill(kOpeningBalance); }
-
-    /// The first member that reaches an entry advances the model.
-    void before_entry(std::int64_t position, const BankTransfer& entry, const std::string& rows) {
-        if (!states_.contains(position)) {
-            if (!states_.empty() && position < states_.rbegin()->first)
-                run_.violation(fmt::format("only one member has an entry at {}", position));
-            states_[position] = state();
-            apply(entry);
-        }
-        if (rows != states_[position]) {
-            run_.violation(fmt::format("before position {}, a store has {} instead of {}", position,
-                                       rows, states_[position]));
-        }
-    }
-    void on_result(std::int64_t id, bool has_succeeded) {
-        if (!results_.contains(id) || results_[id] != has_succeeded)
-            run_.violation(fmt::format("transfer {} was told the wrong result", id));
-    }
-    [[nodiscard]] std::int64_t transfers() const { return transfers_; }
-    [[nodiscard]] std::size_t pending() const { return pending_.size(); }
-
-  private:
-    [[nodiscard]] std::string state() const {
-        std::int64_t sum = 0;
-        for (std::int64_t id = 0; const std::int64_t balance : balances_) sum += balance * ++id;
-        return fmt::format("{} {} {}", sum, transfers_, pending_.size());
-    }
-    void apply(const BankTransfer& entry) {
-        if (entry.amount == 0) {
-            if (pending_.erase(entry.id) == 0)
-                run_.violation(fmt::format("the timer of the failed transfer {} fired", entry.id));
-            return;
-        }
-        auto after = balances_;
-        after.at(static_cast<std::size_t>(entry.target)) += entry.amount;
-        const bool is_covered =
-            (after.at(static_cast<std::size_t>(entry.source)) -= entry.amount) >= 0;
-        if (!results_.emplace(entry.id, is_covered).second)
-            run_.violation(fmt::format("transfer {} was applied twice", entry.id));
-        if (!is_covered) return;
-        balances_ = after;
-        pending_.insert(entry.id);
-        ++transfers_;
-    }
-
-    Run& run_;
-    std::array<std::int64_t, kBankAccounts> balances_{};
-    std::int64_t transfers_ = 0;
-    std::set<std::int64_t> pending_;
-    std::map<std::int64_t, bool> results_;
-    std::map<std::int64_t, std::string> states_;  // by the position of the entry that follows
-};
-
-class BankService final : public cluster::StoredStateMachine {
-  public:
-    BankService(BankModel& model, const virtual_world::Process& process)
-        : StoredStateMachine({fmt::format(
-              "CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance CHECK (balance >= 0), photo);"
-              "CREATE TABLE history(time, token);"
-              "CREATE TABLE pending(id INTEGER PRIMARY KEY);"
-              "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT {}) "
-              "INSERT INTO accounts SELECT i, {}, randomblob(1000) FROM n",
-              kBankAccounts, kOpeningBalance)}),
-          model_(model),
-          process_(process) {
-        enable_queries();
-        enable_events({.max_bytes = 4096, .drops_when_full = true});
-    }
-    void on_message(cluster::ClientSession* sender, ConstBytes message) override {
-        const auto transfer = tern::load<BankTransfer>(message.data());
-        observe(transfer);
-        const auto* const add = "UPDATE accounts SET balance = balance + ? WHERE id = ?";
-        store().execute(add, transfer.amount, transfer.target);
-        store().execute("INSERT INTO history VALUES (CURRENT_TIMESTAMP, random())");
-        store().execute("INSERT INTO pending VALUES (?)", transfer.id);
-        cluster().schedule_timer(transfer.id, cluster().time() + transfer.amount);
-        emit(message);
-        answer(sender, "done");
-        store().execute(add, -transfer.amount, transfer.source);
-    }
-    void on_timer_event(std::int64_t id, std::int64_t /*timestamp*/) override {
-        observe({.id = id});
-        store().execute("DELETE FROM pending WHERE id = ?", id);
-    }
-    void on_query(std::string_view /*caller*/, ConstBytes /*request*/,
-                  std::string& reply) const override {
-        reply = std::to_string(store().execute("SELECT count(*) FROM history").value().integer());
-    }
-
-  private:
-    void observe(const BankTransfer& entry) {
-        const std::string rows =
-            store()
-                .execute(
-                    "SELECT sum(balance * (id + 1)) || ' ' || (SELECT count(*) FROM history) "
-                    "|| ' ' || (SELECT count(*) FROM pending) FROM accounts")
-                .value()
-                .text();
-        if (process_.is_alive()) model_.before_entry(cluster().log_position(), entry, rows);
-    }
-
-    BankModel& model_;
-    const virtual_world::Process& process_;
-};
 
 class StoreScenario {
   public:
     explicit StoreScenario(Run& run);
     ~StoreScenario() {
         for (auto& member : stage_.members()) member.host->disk().on_change({});
+        backup_host_.disk().on_change({});
     }
     StoreScenario(const StoreScenario&) = delete;
     StoreScenario& operator=(const StoreScenario&) = delete;
@@ -148,21 +35,38 @@ class StoreScenario {
 
   private:
     [[nodiscard]] MembersSpec make_spec();
+    void add_backup();
+    void watch_disk(virtual_world::Host& host, Actor& actor);
     void call(cluster::ExactlyOnceClient& client);
+    void read_events(cluster::ExactlyOnceClient& client);
     void disturb();
+    void disturb_checkpoints(MembersStage::Member& member);
+    void cut_power();
+    [[nodiscard]] std::int64_t check_restore(virtual_world::Host& host);
+    void await_restore(virtual_world::Host& host, std::int64_t least_position);
+    void shut_down();
     void damage_working_file(MembersStage::Member& member);
     void await(std::string_view what, const std::function<bool()>& condition);
 
     Run& run_;
     virtual_world::World& world_;
     BankModel model_{run_};
-    std::int64_t last_id_ = 0;
+    std::vector<BankTransfer> sent_;
     bool is_ending_ = false;
     // They have no name once they exist.
-    std::map<std::int32_t, std::weak_ptr<virtual_world::Inode>> working_files_;
+    std::map<const virtual_world::Host*, std::weak_ptr<virtual_world::Inode>> working_files_;
+    // The power of this host fails after so many more changes to its checkpoints.
+    virtual_world::Host* doomed_host_ = nullptr;
+    std::int64_t changes_until_cut_ = 0;
     Nemesis nemesis_{run_};
     MembersStage stage_{run_, make_spec()};
     MemberTroubles troubles_{run_, stage_};
+    /// Only this member's checkpoints are damaged, and then no other member loses its data.
+    std::int32_t rotting_id_ = troubles_.has_accidents() || run_.seed() % 3 == 0
+                                   ? -1
+                                   : static_cast<std::int32_t>(run_.prng().between({0, 2}));
+    virtual_world::Host& backup_host_ = world_.add_host("backup");
+    std::optional<BackupActor> backup_;
     std::deque<CallingActor> callers_;
 };
 
@@ -174,12 +78,10 @@ StoreScenario::StoreScenario(Run& run)
         nemesis_.add_actor(*member.node, kProcessFaults);
         endpoints += fmt::format("{}{}={}", member.id == 0 ? "" : ",", member.id,
                                  member.node->layout().ingress_endpoint);
-        member.host->disk().on_change([this, &member](const std::string& path) {
-            if (const auto file =
-                    path.ends_with(".working") ? member.host->disk().find(path) : nullptr)
-                working_files_[member.id] = file;
-        });
+        if (member.id == rotting_id_) member.node->set("tern.cluster.scrub.interval", "3s");
+        watch_disk(*member.host, *member.node);
     }
+    add_backup();
     const auto program = [this](CallingActor& self, cluster::ExactlyOnceClient& client) {
         for (;; self.poll_for(client, 20 * kNanosPerMilli)) {
             if (!is_ending_) call(client);
@@ -191,6 +93,37 @@ StoreScenario::StoreScenario(Run& run)
     }
 }
 
+void StoreScenario::add_backup() {
+    auto options = backup_options(stage_, backup_host_);
+    options.settings.insert(
+        options.settings.end(),
+        {{"aeron.archive.file.sync.level", "1"},
+         {"aeron.archive.catalog.file.sync.level", "1"},
+         {"tern.cluster.retention.snapshots", std::to_string(run_.prng().between({0, 2}))}});
+    backup_.emplace(run_, backup_host_, std::move(options));
+    nemesis_.add_host(backup_host_, true);
+    nemesis_.add_actor(*backup_, kProcessFaults);
+    watch_disk(backup_host_, *backup_);
+}
+
+void StoreScenario::watch_disk(virtual_world::Host& host, Actor& actor) {
+    host.disk().on_change([this, &host, &actor](const std::string& path) {
+        if (const auto file = path.ends_with(".working") ? host.disk().find(path) : nullptr)
+            working_files_[&host] = file;
+        if (&host != doomed_host_ || !path.contains("/store/") || !actor.is_running() ||
+            --changes_until_cut_ != 0)
+            return;
+        host.disk().lose_power();
+        actor.process()->pause();
+        world_.scheduler().delay(1);
+    });
+}
+
+void StoreScenario::cut_power() {
+    if (doomed_host_ != nullptr && changes_until_cut_ <= 0)
+        nemesis_.crash(*std::exchange(doomed_host_, nullptr));
+}
+
 MembersSpec StoreScenario::make_spec() {
     MembersSpec spec{
         .clients = 0,
@@ -200,7 +133,7 @@ MembersSpec StoreScenario::make_spec() {
                      {"tern.cluster.snapshot.log.length", "32k"},
                      {"tern.cluster.snapshot.on.follower", run_.seed() % 2 == 0 ? "true" : "false"},
                      {"tern.cluster.snapshot.background.length", run_.seed() % 4 == 3 ? "1" : "0"},
-                     {"tern.cluster.retention.snapshots", "1"},
+                     {"tern.cluster.retention.snapshots", run_.seed() % 4 == 1 ? "2" : "1"},
                      {"aeron.archive.segment.file.length", "64k"}},
         .has_data_defaults = true,
         .expected_failure = ".working: Input/output error"};
@@ -213,11 +146,21 @@ MembersSpec StoreScenario::make_spec() {
 
 void StoreScenario::call(cluster::ExactlyOnceClient& client) {
     auto& prng = run_.prng();
-    const BankTransfer transfer{++last_id_, prng.between({0, kBankAccounts - 1}),
-                                prng.between({0, kBankAccounts - 1}), prng.between({1, 120})};
+    const bool is_repeated = !sent_.empty() && prng.between({0, 7}) == 0;
+    if (!is_repeated) {
+        sent_.push_back({std::ssize(sent_) + 1, prng.between({0, kBankAccounts - 1}),
+                         prng.between({0, kBankAccounts - 1}), prng.between({1, 120})});
+    }
+    const BankTransfer transfer =
+        is_repeated ? sent_[static_cast<std::size_t>(prng.between({0, std::ssize(sent_) - 1}))]
+                    : sent_.back();
     try {
-        client.call(as_text(std::as_bytes(std::span(&transfer, 1))));
+        const std::string key = std::to_string(transfer.id);
+        if (client.call(std::as_bytes(std::span(&transfer, 1)), {.key = key}) !=
+            bank_receipt(transfer.id))
+            run_.violation(fmt::format("transfer {} was told another reply", transfer.id));
         model_.on_result(transfer.id, true);
+        if (is_repeated) read_events(client);
         const std::int64_t applied = model_.transfers();
         const auto state = client.read({});
         if (std::stoll(state.reply) < applied) run_.violation("a query returned an old state");
@@ -230,11 +173,20 @@ void StoreScenario::call(cluster::ExactlyOnceClient& client) {
     }
 }
 
+/// The oldest events are in the store.
+void StoreScenario::read_events(cluster::ExactlyOnceClient& client) {
+    const auto events = client.read_events(std::nullopt, 4096);
+    if (events.empty()) run_.violation("the events of the successful transfers are gone");
+    for (const auto& event : events) model_.on_event(event);
+}
+
 void StoreScenario::disturb() {
     stage_.start_all();
     auto& member = stage_.members()[static_cast<std::size_t>(run_.prng().between({0, 2}))];
-    const auto choice = run_.prng().between({0, 4});
-    if (choice == 0 && !troubles_.has_accidents() && stage_.can_spare(member)) stage_.wipe(member);
+    if (!backup_->is_running()) backup_->start();
+    const auto choice = run_.prng().between({0, 8});
+    if (choice == 0 && !troubles_.has_accidents() && rotting_id_ == -1 && stage_.can_spare(member))
+        stage_.wipe(member);
     if (choice == 1) member.node->kill();
     if (choice == 2) {
         member.host->disk().fail_next(run_.prng().between({0, 1}) == 0
@@ -242,12 +194,31 @@ void StoreScenario::disturb() {
                                           : virtual_world::DiskOperation::write,
                                       ".working", EIO);
     }
-    if (choice > 2) damage_working_file(member);
+    if (choice == 3 || choice == 4) damage_working_file(member);
+    if (choice > 4) disturb_checkpoints(member);
+}
+
+void StoreScenario::disturb_checkpoints(MembersStage::Member& member) {
+    using virtual_world::DiskOperation;
+    auto& prng = run_.prng();
+    const auto choice = prng.between({0, 5});
+    if (choice < 2 && rotting_id_ != -1) {
+        auto& disk = stage_.members()[static_cast<std::size_t>(rotting_id_)].host->disk();
+        for (const auto& bit : disk.rot("/store/", static_cast<int>(prng.between({1, 20}))))
+            run_.tell(fmt::format("member {}: {} rots at {}", rotting_id_, bit.path, bit.offset));
+    } else if (choice == 2) {
+        member.host->disk().fail_next(
+            prng.between({0, 1}) == 0 ? DiskOperation::write : DiskOperation::sync, "/store/0/",
+            EIO);
+    } else if (doomed_host_ == nullptr) {
+        doomed_host_ = choice == 3 ? &backup_host_ : member.host;
+        changes_until_cut_ = prng.between({1, 80});
+    }
 }
 
 /// It overwrites the ends of some pages, where their rows are, as torn writes would.
 void StoreScenario::damage_working_file(MembersStage::Member& member) {
-    const auto file = working_files_[member.id].lock();
+    const auto file = working_files_[member.host].lock();
     if (!file) return;
     run_.tell(fmt::format("the working file of member {} is damaged", member.id));
     const std::vector garbage(2048, std::byte{7});
@@ -260,11 +231,72 @@ void StoreScenario::damage_working_file(MembersStage::Member& member) {
 void StoreScenario::await(std::string_view what, const std::function<bool()>& condition) {
     run_.await(what, kStoreSettleNs, [&] {
         stage_.start_all();
+        if (!backup_->is_running()) backup_->start();
         for (auto& caller : callers_) {
             if (!caller.is_running()) caller.start();
         }
         return condition();
     });
+}
+
+/// Returns the position of the snapshot whose rows it has compared. Throws Error for damage.
+std::int64_t StoreScenario::check_restore(virtual_world::Host& host) {
+    const auto no_progress = [](auto&&...) {};
+    auto& process = host.start("restore");
+    const platform::Platform platform = process.platform();
+    auto& storage = platform.storage;
+    const cluster::StoredLog log(storage, cluster::find_member_directories(storage, "/tern"));
+    const auto plan = cluster::plan_restore(log, {}, no_progress, true);
+    if (plan.stores.empty()) return 0;
+    storage.remove_all("/restored");
+    cluster::restore(platform, plan, "/restored", no_progress);
+    const cluster::Checkpoint checkpoint = plan.stores.front().checkpoint;
+    const auto database = cluster::make_database({.storage = &storage,
+                                                  .path = "/restored/working",
+                                                  .cluster_directory = "/restored/cluster",
+                                                  .is_read_only = true});
+    database->pages().load(checkpoint.position, checkpoint.id);
+    if (bank_rows(*database) != model_.rows_at(checkpoint.position) ||
+        database->execute("SELECT count(*) FROM accounts WHERE length(hex(photo)) = 2000")
+                .value()
+                .integer() != kBankAccounts)
+        run_.violation(fmt::format("a restore from {} has the wrong rows", host.name()));
+    return checkpoint.position;
+}
+
+void StoreScenario::await_restore(virtual_world::Host& host, std::int64_t least_position) {
+    std::int64_t next_ns = 0;
+    await(fmt::format("{} to have an intact snapshot", host.name()), [&] {
+        if (run_.now_ns() < next_ns) return false;
+        next_ns = run_.now_ns() + kNanosPerSecond;
+        try {
+            return check_restore(host) >= least_position;
+        } catch (const Error& failure) {
+            run_.tell(fmt::format("{}: {}", host.name(), failure.what()));
+            return false;
+        }
+    });
+}
+
+/// Every member must have the final snapshot, although its checkpoint takes longer than the rest.
+void StoreScenario::shut_down() {
+    for (auto& caller : callers_) caller.kill();
+    run_.await("a leader to take the shutdown", kStoreSettleNs, [&] {
+        auto* const leader = stage_.leader();
+        return leader != nullptr && stage_.request(*leader, cluster::ControlToggle::shutdown);
+    });
+    run_.await("the members to stop", kStoreSettleNs, [&] {
+        return std::ranges::none_of(stage_.members(),
+                                    [](auto& member) { return member.node->is_running(); });
+    });
+    const std::int64_t position = check_restore(*stage_.members().front().host);
+    for (auto& member : stage_.members()) {
+        member.host->crash();
+        if (check_restore(*member.host) != position)
+            run_.violation(fmt::format("member {} has another final snapshot", member.id));
+    }
+    await("all members after the shutdown", [&] { return stage_.are_all_active(); });
+    await_restore(backup_host_, position);
 }
 
 void StoreScenario::play() {
@@ -276,16 +308,21 @@ void StoreScenario::play() {
          stage_.pass(kNanosPerMilli)) {
         nemesis_.step();
         troubles_.step();
+        cut_power();
         if (run_.now_ns() < next_ns) continue;
         if (next_ns != 0) disturb();
         next_ns = run_.now_ns() + run_.prng().between({0, 4 * kNanosPerSecond});
     }
+    cut_power();
+    doomed_host_ = nullptr;
     nemesis_.stop();
     world_.network().options().link = {};
     troubles_.finish();
     await("all members", [&] { return stage_.are_all_active(); });
+    const std::int64_t healed_position = model_.position();
     const std::int64_t before = model_.transfers();
     await("transfers after the faults", [&] { return model_.transfers() > before + 100; });
+    for (auto& member : stage_.members()) await_restore(*member.host, healed_position);
     is_ending_ = true;
     // A timer that was set under a leader whose clock was a year ahead is not due yet.
     await("each pending transfer, and no other, to have a timer", [&] {
@@ -293,6 +330,7 @@ void StoreScenario::play() {
                    return member.node->node()->module()->status().timer_count == model_.pending();
                });
     });
+    shut_down();
 }
 
 }  // namespace

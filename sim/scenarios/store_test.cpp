@@ -27,11 +27,14 @@ TEST_P(PlantedInStores, IsFound) {
     EXPECT_TRUE(kStoreRuns.find_a_fault(20));
 }
 
-INSTANTIATE_TEST_SUITE_P(Quickly, PlantedInStores,
-                         ::testing::Values(Fault::failed_entry_keeps_rows,
-                                           Fault::failed_entry_keeps_effects,
-                                           Fault::store_pages_unchecked),
-                         [](const auto& each) { return std::string(to_string(each.param)); });
+INSTANTIATE_TEST_SUITE_P(
+    Quickly, PlantedInStores,
+    ::testing::Values(Fault::failed_entry_keeps_rows, Fault::failed_entry_keeps_effects,
+                      Fault::store_pages_unchecked, Fault::checkpoint_listed_early,
+                      Fault::checkpoint_not_synced, Fault::checkpoint_pages_unchecked,
+                      Fault::merge_not_synced, Fault::stored_keys_forgotten,
+                      Fault::stored_events_deleted),
+    [](const auto& each) { return std::string(to_string(each.param)); });
 #endif
 
 }  // namespace

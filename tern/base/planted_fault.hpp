@@ -284,6 +284,13 @@
     X(failed_entry_keeps_rows, "cluster", "an exception does not undo changes to the store")       \
     X(failed_entry_keeps_effects, "cluster", "an exception does not undo timers or events")        \
     X(store_pages_unchecked, "cluster", "a damaged page of the store is used")                     \
+    X(checkpoint_listed_early, "cluster", "a snapshot is listed before its pages exist")           \
+    X(checkpoint_not_synced, "cluster", "a checkpoint's pages are not synced")                     \
+    X(checkpoint_pages_unchecked, "cluster", "a damaged page of a checkpoint is used")             \
+    X(merge_ignores_old_snapshots, "cluster", "a merge destroys pages that are still needed")      \
+    X(merge_not_synced, "cluster", "a pack is deleted before its pages are durable")               \
+    X(stored_keys_forgotten, "cluster", "keys that were moved to the store are not found")         \
+    X(stored_events_deleted, "cluster", "events in the store are deleted too early")               \
     X(joining_member_outrun, "cluster", "the log that a joining member needs is deleted")          \
     X(scrub_blocks_deletion, "cluster", "the scrub keeps reading data that is to be deleted")      \
     X(missing_data_not_repaired, "cluster", "a missing file does not count as damage")             \

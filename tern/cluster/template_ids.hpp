@@ -30,6 +30,9 @@ inline constexpr std::uint16_t kOutcomeVote = 30032;
 inline constexpr std::uint16_t kCallerNotice = 30040;
 inline constexpr std::uint16_t kLogRangeRequest = 30050;
 inline constexpr std::uint16_t kLogRangeReply = 30051;
+inline constexpr std::uint16_t kPageRequest = 30060;
+inline constexpr std::uint16_t kPageReply = 30061;
+inline constexpr std::uint16_t kStoreNotice = 30062;
 
 /// Released programs use this number twice. That is harmless, because this notice travels only from
 /// a service to its consensus module, and an OperatorRequest never does.

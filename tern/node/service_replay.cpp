@@ -363,7 +363,11 @@ int replay_service(std::shared_ptr<cluster::ClusteredService> service, const Rep
         platform::join_path(platform.system.environment("TMPDIR").value_or("/var/tmp"),
                             fmt::format("tern-replay-{:x}.working", platform.random.next_u64()));
     ServiceReplay replay(std::move(service), log, until, options,
-                         {.storage = &platform.storage, .path = store_path});
+                         {.storage = &platform.storage,
+                          .path = store_path,
+                          .cluster_directory = log.directories().cluster,
+                          .service_id = options.service_id,
+                          .is_read_only = true});
     const std::int64_t from = replay.start(options);
     return replay.apply_entries(from, *recording, platform.clock, options);
 }

@@ -59,7 +59,8 @@ cluster::BackupListener say_progress() {
                     say("recording.log is updated: {}", newest_snapshot(rows));
                 },
             .on_up_to_date = [](std::int64_t position) { say("up to date at {}", position); },
-            .on_deleted = [](std::string_view what) { say("deleted {}", what); }};
+            .on_deleted = [](std::string_view what) { say("deleted {}", what); },
+            .on_store_progress = [](std::string_view text) { say("{}", text); }};
 }
 
 /// Derives what is not set from the members' ingress endpoints, whose next ports are their

@@ -38,6 +38,8 @@ struct BackupListener {
     std::function<void(const std::exception&)> on_possible_failure{};
     /// Retention has deleted what the text names.
     std::function<void(std::string_view)> on_deleted{};
+    /// The text says how far the copy of a store has come.
+    std::function<void(std::string_view)> on_store_progress{};
 };
 
 }  // namespace tern::cluster

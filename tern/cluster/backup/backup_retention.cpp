@@ -50,6 +50,7 @@ void BackupRetention::begin(archive::AsyncArchiveClient& archive, RecordingLog& 
         return begin_deleting(INT64_MAX);
     try {
         assessor_.emplace(StoredLog(storage_, directories_), RestorePoint{}, [](auto...) {});
+        assessor_->trust_store_pages();
     } catch (const Error& failure) {
         objection_ = fmt::format("the copy cannot be read: {}", failure.what());
     }

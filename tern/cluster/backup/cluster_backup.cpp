@@ -14,6 +14,7 @@
 #include "tern/cluster/backup/backup_counters.hpp"
 #include "tern/cluster/backup/backup_files.hpp"
 #include "tern/cluster/backup/backup_retention.hpp"
+#include "tern/cluster/backup/backup_stores.hpp"
 #include "tern/cluster/backup/live_log_copy.hpp"
 #include "tern/cluster/backup/member_query.hpp"
 #include "tern/cluster/backup/snapshot_retrieval.hpp"
@@ -141,6 +142,7 @@ class ClusterBackup::Impl {
     std::optional<BackupAnswer> answer_;  // of the member that is copied from
     std::optional<SourceCheck> check_;    // of that member, until its log is being copied
     std::optional<SnapshotRetrieval> snapshots_;
+    BackupStores stores_{platform_, ctx_.cluster_directory, ctx_.listener.on_store_progress};
     std::optional<LiveLogCopy> live_log_;
     BackupRetention retention_{std::max(0, ctx_.retained_snapshots),
                                platform_.storage,
@@ -320,6 +322,7 @@ int ClusterBackup::Impl::run() {
         mark_file_deadline_ns_ = now_ns + kBackupMarkUpdateIntervalNs;
     }
     if (is_live_) follow_live_log();
+    stores_.keep_alive();
     int work = query_->poll(state_ == BackupState::backup_query && !check_);
     switch (state_) {
         case BackupState::backup_query:
@@ -398,6 +401,9 @@ void ClusterBackup::Impl::adopt(BackupAnswer answer) {
     if (member == nullptr) {
         throw Error(fmt::format("{} not found in {}", answer_->member_id, answer_->members));
     }
+    if (const auto& snapshots = answer_->snapshots;
+        !missing_snapshots().empty() && query_->has_store(snapshots.front().log_position))
+        stores_.offer(query_->page_source(), snapshots.front().log_position);
     if (member_archive_ == nullptr) connect_member_archive(*member);
     // While a new copy replaces the listed one, the listed one still says whose backup this is.
     check_.emplace(
@@ -477,7 +483,7 @@ std::vector<RecordingLogEntry> ClusterBackup::Impl::missing_snapshots() const {
 int ClusterBackup::Impl::retrieve_snapshots() {
     if (!member_archive_->is_connected()) return 0;
     progress_ns_ = platform_.clock.nano_time();  // from here on the replication looks after itself
-    if (!snapshots_->poll()) return 0;
+    if (!stores_.copy() || !snapshots_->poll()) return 0;
     set_state(BackupState::live_log_record);
     return 1;
 }
@@ -638,6 +644,11 @@ int ClusterBackup::Impl::back_up() {
     if (!retention_.poll(refusal, deleted)) return retention_.is_reading() ? 1 : 0;
     if (!deleted.empty() && ctx_.listener.on_deleted) ctx_.listener.on_deleted(deleted);
     if (!refusal.empty()) errors_.event("old data cannot be deleted yet, because " + refusal);
+    try {
+        stores_.merge(files_.make_recording_log());
+    } catch (const Error& failure) {
+        errors_.event(failure.what());
+    }
     counters_.at(BackupCounter::retention).set(std::to_underlying(retention_.state()));
     if (platform_.clock.epoch_ms() <= counters_.at(BackupCounter::query_deadline).get()) return 0;
     set_state(BackupState::backup_query);
@@ -657,6 +668,7 @@ int ClusterBackup::Impl::await_cool_down() {
 
 void ClusterBackup::Impl::release() {
     check_.reset();
+    stores_.cancel();
     if (snapshots_) {
         const auto begun = snapshots_->local_recordings();
         leftovers_.insert(leftovers_.end(), begun.begin(), begun.end());
@@ -727,6 +739,7 @@ void ClusterBackup::Impl::close() {
     check_.reset();
     retention_.cancel();
     snapshots_.reset();
+    stores_.close();
     live_log_.reset();
     member_archive_.reset();
     leaving_.clear();

@@ -7,6 +7,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/cluster/client/read_messages.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -74,14 +75,22 @@ void MemberQuery::ask_next(std::int64_t now_ns) {
 }
 
 template <typename Message>
-bool MemberQuery::send(const Message& message) {
+bool MemberQuery::send(const Message& message, ConstBytes trailer) {
     auto* publication = publication_.get();
     if (publication == nullptr) return false;
     scratch_.resize(wire::encoded_length(message));
     (void)wire::encode(scratch_, message);
+    scratch_.insert(scratch_.end(), trailer.begin(), trailer.end());
     return publication->offer(ConstBytes(scratch_)) > 0;
 }
 
+PageSource MemberQuery::page_source() {
+    return {&inbox_,
+            [this](const PageRequest& request, std::size_t /*attempt*/) { return send(request); },
+            ctx_.progress_timeout_ns};
+}
+
+/// The PageRequest behind the query says that this backup can copy a store.
 bool MemberQuery::send_query() {
     const auto response_channel = subscription_.get()->try_resolve_channel_endpoint_port();
     if (!response_channel) return false;
@@ -89,12 +98,15 @@ bool MemberQuery::send_query() {
                                  ? ctx_.credentials.encoded_credentials()
                                  : std::vector<std::byte>();
     const auto id = aeron_.next_correlation_id();
+    std::vector<std::byte> trailer;
+    inbox_.forget_notice();
     if (!send(msg::BackupQuery{.correlation_id = id,
                                .response_stream_id = ctx_.consensus_stream_id,
                                .version = kClientProtocolVersion,
                                .log_position = INT64_MAX,
                                .response_channel = *response_channel,
-                               .encoded_credentials = credentials})) {
+                               .encoded_credentials = credentials},
+              encode_into(trailer, PageRequest{}))) {
         return false;
     }
     pending_id_ = id;
@@ -123,7 +135,7 @@ void MemberQuery::on_message(ConstBytes message) {
         case msg::SessionEvent::kId:
             return with.operator()<msg::SessionEvent>([&](const auto& m) { on_event(m); });
         default:
-            return;
+            inbox_.on_message(message);
     }
 }
 

@@ -19,6 +19,7 @@
 #include "tern/client/fragment_assembler.hpp"
 #include "tern/cluster/backup/backup_context.hpp"
 #include "tern/cluster/member_state_file.hpp"
+#include "tern/cluster/store/checkpoint/page_fetch.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
@@ -41,6 +42,12 @@ class MemberQuery {
     }
     /// The cluster identity in the latest answer. It is not set if that member has none.
     [[nodiscard]] ClusterIdentity identity() const { return identity_; }
+    /// Whether the snapshot at this position, which the latest answer names, may have a store.
+    [[nodiscard]] bool has_store(std::int64_t position) const {
+        return inbox_.notice(position).has_value();
+    }
+    /// Reaches the member that has answered last. It lasts as long as this object.
+    [[nodiscard]] PageSource page_source();
     /// Who has not answered, once; else empty.
     [[nodiscard]] std::string take_notice() { return std::exchange(notice_, {}); }
     /// The member that was asked last: it is not the right one.
@@ -61,7 +68,7 @@ class MemberQuery {
     [[nodiscard]] static bool is_plausible(const wire::cluster::BackupResponse& response);
     [[nodiscard]] bool is_acceptable(const wire::cluster::BackupResponse& response) const;
     template <typename Message>
-    bool send(const Message& message);
+    bool send(const Message& message, ConstBytes trailer = {});
 
     const BackupContext& ctx_;
     client::Aeron& aeron_;
@@ -77,6 +84,7 @@ class MemberQuery {
     std::int64_t pending_id_ = -1;
     std::optional<BackupAnswer> answer_;
     ClusterIdentity identity_;
+    PageInbox inbox_;
     std::string refusal_;  // heard, and thrown when the message is done with
     std::string notice_;
     std::vector<std::byte> scratch_;

@@ -127,7 +127,11 @@ class ConsensusModule::Impl {
     CatchupReplays catchups_{
         core_, [this](std::int64_t position) { integrity_.scrubber().check_log_from(position); }};
     RecordingCleanup cleanup_{core_, core_.standing};
-    SnapshotFetch fetch_{core_, core_.standing, core_.conditions};
+    PageExchange pages_{core_, core_.links,
+                        [this](std::int64_t position) { retention_.hold(position); }};
+    StoreUpkeep stores_{core_, [this] { return fetch_.is_copying(); }, core_.fitness.space(),
+                        core_.log_extent, pages_};
+    SnapshotFetch fetch_{core_, core_.standing, core_.conditions, pages_};
     LogRepair log_repair_{core_, core_.standing, core_.links, [this] {
                               const auto log = own_log();
                               return log ? log->end.position : rules::Position{};
@@ -142,15 +146,16 @@ class ConsensusModule::Impl {
     MemberMessages member_messages_{core_,     catchups_,    termination_, election_,
                                     follower_, read_rounds_, log_repair_};
     ConfigurationExchange configurations_{core_, election_, leader_};
-    DataIntegrity integrity_{core_, core_.standing, core_.conditions, core_.log_extent,
-                             log_repair_};
+    DataIntegrity integrity_{core_,       core_.standing, core_.conditions, core_.log_extent,
+                             log_repair_, stores_};
     StatusExchange exchange_{core_, integrity_, [this] { return own_log(); }};
     Retention retention_{core_,
                          core_.standing,
                          core_.conditions,
                          core_.fitness.space(),
                          core_.log_extent,
-                         integrity_.scrubber()};
+                         integrity_.scrubber(),
+                         stores_};
     BackupSessions backups_{core_, retention_};
     Requests outside_requests_{core_, leader_, backups_, readers_};
     NodeRequests requests_{core_};
@@ -181,7 +186,9 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
                 "check its role in the peers file",
                 peer.describe()));
         }
-        if (exchange_.on_message(message) || configurations_.on_message(message)) return;
+        if (exchange_.on_message(message) || configurations_.on_message(message) ||
+            pages_.on_message(message))
+            return;
         if (!core_.is_single_member()) member_messages_.on_message(message);
     };
     const auto on_signal = [this](const archive::RecordingSignal& signal) {
@@ -196,13 +203,15 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
 int ConsensusModule::Impl::recover() {
     service_messages_.poll(connection_.control());
     core_.links->poll_connect(core_.now_ns());
-    const int work =
-        hears_members() ? core_.links->poll() + configurations_.poll() + exchange_.poll() : 0;
+    const int work = hears_members() ? core_.links->poll() + configurations_.poll() +
+                                           exchange_.poll() + pages_.poll()
+                                     : 0;
     report_each_second();
     publish_standing();
     outside_requests_.process(core_.now(), false);
     if (!requests_.poll_start()) return work;
-    if (!startup_) startup_.emplace(core_, cleanup_, integrity_.scrubber(), retention_);
+    if (!startup_)
+        startup_.emplace(core_, cleanup_, integrity_.scrubber(), retention_, pages_, stores_);
     if (!startup_->poll()) return work + (integrity_.scrubber().has_just_read() ? 1 : 0);
     const auto& recovery = startup_->recovery();
     connection_.watch_services(recovery.service_client_ids());
@@ -322,7 +331,7 @@ int ConsensusModule::Impl::run() {
     if (has_all_duties) {
         if (core_.links != nullptr) work += catchups_.poll();
         exchange_.set_successor(leader_ ? leader_->successor_id() : -1);
-        work += configurations_.poll();
+        work += configurations_.poll() + pages_.poll() + outside_requests_.supply_pages();
         heartbeat_work += exchange_.poll();
         work += integrity_.poll(may_do_housekeeping() && !termination_.is_pending());
     }
@@ -467,8 +476,9 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
 }
 
 void ConsensusModule::Impl::publish_standing() {
+    const auto snapshot_length = integrity_.scrubber().snapshot_length() + stores_.changed_length();
     core_.fitness.poll(
-        {.snapshot_length = integrity_.scrubber().snapshot_length(),
+        {.snapshot_length = snapshot_length,
          .failed_snapshots = snapshotting_.failures(),
          .lacks_ingress = ingress_.lacks_subscription() && core_.state() == ModuleState::active});
     integrity_.scrubber().set_urgent(core_.fitness.space().is_short());
@@ -478,7 +488,7 @@ void ConsensusModule::Impl::publish_standing() {
     core_.counters.set(ModuleCounter::service_version, core_.versions.in_force());
     if (const auto versions = core_.versions.supported())
         core_.counters.set(ModuleCounter::newest_version, versions->newest);
-    core_.counters.set(ModuleCounter::snapshot_length, integrity_.scrubber().snapshot_length());
+    core_.counters.set(ModuleCounter::snapshot_length, snapshot_length);
     core_.serving.poll(office());
     awaits_successor_.store(leader_ && are_successors_saving(), std::memory_order_relaxed);
 }
@@ -601,9 +611,8 @@ void ConsensusModule::Impl::close() {
     leader_.reset();
     election_.reset();
     startup_.reset();
-    integrity_.scrubber().pause();
-    retention_.cancel();
-    fetch_.cancel();
+    pause_housekeeping();
+    stores_.pause();
     requests_.cancel();
     snapshotting_.cancel();
     core_.leader_log.reset();

@@ -22,6 +22,14 @@ bool EgressPublisher::session_event(client::Publication& to, msg::SessionEvent e
     return send(to, event);
 }
 
+bool EgressPublisher::store_notice(client::Publication& to, const StoreNotice& notice) {
+    return send(to, notice);
+}
+
+bool EgressPublisher::page(client::Publication& to, const PageReply& reply) {
+    return send(to, reply);
+}
+
 bool EgressPublisher::change_reply(client::Publication& to, const ChangeReply& reply) {
     return send(to, reply);
 }

@@ -13,6 +13,7 @@
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/status_messages.hpp"
+#include "tern/cluster/store/checkpoint/page_messages.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
@@ -34,6 +35,8 @@ class EgressPublisher {
     /// To backups and standbys.
     bool backup_response(client::Publication& to, const wire::cluster::BackupResponse& response,
                          ConstBytes stamp);
+    bool store_notice(client::Publication& to, const StoreNotice& notice);
+    bool page(client::Publication& to, const PageReply& reply);
     bool heartbeat_response(client::Publication& to,
                             const wire::cluster::HeartbeatResponse& response);
     bool status_response(client::Publication& to, const MemberStatusResponse& response,

@@ -159,6 +159,12 @@ std::vector<std::int64_t> ModuleFiles::listed_recordings() const {
     return ids;
 }
 
+bool ModuleFiles::lists_snapshot(std::int64_t position) const {
+    return std::ranges::any_of(recording_log_->entries(), [&](const RecordingLogEntry& entry) {
+        return entry.is_valid_snapshot() && entry.log_position == position;
+    });
+}
+
 void ModuleFiles::replace_recording_log(std::span<const RecordingLogEntry> entries) {
     auto& storage = platform_.storage;
     cluster::replace_recording_log(storage, directory_, entries);

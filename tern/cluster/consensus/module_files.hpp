@@ -46,6 +46,7 @@ class ModuleFiles {
     /// The recordings that recording.log names, with repeats. If that file was set aside, its
     /// intact entries still count.
     [[nodiscard]] std::vector<std::int64_t> listed_recordings() const;
+    [[nodiscard]] bool lists_snapshot(std::int64_t position) const;
     /// Makes these terms and snapshots the only ones, durably and in one step. The previous file is
     /// kept as recording.log.replaced.
     void replace_recording_log(std::span<const RecordingLogEntry> entries);

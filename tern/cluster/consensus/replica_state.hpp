@@ -162,6 +162,9 @@ class ReplicaState {
     [[nodiscard]] const SnapshotAction& snapshot_action() const noexcept {
         return snapshot_action_;
     }
+    /// Whether a snapshot has been taken, but a store is still writing its checkpoint (STO-5).
+    [[nodiscard]] bool awaits_checkpoint() const noexcept { return awaits_checkpoint_; }
+    void set_awaits_checkpoint(bool awaits) noexcept { awaits_checkpoint_ = awaits; }
     /// The number of snapshots that this process has added to recording.log.
     [[nodiscard]] std::int64_t snapshot_count() const noexcept { return snapshot_count_; }
     /// The position is empty if the snapshot is a copy of another member's.
@@ -201,6 +204,7 @@ class ReplicaState {
     ControlToggle known_toggle_ = ControlToggle::inactive;
     bool is_electing_ = false;
     bool is_control_drained_ = false;
+    bool awaits_checkpoint_ = false;
     rules::Term term_{-1};
     rules::Position commit_position_;
     std::int64_t log_recording_id_ = -1;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
 
@@ -13,19 +14,47 @@ namespace tern::cluster {
 namespace {
 /// The other members may need this many times the duration of this member's snapshot on top.
 constexpr std::int64_t kSnapshotGraceFactor = 2;
+constexpr std::int64_t kCheckpointCheckIntervalNs = 4 * kNanosPerMilli;
 }  // namespace
 
 int Snapshotting::poll(bool is_log_committed) {
     const int work = core_.state() == ModuleState::snapshot ? take() : 0;
-    return work + append_taken(is_log_committed);
+    const int appended = append_taken(is_log_committed);
+    release_toggle();
+    return work + appended;
 }
 
 int Snapshotting::append_taken(bool is_log_committed) {
     if (taken_.empty() || !(is_log_committed || is_log_final())) return 0;
-    for (const auto& snapshot : std::exchange(taken_, {})) {
+    // The services exit only after their checkpoints, and the module right after them.
+    if (core_.awaits_checkpoint() && core_.now_ns() < next_checkpoint_check_ns_ &&
+        !termination_.is_pending())
+        return 0;
+    next_checkpoint_check_ns_ = core_.now_ns() + kCheckpointCheckIntervalNs;
+    int work = 0;
+    for (; !taken_.empty() && !has_store_file(StoreFile::pending, taken_.front()); work = 1) {
+        const Taken snapshot = std::move(taken_.front());
+        taken_.erase(taken_.begin());
+        core_.set_awaits_checkpoint(false);
         attempt([&] { append_rows(snapshot); });
     }
-    return 1;
+    core_.set_awaits_checkpoint(!taken_.empty());
+    return work;
+}
+
+bool Snapshotting::has_store_file(StoreFile kind, const Taken& snapshot) const {
+    if (planted(Fault::checkpoint_listed_early)) return false;
+    return std::ranges::any_of(StoreDirectory::all(core_.platform.storage, core_.files.directory()),
+                               [&](const StoreDirectory& directory) {
+                                   return directory.at(kind, snapshot.log_position).has_value();
+                               });
+}
+
+void Snapshotting::release_toggle() {
+    if (!toggle_term_ || core_.awaits_checkpoint()) return;
+    if (std::exchange(toggle_term_, std::nullopt) == core_.term() && core_.role() == Role::leader &&
+        !core_.is_electing())
+        core_.set_control_toggle(ControlToggle::neutral);
 }
 
 /// A failure is told; out of storage space ends the node.
@@ -43,6 +72,7 @@ void Snapshotting::attempt(const std::function<void()>& step) {
 }
 
 int Snapshotting::take() {
+    if (is_finished_) return resume() ? 1 : 0;
     if (core_.commit_position() < core_.snapshot_action().position)
         uncommitted_ns_ = core_.now_ns();
     if (taker_ != nullptr) {
@@ -126,6 +156,10 @@ bool Snapshotting::is_log_final() const {
 }
 
 void Snapshotting::append_rows(const Taken& snapshot) {
+    if (has_store_file(StoreFile::failed, snapshot)) {
+        count_failure();
+        throw Error("a store could not write its checkpoint. The service has logged the cause");
+    }
     auto& log = core_.files.recording_log();
     const auto append = [&](std::int64_t recording_id, std::int32_t service_id) {
         log.append_snapshot(recording_id, snapshot.leadership_term_id,
@@ -141,12 +175,24 @@ void Snapshotting::append_rows(const Taken& snapshot) {
     core_.on_snapshot_listed(snapshot.log_position);
 }
 
+void Snapshotting::count_failure() {
+    failures_ = failures() + 1;
+    listed_at_failure_ = core_.snapshot_count();
+}
+
 void Snapshotting::finish() {
     const bool is_taken =
         !taken_.empty() && taken_.back().log_position == core_.snapshot_action().position.value();
-    failures_ = is_taken ? 0 : failures_ + 1;
-    listed_at_failure_ = core_.snapshot_count();
+    if (!is_taken) count_failure();
+    is_finished_ = true;
+    static_cast<void>(resume());
+}
+
+/// A shutdown waits here for the checkpoint, so that it can report whether its snapshot is listed.
+bool Snapshotting::resume() {
     append_taken();  // before the toggle says that it is done
+    if (termination_.is_pending() && core_.awaits_checkpoint() && is_log_final()) return false;
+    is_finished_ = false;
     const auto now_ns = core_.now_ns();
     core_.sessions.refresh_activity(now_ns);
     const auto duration_ns = now_ns - std::max(core_.snapshot_action().begin_ns, uncommitted_ns_);
@@ -159,12 +205,13 @@ void Snapshotting::finish() {
         core_.role() == Role::leader || planted(Fault::lagging_follower_never_exits);
     if (termination_.is_pending() && is_last) {
         termination_.start_timeout(now_ns);
-        return termination_.stop_work();
+        termination_.stop_work();
+        return true;
     }
     core_.set_state(ModuleState::active);
-    if (core_.role() == Role::leader && !core_.is_electing()) {
-        core_.set_control_toggle(ControlToggle::neutral);
-    }
+    if (core_.role() == Role::leader && !core_.is_electing()) toggle_term_ = core_.term();
+    release_toggle();
+    return true;
 }
 
 }  // namespace tern::cluster

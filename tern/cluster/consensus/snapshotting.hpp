@@ -7,17 +7,22 @@
 // snapshot that is taken there are written when something of a new term is committed: until then a
 // start uses the snapshot before. So recording.log names none that is beyond a cut.
 //
+// A store writes its checkpoint while the log goes on. The snapshot is listed when that is durable,
+// and until then the leader takes no other request from its toggle.
+//
 // A failed snapshot is reported and leaves no rows; out of storage space ends the node.
 // Thread safety: the module's thread.
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "tern/cluster/consensus/lifecycle/termination_duty.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/consensus/snapshot_taker.hpp"
+#include "tern/cluster/store/checkpoint/store_directory.hpp"
 
 namespace tern::cluster {
 
@@ -58,8 +63,12 @@ class Snapshotting {
     void keep();
     [[nodiscard]] bool is_log_final() const;
     int append_taken(bool is_log_committed = false);  ///< as far as they can be; returns work done
+    [[nodiscard]] bool has_store_file(StoreFile kind, const Taken& snapshot) const;
     void append_rows(const Taken& snapshot);
+    void count_failure();
     void finish();
+    [[nodiscard]] bool resume();
+    void release_toggle();
 
     ReplicaState& core_;
     std::int64_t failures_ = 0;
@@ -69,6 +78,10 @@ class Snapshotting {
     std::vector<Taken> taken_;
     std::int64_t uncommitted_ns_ = INT64_MIN;  // when a leader last waited for the action's commit
     std::unique_ptr<SnapshotTaker> taker_;
+    bool is_finished_ = false;  // Only a checkpoint keeps the module in its state.
+    std::int64_t next_checkpoint_check_ns_ = INT64_MIN;
+    std::optional<rules::Term>
+        toggle_term_;  // It holds the toggle since its snapshot in this term.
 };
 
 }  // namespace tern::cluster

@@ -44,6 +44,11 @@ bool is_served_in_any_state(std::uint16_t template_id) {
            template_id == ReaderConnect::kId;
 }
 
+bool is_from(const ClusterSession& session, const client::Header& header) {
+    const auto* image = header.context();
+    return image == nullptr || session.ingress_image_correlation_id == image->correlation_id();
+}
+
 /// These requests carry no version.
 std::int32_t version_of(const ReaderConnect& /*request*/) { return kClientProtocolVersion; }
 std::int32_t version_of(const OperatorRequest& /*request*/) { return kClientProtocolVersion; }
@@ -59,6 +64,8 @@ struct Requests::Request {
     std::int64_t log_position = INT64_MAX;     // a query's
     std::vector<RecordingLogEntry> rows = {};  // a standby's snapshot
     std::vector<std::byte> message = {};       // an operator's request
+    bool copies_stores = false;                // a backup's, like the next
+    std::optional<PageSupply> pages = {};      // once its query has been answered
 };
 
 /// What an authenticator may do to a request while it is asked about it.
@@ -120,6 +127,8 @@ bool Requests::on_message(ConstBytes message, const client::Header& header) {
             return take<ReaderConnect>(message, header);
         case OperatorRequest::kId:
             return !leader_ || take<OperatorRequest>(message, header);
+        case PageRequest::kId:
+            return on_page_request(message, header);
         case msg::ChallengeResponse::kId:
             on_challenge_response(message, header);
             return true;
@@ -146,6 +155,9 @@ bool Requests::take(ConstBytes message, const client::Header& header) {
         return std::ranges::equal(other->message, message);
     };
     if (std::ranges::any_of(requests_, is_same)) return true;
+    std::erase_if(requests_, [&](const RequestPtr& other) {
+        return other->pages && is_from(other->session, header);
+    });
     // Readers have a limit of their own, so that they cannot crowd out backups and operators.
     const bool is_reader = Message::kId == ReaderConnect::kId;
     const auto is_alike = [&](const RequestPtr& other) {
@@ -165,6 +177,10 @@ bool Requests::take(ConstBytes message, const client::Header& header) {
     if constexpr (requires { decoded->log_position; }) {
         if (decoded->log_position != wire::kNullInt64)
             request->log_position = decoded->log_position;
+    }
+    if (Message::kId == msg::BackupQuery::kId) {
+        const auto end = std::min(message.size(), wire::encoded_length(*decoded));
+        request->copies_stores = wire::decode<PageRequest>(message.subspan(end)).has_value();
     }
     if constexpr (requires { decoded->snapshots; }) {
         auto entries = backups_.read_notice(*decoded);
@@ -220,12 +236,11 @@ std::int64_t Requests::free_session_id() const {
 void Requests::on_challenge_response(ConstBytes message, const client::Header& header) {
     const auto response = wire::decode<msg::ChallengeResponse>(message);
     if (!response) return;
-    const auto* image = header.context();
     for (const auto& request : requests_) {
         auto& session = request->session;
-        const bool is_asked =
-            session.state == State::challenged && session.id == response->cluster_session_id &&
-            (image == nullptr || session.ingress_image_correlation_id == image->correlation_id());
+        const bool is_asked = session.state == State::challenged &&
+                              session.id == response->cluster_session_id &&
+                              is_from(session, header);
         if (!is_asked) continue;
         const auto now = core_.now();
         session.correlation_id = response->correlation_id;
@@ -234,6 +249,41 @@ void Requests::on_challenge_response(ConstBytes message, const client::Header& h
             session.id, response->encoded_credentials, now.epoch_ms);
         return;
     }
+}
+
+/// Returns false for the request of a member.
+bool Requests::on_page_request(ConstBytes message, const client::Header& header) {
+    const auto asked = wire::decode<PageRequest>(message);
+    if (!asked || asked->member_id != -1) return false;
+    for (const auto& request : requests_) {
+        if (!request->pages || !is_from(request->session, header)) continue;
+        request->session.time_of_last_activity_ns = core_.now_ns();
+        backups_.hold(asked->position);
+        try {
+            request->pages->on_request(*asked);
+        } catch (const Error& failure) {
+            core_.errors.report(failure);
+        }
+    }
+    return true;
+}
+
+int Requests::supply_pages() {
+    int sent = 0;
+    std::erase_if(requests_, [&](const RequestPtr& request) {
+        auto* const response = request->pages ? request->session.connected_response() : nullptr;
+        if (response == nullptr) return false;
+        try {
+            sent += request->pages->poll(core_.ctx.member_id, [&](const PageReply& reply) {
+                return egress_.page(*response, reply);
+            });
+            return false;
+        } catch (const Error& failure) {
+            core_.errors.report(failure);
+            return true;
+        }
+    });
+    return sent;
 }
 
 // --- on the slow tick
@@ -297,7 +347,7 @@ bool Requests::advance(Request& request, const ClusterNow& now, bool may_serve) 
     const bool is_late =
         now.monotonic_ns > session.time_of_last_activity_ns + core_.ctx.session_timeout_ns;
     if (is_late && !session.response.is_pending()) return true;
-    if (!is_connected) return false;
+    if (!is_connected || request.pages) return false;
     if (session.state == State::rejected) return tell_rejection(request);
     if (!may_serve && !is_served_in_any_state(request.template_id)) return false;
     if (session.state == State::connecting) session.state = State::connected;
@@ -369,10 +419,21 @@ bool Requests::answer(Request& request, const ClusterNow& now) {
             condition_notice(
                 core_, find_slow_callback(core_.aeron->counters_reader(), core_.ctx.cluster_id)));
     }
-    if (request.template_id == msg::BackupQuery::kId)
-        return backups_.answer_query(session, request.log_position);
+    if (request.template_id == msg::BackupQuery::kId) return answer_backup(request);
     return egress_.heartbeat_response(*session.connected_response(),
                                       {.correlation_id = session.correlation_id});
+}
+
+bool Requests::answer_backup(Request& request) {
+    const bool has_store = backups_.has_store();
+    if (has_store && !request.copies_stores) {
+        reject(request, msg::EventCode::error,
+               "this backup cannot copy a service's store. Use `tern backup` of Tern 1.1 or later");
+        return false;
+    }
+    if (!backups_.answer_query(request.session, request.log_position)) return false;
+    if (has_store) request.pages.emplace(core_.platform, core_.files.directory());
+    return !has_store;
 }
 
 bool Requests::is_authorised(const Request& request) const {

@@ -1,7 +1,8 @@
 #pragma once
 // Authenticates and routes the requests of everybody who is neither a member nor a client with a
 // session: backups and standbys (CON-8.8), `tern status`, operators and readers. Each request is
-// authenticated as a client is, authorised by its template id, and answered once.
+// authenticated as a client is, authorised by its template id, and answered once. A backup of a
+// store keeps its session while it fetches pages (STO-7).
 //
 // A request that cannot be answered yet is tried again until the session timeout. During an
 // election, those of backups and standbys are dropped, as in Aeron. Only the leader answers
@@ -40,6 +41,8 @@ class Requests {
     /// On the slow tick. Without `may_serve`, in an election say, only those that were turned away
     /// are told so.
     int process(const ClusterNow& now, bool may_serve);
+    /// Sends a few of the pages that backups have asked for, and returns their number.
+    int supply_pages();
     void close() noexcept;  ///< harmless when repeated
 
   private:
@@ -50,6 +53,7 @@ class Requests {
     template <typename Message>
     bool take(ConstBytes message, const client::Header& header);
     void on_challenge_response(ConstBytes message, const client::Header& header);
+    bool on_page_request(ConstBytes message, const client::Header& header);
     void connect(Request& request);
     bool poll_response(Request& request, std::int64_t now_ns);
     bool advance(Request& request, const ClusterNow& now, bool may_serve);
@@ -57,6 +61,7 @@ class Requests {
     void reject(Request& request, wire::cluster::EventCode code, std::string detail);
     bool tell_rejection(Request& request);
     bool answer(Request& request, const ClusterNow& now);
+    bool answer_backup(Request& request);
     bool answer_operator(Request& request);
     [[nodiscard]] bool is_authorised(const Request& request) const;
     [[nodiscard]] std::int64_t free_session_id() const;

@@ -78,6 +78,7 @@ bool Assessor::poll_snapshots() {
         result_.unusable_snapshots.insert(position);
         result_.intact = {};
         reader_.reset();
+        pages_.reset();
         candidates_.pop_front();
         return false;
     }
@@ -106,6 +107,7 @@ bool Assessor::begin_snapshot_part() {
     plan.snapshots.push_back(*entry);
     plan.parts.push_back({recording, recording.start(), recording.start()});
     reader_.emplace(storage, recording, 0);
+    store_ = std::make_unique<StoredStore>();
     return true;
 }
 
@@ -114,21 +116,49 @@ bool Assessor::read_snapshot() {
     constexpr std::int64_t kBytesPerPoll = 256 << 10;
     auto& plan = result_.intact;
     if (plan.parts.empty()) begin_at(snapshot_position());
+    if (pages_) {
+        read_store_pages();
+        return false;
+    }
     if (!reader_ && !begin_snapshot_part()) return true;
     auto& part = plan.parts.back();
     for (const auto pause = part.to + kBytesPerPoll; reader_ && part.to < pause;) {
         const auto message = reader_->next();
         if (!message) {
-            reader_.reset();
+            end_snapshot_part();
             break;
         }
         part.add(*message);
         progress_("reading the snapshot", message->end, part.recording.end);
-        if (plan.snapshots.back().service_id != kConsensusModuleServiceId) continue;
-        if (const auto session = wire::decode<wire::cluster::ClusterSession>(message->bytes))
+        if (plan.snapshots.back().service_id != kConsensusModuleServiceId) {
+            store_->take(message->bytes);
+        } else if (const auto session =
+                       wire::decode<wire::cluster::ClusterSession>(message->bytes)) {
             plan.open_sessions.insert(session->cluster_session_id);
+        }
     }
     return false;
+}
+
+void Assessor::end_snapshot_part() {
+    reader_.reset();
+    auto& plan = result_.intact;
+    const StoreDirectory directory(source_.storage(), source_.directories().cluster,
+                                   plan.snapshots.back().service_id);
+    const auto checkpoint = store_->checkpoint(directory);
+    if (!checkpoint) return;
+    plan.stores.push_back({directory, *checkpoint});
+    if (!reads_store_pages_) return;
+    PagePool pool(directory);
+    store_length_ = CheckpointReader(pool, checkpoint->root).length();
+    pages_ = std::make_unique<CheckpointCopy>(directory, *checkpoint);
+}
+
+void Assessor::read_store_pages() {
+    constexpr int kPagesPerPoll = 64;
+    pages_->verify(kPagesPerPoll);
+    progress_("reading the store", std::min(pages_->read_bytes(), store_length_), store_length_);
+    if (pages_->is_complete()) pages_.reset();
 }
 
 void Assessor::read_log() {

@@ -5,8 +5,11 @@
 // Errors: tern::Error. Thread safety: none.
 
 #include <deque>
+#include <memory>
 
+#include "tern/cluster/log/stored_store.hpp"
 #include "tern/cluster/restore/restore_plan.hpp"
+#include "tern/cluster/store/checkpoint/checkpoint_copy.hpp"
 
 namespace tern::cluster {
 
@@ -28,6 +31,8 @@ class Assessor {
   public:
     /// Throws if the directory lists no log.
     Assessor(StoredLog source, RestorePoint point, RestoreProgress progress);
+    /// The caller has verified the pages of the stores, so they need not be read.
+    void trust_store_pages() { reads_store_pages_ = false; }
 
     /// Reads a bounded part of a snapshot. Returns true once it has found the newest usable one, or
     /// knows that there is none.
@@ -45,6 +50,8 @@ class Assessor {
     void begin_at(std::int64_t position);
     [[nodiscard]] bool begin_snapshot_part();
     [[nodiscard]] bool read_snapshot();
+    void end_snapshot_part();
+    void read_store_pages();
     void read_log();
     void check_own_records();
     [[nodiscard]] bool is_omitted(std::int64_t position, std::int64_t timestamp) const;
@@ -58,6 +65,10 @@ class Assessor {
     bool needs_snapshot_;
     std::deque<RecordingLogEntry> candidates_;  // The first is being read, or has been chosen.
     std::optional<StoredMessageReader> reader_;
+    std::unique_ptr<StoredStore> store_;  // in the part that is being read
+    std::unique_ptr<CheckpointCopy> pages_;
+    std::int64_t store_length_ = 0;
+    bool reads_store_pages_ = true;
     std::vector<std::string> objections_;
     Assessment result_;
 };

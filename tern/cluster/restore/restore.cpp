@@ -5,6 +5,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/restore/recording_copy.hpp"
 #include "tern/cluster/service/data_directory.hpp"
+#include "tern/cluster/store/checkpoint/checkpoint_copy.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -66,6 +67,29 @@ void verify_restored_part(platform::Storage& storage, const RestorePlan::Part& o
                     recording.archive_directory));
 }
 
+/// It reads the copy back.
+void copy_restored_store(const RestorePlan::Store& store, const std::string& cluster_directory,
+                         const RestoreProgress& progress) {
+    constexpr int kPagesPerStep = 256;
+    const StoreDirectory target(store.directory.storage(), cluster_directory,
+                                store.directory.service_id());
+    PagePool source(store.directory);
+    const std::int64_t length = CheckpointReader(source, store.checkpoint.root).length();
+    CheckpointCopy copy(target, store.checkpoint);
+    for (StorePage page; !copy.is_complete(); copy.advance(kPagesPerStep)) {
+        for (const PageReference& missing : copy.missing()) {
+            source.read(missing, page);
+            copy.supply(missing.address, page);
+        }
+        progress("copying the store", std::min(copy.supplied_bytes(), length), length);
+    }
+    copy.commit();
+    for (CheckpointCopy check(target, store.checkpoint); !check.is_complete();) {
+        check.verify(kPagesPerStep);
+        progress("verifying the store", std::min(check.read_bytes(), length), length);
+    }
+}
+
 void list_restored_parts(RecordingLog log, const RestorePlan& plan,
                          const std::vector<std::int64_t>& ids) {
     log.add_checksums();
@@ -119,6 +143,7 @@ ClusterIdentity restore(platform::Platform platform, const RestorePlan& plan,
     for (std::size_t i = 0; i < ids.size(); ++i)
         verify_restored_part(storage, plan.parts[i], find_recording(storage, archive, ids[i]),
                              progress);
+    for (const auto& store : plan.stores) copy_restored_store(store, cluster, progress);
     list_restored_parts(
         {storage, cluster, RecordingLog::Open::create_or_read_write, kRestoreSyncLevel}, plan, ids);
     const auto identity = accept_loss(platform, cluster);

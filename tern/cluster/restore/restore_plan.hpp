@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tern/cluster/log/stored_log.hpp"
+#include "tern/cluster/store/checkpoint/store_directory.hpp"
 
 namespace tern::cluster {
 
@@ -30,8 +31,14 @@ struct RestorePlan {
         void add(const StoredMessage& message);
     };
 
+    struct Store {
+        StoreDirectory directory;
+        Checkpoint checkpoint;
+    };
+
     std::vector<Part> parts;  ///< the log, and then one for each of `snapshots`
     std::vector<RecordingLogEntry> snapshots;
+    std::vector<Store> stores;  ///< of those snapshots
     std::vector<RecordingLogEntry> terms;
     std::set<std::int64_t> open_sessions;
     std::int64_t timestamp = 0;  ///< of the last entry that is kept

@@ -141,6 +141,8 @@ struct ServiceInterfaces {
     const ServiceMetrics* metrics = nullptr;
     /// Runs the callback of a log entry other than a message, as one transaction of the store.
     std::function<void(FunctionRef<void()> callback)> transact{};
+    /// Returns true while the store writes a checkpoint, and throws Error if one has failed.
+    std::function<bool()> poll_store{};
 
     void apply_entry(FunctionRef<void()> callback) const {
         transact ? transact(callback) : callback();

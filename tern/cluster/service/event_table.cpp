@@ -3,13 +3,20 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/client/packed.hpp"
-#include "tern/cluster/service/crc64.hpp"
 
 namespace tern::cluster {
+namespace {
+
+// The flags that begin the table in a snapshot.
+constexpr int kDropsEvents = 1;
+constexpr int kHasStoredEvents = 2;
+
+}  // namespace
 
 EventTable::EventTable(std::vector<EventOptions> options) : options_(std::move(options)) {
     std::ranges::sort(options_, {}, &EventOptions::since_version);
@@ -41,15 +48,13 @@ void EventTable::use_next_options() {
 /// Acknowledged events are retained up to the limit, so holding them all would refuse the next
 /// call.
 EventCursor EventTable::start_of_new_consumer() const {
-    if (!leaves_room_) return oldest_;
-    EventCursor start = oldest_;
-    std::uint64_t held = bytes();
-    for (auto event = events_.begin(); held > max_bytes() / 2 && start.sequence < acknowledged_;
-         ++event) {
-        start = event->header.cursor;
-        held = end_offset_ - event->end_offset;
-    }
-    return start;
+    if (!leaves_room_) return oldest();
+    const auto held = std::views::iota(
+        oldest().sequence, std::clamp(acknowledged_, oldest().sequence, newest().sequence));
+    const auto first = std::ranges::partition_point(held, [&](std::uint64_t sequence) {
+        return events_.bytes_after(sequence) > max_bytes() / 2;
+    });
+    return events_.cursor(oldest().sequence + static_cast<std::uint64_t>(first - held.begin()));
 }
 
 void EventTable::replace_options(std::vector<EventOptions> options, std::int32_t service_version,
@@ -98,22 +103,8 @@ void EventTable::check_length(ConstBytes data) {
 
 void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
     check_length(data);
-    push(data, log_position, time_ns);
+    events_.push(data, log_position, time_ns);
     trim(!is_in_result_);
-}
-
-void EventTable::push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
-    const EventCursor last = newest();
-    const std::array<std::int64_t, 3> facts{log_position, time_ns, std::ssize(data)};
-    const EventCursor cursor{last.sequence + 1,
-                             crc64(data, crc64(std::as_bytes(std::span(facts)), last.checksum))};
-    if (!events_.empty() && events_.back().header.log_position == log_position)
-        events_.back().header.flags = 0;
-    end_offset_ += sizeof(EventHeader) + data.size();
-    events_.push_back({{cursor, log_position, time_ns, static_cast<std::uint32_t>(data.size()),
-                        EventHeader::kEndsEntry},
-                       end_offset_,
-                       std::string(as_text(data))});
 }
 
 void EventTable::trim(bool may_overflow) {
@@ -121,11 +112,8 @@ void EventTable::trim(bool may_overflow) {
     // Before log format 2, every change of the table drops what has overflowed.
     const bool drops_overflow = may_overflow || !leaves_room_;
     while (is_full() &&
-           (drops || oldest_.sequence < acknowledged_ || (drops_overflow && overflows(bytes())))) {
-        oldest_ = events_.front().header.cursor;
-        begin_offset_ = events_.front().end_offset;
-        events_.pop_front();
-    }
+           (drops || oldest().sequence < acknowledged_ || (drops_overflow && overflows(bytes()))))
+        events_.pop();
 }
 
 void EventTable::on_consumers_changed() {
@@ -170,48 +158,36 @@ CallRefusal EventTable::begin_result(std::string_view consumer, EventCursor curs
     for (const auto& [name, other] : consumers_) {
         if (name != consumer) slowest = std::min(slowest, other.sequence);
     }
-    if (overflows(bytes_after(slowest))) return CallRefusal::events_full;
+    if (overflows(events_.bytes_after(slowest))) return CallRefusal::events_full;
     is_in_result_ = true;
     return apply(CallOperation::acknowledge, consumer, cursor);
 }
 
-std::uint64_t EventTable::bytes_after(std::uint64_t sequence) const {
-    const std::uint64_t done =
-        std::clamp(sequence, oldest_.sequence, newest().sequence) - oldest_.sequence;
-    return end_offset_ - (done == 0 ? begin_offset_ : events_[done - 1].end_offset);
-}
-
 EventStatus EventTable::status() const {
-    EventStatus status{oldest_, newest(), bytes_after(acknowledged_), options().max_bytes};
+    EventStatus status{oldest(), newest(), events_.bytes_after(acknowledged_), options().max_bytes};
     for (const auto& [name, cursor] : consumers_) status.consumers.push_back({name, cursor});
     return status;
 }
 
 CallRefusal EventTable::check(EventCursor cursor) const noexcept {
-    if (cursor.sequence < oldest_.sequence) return CallRefusal::trimmed;
-    const std::uint64_t count = cursor.sequence - oldest_.sequence;
-    const bool matches = count <= events_.size() &&
-                         cursor == (count == 0 ? oldest_ : events_[count - 1].header.cursor);
+    if (cursor.sequence < oldest().sequence) return CallRefusal::trimmed;
+    const bool matches =
+        cursor.sequence <= newest().sequence && cursor == events_.cursor(cursor.sequence);
     return matches ? CallRefusal::none : CallRefusal::other_history;
 }
 
 EventCursor EventTable::read(EventCursor after, std::size_t max_bytes, std::string& batch) const {
-    for (auto event =
-             events_.begin() + static_cast<std::ptrdiff_t>(after.sequence - oldest_.sequence);
-         event != events_.end(); ++event) {
-        if (!batch.empty() && batch.size() + sizeof(EventHeader) + event->data.size() > max_bytes)
-            break;
-        append_packed(batch, event->header);
-        batch += event->data;
-        after = event->header.cursor;
-    }
-    return after;
+    return events_.read(after, max_bytes, batch);
 }
 
 void EventTable::save(const std::function<void(ConstBytes)>& write) const {
-    std::string record = static_cast<char>(options().drops_when_full) + status().encode();
+    const auto stored = events_.stored();
+    std::string record(1, static_cast<char>((options().drops_when_full ? kDropsEvents : 0) |
+                                            (stored ? kHasStoredEvents : 0)));
+    if (stored) append_packed(record, *stored);
+    record += status().encode();
     write(as_bytes(record));
-    for (EventCursor cursor = oldest_; cursor != newest();) {
+    for (EventCursor cursor = stored ? stored->last : oldest(); cursor != newest();) {
         record.clear();
         cursor = read(cursor, kDefaultEventBatchBytes, record);
         write(as_bytes(record));
@@ -221,7 +197,10 @@ void EventTable::save(const std::function<void(ConstBytes)>& write) const {
 bool EventTable::load(ConstBytes record) {
     PackedReader reader(record, "the snapshot's table of events");
     if (!loading_until_) {
-        const bool drops = reader.value<std::uint8_t>() != 0;
+        const auto flags = reader.value<std::uint8_t>();
+        const bool drops = (flags & kDropsEvents) != 0;
+        std::optional<EventQueue::Stored> stored;
+        if ((flags & kHasStoredEvents) != 0) stored = reader.value<EventQueue::Stored>();
         const auto saved = EventStatus::decode(reader.rest());
         if (used_ == 0 || saved.max_bytes != options().max_bytes ||
             drops != options().drops_when_full) {
@@ -232,17 +211,17 @@ bool EventTable::load(ConstBytes record) {
                             saved.max_bytes, drops));
         }
         reader.require(saved.newest.sequence <= INT64_MAX, "it has too many events");
-        oldest_ = saved.oldest;
         loading_until_ = saved.newest;
         consumers_.clear();
         for (const auto& consumer : saved.consumers)
             consumers_.emplace(consumer.name, consumer.cursor);
         on_consumers_changed();
-        return oldest_ == saved.newest;
+        events_.restore(saved.oldest, stored);
+        return newest() == saved.newest;
     }
     while (!reader.rest().empty()) {
         const auto header = reader.value<EventHeader>();
-        push(reader.bytes(header.length), header.log_position, header.time_ns);
+        events_.push(reader.bytes(header.length), header.log_position, header.time_ns);
         reader.require(newest() == header.cursor, "an event does not match its checksum");
     }
     return newest() == *loading_until_;

@@ -1,8 +1,7 @@
 // The events that a service retains, and how far each named consumer has acknowledged them. It is
-// replicated state and does no I/O. Spec: chapter 55 QRY-5 and QRY-6.
+// replicated state. Spec: chapter 55 QRY-5 and QRY-6.
 #pragma once
 
-#include <deque>
 #include <functional>
 #include <map>
 #include <string>
@@ -10,6 +9,7 @@
 
 #include "tern/cluster/client/call_options.hpp"
 #include "tern/cluster/service/event_options.hpp"
+#include "tern/cluster/service/event_queue.hpp"
 
 namespace tern::cluster {
 
@@ -39,7 +39,7 @@ class EventTable {
     void append(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
     /// Throws what append() would.
     static void check_length(ConstBytes data);
-    [[nodiscard]] std::size_t bytes() const noexcept { return end_offset_ - begin_offset_; }
+    [[nodiscard]] std::size_t bytes() const noexcept { return events_.bytes(); }
     [[nodiscard]] bool is_full() const noexcept { return bytes() > options().max_bytes; }
     /// From here on, a new consumer holds back at most half of the limit. It is a rule of log
     /// format 2.
@@ -51,10 +51,8 @@ class EventTable {
     [[nodiscard]] CallRefusal apply(CallOperation operation, std::string_view consumer,
                                     EventCursor cursor);
 
-    [[nodiscard]] EventCursor oldest() const noexcept { return oldest_; }
-    [[nodiscard]] EventCursor newest() const noexcept {
-        return events_.empty() ? oldest_ : events_.back().header.cursor;
-    }
+    [[nodiscard]] EventCursor oldest() const noexcept { return events_.oldest(); }
+    [[nodiscard]] EventCursor newest() const noexcept { return events_.newest(); }
     [[nodiscard]] EventStatus status() const;
     /// Returns `none`, `trimmed` or `other_history`.
     [[nodiscard]] CallRefusal check(EventCursor cursor) const noexcept;
@@ -62,34 +60,26 @@ class EventTable {
     /// last one's cursor.
     EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;
 
+    void use_store(Store* store) noexcept { events_.use_store(store); }
+    void move_to_store() { events_.move_to_store(); }
+
     void save(const std::function<void(ConstBytes)>& write) const;
     /// Takes the records of save() in order, and returns true for the last. Throws Error.
     bool load(ConstBytes record);
 
   private:
-    struct Event {
-        EventHeader header;
-        std::uint64_t end_offset;
-        std::string data;
-    };
-
     [[nodiscard]] const EventOptions& options() const noexcept { return options_[used_ - 1]; }
     void use_next_options();
     [[nodiscard]] EventCursor start_of_new_consumer() const;
-    void push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
     void on_consumers_changed();
     void trim(bool may_overflow = false);
     [[nodiscard]] bool overflows(std::uint64_t length) const { return length / 2 >= max_bytes(); }
-    [[nodiscard]] std::uint64_t bytes_after(std::uint64_t sequence) const;
 
     std::vector<EventOptions> options_;  // in the order of their versions
     std::size_t used_ = 0;
     bool leaves_room_ = false;
     bool is_in_result_ = false;
-    std::deque<Event> events_;
-    EventCursor oldest_;
-    std::uint64_t begin_offset_ = 0;  // These two count bytes.
-    std::uint64_t end_offset_ = 0;
+    EventQueue events_;
     std::map<std::string, EventCursor, std::less<>> consumers_;
     std::uint64_t acknowledged_ = UINT64_MAX;  // by every consumer
     std::optional<EventCursor> loading_until_;

@@ -14,6 +14,11 @@ constexpr std::size_t kKeyOverhead = 160;
 constexpr std::size_t kKeyResultOverhead = 64;
 /// A result's status in a snapshot, besides 0 for applied and 1 for failed.
 constexpr std::uint32_t kKeyReplyLost = 2;
+/// In place of a name's length, it begins the record of the keys in the store.
+constexpr std::uint32_t kStoredKeysMark = UINT32_MAX;
+// These two shape a snapshot, so members with other values would report a difference.
+constexpr std::size_t kKeyBytesInMemory = 256 << 10;
+constexpr std::size_t kKeyBytesMovedAtOnce = 16 << 10;
 
 }  // namespace
 
@@ -31,16 +36,21 @@ void KeyTable::set_limits(std::int64_t timeout_ns, std::size_t max_bytes, bool i
 
 void KeyTable::restart_clock() {
     for (Key& key : keys_) key.used_ns = 0;
+    stored_.restart_clock();
 }
 
 void KeyTable::expire(std::int64_t now_ns) {
-    while (!keys_.empty() && keys_.front().used_ns <= now_ns - timeout_ns_) {
-        Key& key = keys_.front();
-        clear_results(key);
-        bytes_ -= kKeyOverhead + key.name.size();
-        index_.erase(key.name);
-        keys_.pop_front();
-    }
+    stored_.expire(now_ns - timeout_ns_);
+    while (stored_.is_empty() && !keys_.empty() && keys_.front().used_ns <= now_ns - timeout_ns_)
+        remove_oldest();
+}
+
+void KeyTable::remove_oldest() {
+    Key& key = keys_.front();
+    clear_results(key);
+    bytes_ -= kKeyOverhead + key.name.size();
+    index_.erase(key.name);
+    keys_.pop_front();
 }
 
 KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCall& call,
@@ -53,6 +63,8 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     if (keys_.empty() || keys_.back().name != name_) {
         if (const auto found = index_.find(name_); found != index_.end()) {
             keys_.splice(keys_.end(), keys_, found->second);
+        } else if (recall()) {
+            // It is now the most recently used.
         } else if (call.sent_ms && forgotten_until_ns >= 0 &&
                    *call.sent_ms <= forgotten_until_ns / kNanosPerMilli &&
                    !planted(Fault::old_request_applied)) {
@@ -78,7 +90,7 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
 }
 
 void KeyTable::store(bool has_failed, ConstBytes reply) {
-    const bool is_lost = is_shared_ && !reply.empty() && reply_bytes_ >= max_bytes_;
+    const bool is_lost = is_shared_ && !reply.empty() && all_reply_bytes() >= max_bytes_;
     insert({admitted_.digest, admitted_.index, has_failed,
             std::string(is_lost ? "" : as_text(reply)), is_lost});
 }
@@ -104,31 +116,72 @@ void KeyTable::clear_results(Key& key) {
     }
 }
 
+void KeyTable::move_to_store() {
+    if (bytes_ + reply_bytes_ <= kKeyBytesInMemory || keys_.size() < 2) return;
+    stored_.begin_adding();
+    for (std::string state;
+         keys_.size() > 1 && bytes_ + reply_bytes_ > kKeyBytesInMemory - kKeyBytesMovedAtOnce;
+         state.clear()) {
+        const StoredKeys::Size before{bytes_, reply_bytes_};
+        const std::string name = keys_.front().name;
+        const std::int64_t used_ns = keys_.front().used_ns;
+        append_state(state, keys_.front());
+        remove_oldest();
+        stored_.add(name, used_ns, {before.bytes - bytes_, before.reply_bytes - reply_bytes_},
+                    state);
+    }
+    stored_.end_adding();
+}
+
+/// Moves the key `name_` back from the store, if it is there.
+bool KeyTable::recall() {
+    if (planted(Fault::stored_keys_forgotten)) return false;
+    const auto key = stored_.take(name_);
+    if (!key) return false;
+    PackedReader reader(as_bytes(key->state), "an idempotency key in the store");
+    add_state(name_, reader);
+    keys_.back().used_ns = key->used_ns;
+    return true;
+}
+
+void KeyTable::append_state(std::string& record, const Key& key) {
+    append_packed(record, key.used_ns);
+    append_packed(record, key.sequence);
+    for (const Result& result : key.results) {
+        if (planted(Fault::keys_not_in_snapshot)) break;
+        append_packed(record, result.digest);
+        append_packed(record, result.index);
+        append_packed(record, result.is_reply_lost ? kKeyReplyLost
+                                                   : static_cast<std::uint32_t>(result.has_failed));
+        append_packed(record, std::uint64_t{result.reply.size()});
+        record += result.reply;
+    }
+}
+
 void KeyTable::save(const std::function<void(ConstBytes)>& write) const {
     std::string record;
+    if (!stored_.is_empty()) {
+        append_packed(record, kStoredKeysMark);
+        append_packed(record, stored_.totals());
+        write(as_bytes(record));
+    }
     for (const Key& key : keys_) {
         record.clear();
         append_packed(record, static_cast<std::uint32_t>(key.name.size()));
         record += key.name;
-        append_packed(record, key.used_ns);
-        append_packed(record, key.sequence);
-        for (const Result& result : key.results) {
-            if (planted(Fault::keys_not_in_snapshot)) break;
-            append_packed(record, result.digest);
-            append_packed(record, result.index);
-            append_packed(record, result.is_reply_lost
-                                      ? kKeyReplyLost
-                                      : static_cast<std::uint32_t>(result.has_failed));
-            append_packed(record, std::uint64_t{result.reply.size()});
-            record += result.reply;
-        }
+        append_state(record, key);
         write(as_bytes(record));
     }
 }
 
 void KeyTable::load(ConstBytes record) {
     PackedReader reader(record, "an idempotency key in the snapshot");
-    const auto name = as_text(reader.bytes(reader.value<std::uint32_t>()));
+    const auto length = reader.value<std::uint32_t>();
+    if (length == kStoredKeysMark) return stored_.restore(reader.value<StoredKeys::Totals>());
+    add_state(as_text(reader.bytes(length)), reader);
+}
+
+void KeyTable::add_state(std::string_view name, PackedReader& reader) {
     reader.require(!index_.contains(name), "it appears twice");
     add({std::string(name), reader.value<std::int64_t>(), reader.value<std::uint64_t>()});
     const auto& results = keys_.back().results;

@@ -1,5 +1,5 @@
 // The idempotency keys that a service has seen, with the results of their commands. It is
-// replicated state and does no I/O. Times are those of ServiceTables::age_clock_ns(). Spec: chapter
+// replicated state. Times are those of ServiceTables::age_clock_ns(). Spec: chapter
 // 54 ONC-8.
 #pragma once
 
@@ -11,7 +11,9 @@
 #include <vector>
 
 #include "tern/cluster/client/extended_call.hpp"
+#include "tern/cluster/client/packed.hpp"
 #include "tern/cluster/service/exactly_once_limits.hpp"
+#include "tern/cluster/service/stored_keys.hpp"
 
 namespace tern::cluster {
 
@@ -35,10 +37,12 @@ class KeyTable {
     KeyTable(const KeyTable&) = delete;
     KeyTable& operator=(const KeyTable&) = delete;
 
-    [[nodiscard]] std::size_t size() const noexcept { return keys_.size(); }
+    [[nodiscard]] std::size_t size() const noexcept {
+        return keys_.size() + stored_.totals().count;
+    }
     /// The size that counts against the limit.
     [[nodiscard]] std::size_t bytes() const noexcept {
-        return bytes_ + (is_shared_ ? 0 : reply_bytes_);
+        return bytes_ + stored_.totals().bytes + (is_shared_ ? 0 : all_reply_bytes());
     }
     [[nodiscard]] bool is_full() const noexcept { return bytes() >= max_bytes_; }
     /// With `is_shared`, other services decide on the same calls. Replies then have a limit of
@@ -53,7 +57,15 @@ class KeyTable {
     /// Stores the result of the command that decide() has just found to be new.
     void store(bool has_failed, ConstBytes reply);
 
-    /// Writes one record for each key. load() takes one back, or throws Error.
+    void use_store(Store* store) noexcept { stored_.use_store(store); }
+    /// Moves the least recently used keys there, so that few stay in memory.
+    void move_to_store();
+
+    [[nodiscard]] std::size_t record_count() const noexcept {
+        return keys_.size() + (stored_.is_empty() ? 0 : 1);
+    }
+    /// Writes a record for each key in memory, after one for all others. load() takes one back, or
+    /// throws Error.
     void save(const std::function<void(ConstBytes)>& write) const;
     void load(ConstBytes record);
 
@@ -65,15 +77,23 @@ class KeyTable {
         std::vector<Result> results{};  // in the order of their indexes
     };
 
+    [[nodiscard]] std::size_t all_reply_bytes() const noexcept {
+        return reply_bytes_ + stored_.totals().reply_bytes;
+    }
+    static void append_state(std::string& record, const Key& key);
+    void add_state(std::string_view name, PackedReader& reader);
+    [[nodiscard]] bool recall();
+    void remove_oldest();
     void insert(Result result);
     void add(Key key);
     void clear_results(Key& key);
 
     std::int64_t timeout_ns_;
     std::size_t max_bytes_;
+    StoredKeys stored_;    // They were all used before those in memory.
     std::list<Key> keys_;  // the least recently used first
     std::map<std::string_view, std::list<Key>::iterator> index_;
-    std::size_t bytes_ = 0;  // without the replies
+    std::size_t bytes_ = 0;  // of the keys in memory, without the replies
     std::size_t reply_bytes_ = 0;
     bool is_shared_ = false;
     std::string name_;  // scratch

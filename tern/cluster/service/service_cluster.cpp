@@ -58,10 +58,32 @@ bool ServiceContainer::Impl::hand_over(std::string_view request, const Attempt& 
 }
 
 StorePlace ServiceContainer::Impl::store_place() const {
+    if (!platform_.storage.exists(
+            platform::join_path(context_.cluster_directory, "recording.log"))) {
+        throw ConfigurationError(fmt::format(
+            "a service with a store must share the directory of its consensus module, which is not "
+            "{}. Give both the same aeron.cluster.dir",
+            context_.cluster_directory));
+    }
     return {.storage = &platform_.storage,
             .path = platform::join_path(context_.cluster_directory,
                                         fmt::format("store-{}.working", context_.service_id)),
-            .cache_length = context_.store_cache_length};
+            .cache_length = context_.store_cache_length,
+            .cluster_directory = context_.cluster_directory,
+            .service_id = context_.service_id};
+}
+
+bool ServiceContainer::Impl::is_store_busy() {
+    try {
+        if (!interfaces_.poll_store || !interfaces_.poll_store()) return false;
+        platform_.clock.note_activity();  // Only a tick shows that its job has ended.
+        return true;
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (const Error& failure) {
+        report(failure);
+        return false;
+    }
 }
 
 bool ServiceContainer::Impl::hold(const HeldEffects::Effect& effect, ConstBytes bytes) {

@@ -399,6 +399,7 @@ int ServiceContainer::Impl::acknowledge_start() {
 int ServiceContainer::Impl::handle_requests() {
     int work = module_->poll(requests_);
     tick_reads();
+    const bool is_saving = is_store_busy();
     if (requests_.join) {
         // A new log replaces the one that is read: it is read no further than where they meet.
         if (log_image_) {
@@ -412,7 +413,9 @@ int ServiceContainer::Impl::handle_requests() {
         log_image_ ? std::max(log_position_, std::min(log_image_->position(), max_log_position_))
                    : log_position_;
     if (requests_.termination_position && position >= *requests_.termination_position) {
-        if (is_flushing_before_termination()) return work;
+        if ((is_saving && requests_.is_termination_ack_required) ||
+            is_flushing_before_termination())
+            return work;
         log_position_ = position;  // past padding, as the module counts
         begin_termination();
         return work + 1;

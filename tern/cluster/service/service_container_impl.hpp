@@ -166,6 +166,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     /// Idles once, and returns the time that counts as waited.
     std::int64_t timed_idle();
     int flush_responses();
+    bool is_store_busy();
 
     // service_reads.cpp
     void declare_interfaces();

@@ -38,6 +38,8 @@ void ServiceContainer::Impl::on_outcome_entry(ConstBytes entry, std::int64_t pos
     try {
         if (interfaces_.tables == nullptr) throw Error(std::string(kNeedsCallsText));
         interfaces_.tables->apply(entry, position, context_.service_id, service_version_);
+    } catch (const AgentTermination&) {
+        throw;
     } catch (const Error& error) {
         throw AgentTermination(
             fmt::format("cannot apply the entry at log position {}: {}", position, error.what()),

@@ -8,16 +8,18 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/store/store_pages.hpp"
 #include "tern/cluster/word_hash.hpp"
 
 namespace tern::cluster {
 
-ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema,
-                           OutcomeLedger& outcomes)
+ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema, ServiceTables& tables)
     : cluster_(cluster),
       schema_(std::move(schema)),
-      outcomes_(outcomes),
-      database_(make_database(cluster.store_place())) {}
+      tables_(tables),
+      database_(make_database(cluster.store_place())) {
+    tables.use_store(database_->own_tables());
+}
 
 Store& ServiceStore::store() {
     if (!exists_in(schema_version_)) {
@@ -50,6 +52,12 @@ Database::Moment ServiceStore::moment() const {
 void ServiceStore::apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)> emit) {
     update_schema();
     if (!exists_in(schema_version_)) return entry();
+    tables_.move_to_store();
+    try {
+        if (database_->pages().needs_checkpoint()) begin_checkpoint();
+    } catch (const platform::StorageError&) {  // NOLINT(bugprone-empty-catch)
+        // It would only have saved memory, and must not make the entry fail on this member.
+    }
     std::uint64_t rows_hash = 0;
     held_.clear();
     hold(!planted(Fault::failed_entry_keeps_effects));
@@ -60,7 +68,7 @@ void ServiceStore::apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)
         throw;
     }
     hold(false);
-    if (rows_hash != 0) outcomes_.add_status(rows_hash);
+    if (rows_hash != 0) tables_.outcomes().add_status(rows_hash);
     held_.release(cluster_, emit);
 }
 
@@ -75,7 +83,7 @@ void ServiceStore::update_schema() {
         const auto step = static_cast<std::size_t>(std::int64_t{schema_version_} + 1);
         if (step >= schema_.size() || schema_[step].empty()) continue;
         try {
-            outcomes_.add_status(database_->migrate(moment(), schema_[step]));
+            tables_.outcomes().add_status(database_->migrate(moment(), schema_[step]));
         } catch (const SqlError& error) {
             throw AgentTermination(
                 fmt::format("the schema step of service version {} has failed at log position {}: "
@@ -86,16 +94,33 @@ void ServiceStore::update_schema() {
     }
 }
 
+bool ServiceStore::poll() { return database_->pages().poll(); }
+
+/// The time distinguishes a checkpoint from one that another history has left at its position.
+std::uint64_t ServiceStore::begin_checkpoint() {
+    const std::uint64_t id = mix_word(mix_word(0, static_cast<std::uint64_t>(cluster_.time())),
+                                      static_cast<std::uint64_t>(cluster_.log_position()));
+    database_->pages().begin_checkpoint(cluster_.log_position(), id);
+    return id;
+}
+
 void ServiceStore::save(FunctionRef<void(ConstBytes)> write) {
     if (!exists_in(schema_version_)) return;
-    write(as_bytes(StoreHeader{database_->page_count(), schema_hash(schema_version_)}.encode()));
-    database_->save(write);
+    StoreHeader header{schema_hash(schema_version_), database_->page_count()};
+    if (database_->pages().takes_checkpoints()) {
+        while (poll()) cluster_.idle();
+        header.checkpoint_id = begin_checkpoint();
+    }
+    write(as_bytes(header.encode()));
+    if (!header.checkpoint_id) database_->save(write);
 }
 
 bool ServiceStore::load(ConstBytes record) {
     if (!loaded_.take(record, [this](ConstBytes pages) { database_->load(pages); })) return false;
     if (schema_version_ != kNoServiceVersion) return true;
     schema_version_ = cluster_.service_version();
+    if (const auto id = loaded_.header()->checkpoint_id)
+        database_->pages().load(cluster_.log_position(), *id);
     if (loaded_.header()->schema_hash == schema_hash(schema_version_)) return true;
     throw Error(fmt::format(
         "the service's schema steps up to version {} differ from those that created the snapshot's "

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "tern/cluster/service/held_effects.hpp"
-#include "tern/cluster/service/outcome_ledger.hpp"
+#include "tern/cluster/service/service_tables.hpp"
 #include "tern/cluster/store/database.hpp"
 #include "tern/cluster/store/store_records.hpp"
 
@@ -19,7 +19,7 @@ namespace tern::cluster {
 class ServiceStore {
   public:
     /// `schema` has a script for each service version, and at least one is not empty.
-    ServiceStore(Cluster& cluster, std::vector<std::string> schema, OutcomeLedger& outcomes);
+    ServiceStore(Cluster& cluster, std::vector<std::string> schema, ServiceTables& tables);
 
     /// Throws Error before the first version that has a script.
     [[nodiscard]] Store& store();
@@ -30,6 +30,8 @@ class ServiceStore {
     void apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)> emit);
     void query(FunctionRef<void()> query) { database_->read(moment(), query); }
 
+    /// Returns true while a checkpoint is in progress, and throws Error if one has failed.
+    [[nodiscard]] bool poll();
     void save(FunctionRef<void(ConstBytes)> write);
     /// Returns false once the store's records have ended.
     bool load(ConstBytes record);
@@ -40,11 +42,12 @@ class ServiceStore {
     [[nodiscard]] std::uint64_t schema_hash(std::int32_t version) const;
     [[nodiscard]] Database::Moment moment() const;
     void update_schema();
+    std::uint64_t begin_checkpoint();
     void hold(bool is_holding);
 
     Cluster& cluster_;
     std::vector<std::string> schema_;
-    OutcomeLedger& outcomes_;
+    ServiceTables& tables_;
     std::unique_ptr<Database> database_;
     std::int32_t schema_version_ = kNoServiceVersion;  // The scripts up to this one have run.
     StoreRecords loaded_;

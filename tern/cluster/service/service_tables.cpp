@@ -77,6 +77,7 @@ void ServiceTables::take_limits(PackedReader& reader, std::int32_t service_id,
     reader.require(own.has_value(), "it has no limits for this service's id");
     put_in_force(own->calls);
     events_.replace_options(std::move(own->events), service_version, !outcomes_.is_on());
+    events_.use_store(store_);
     use_current_rules();
 }
 
@@ -140,6 +141,7 @@ void ServiceTables::load_logged(PackedReader reader) {
     CallLimits limits = CallLimits::read(reader);
     put_in_force(limits.calls);
     events_ = EventTable(std::move(limits.events));
+    events_.use_store(store_);
     use_current_rules();
 }
 
@@ -153,7 +155,7 @@ void ServiceTables::save(std::int32_t service_version,
             Contents{.version = outcomes_.is_on() ? kLoggedTablesVersion : Contents{}.version,
                      .has_replies = static_cast<std::uint16_t>(replies_.client_count() > 0),
                      .has_events = static_cast<std::uint16_t>(has_events),
-                     .key_count = keys_.size()});
+                     .key_count = keys_.record_count()});
         if (outcomes_.is_on()) {
             append_packed(first, logged_);
             append_packed(first, outcomes_.windows());

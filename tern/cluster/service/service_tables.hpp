@@ -35,6 +35,17 @@ class ServiceTables {
 
     [[nodiscard]] OutcomeLedger& outcomes() noexcept { return outcomes_; }
 
+    /// The store holds the older keys and events. Where they are decides nothing.
+    void use_store(Store& store) noexcept {
+        keys_.use_store(store_ = &store);
+        events_.use_store(store_);
+    }
+    /// Call it before each entry's transaction, once the store exists.
+    void move_to_store() {
+        keys_.move_to_store();
+        events_.move_to_store();
+    }
+
     /// What the program asks for. From log format 2 on, only the log's limits are in force.
     [[nodiscard]] const CallLimits& program_limits() const noexcept { return program_; }
     [[nodiscard]] const ExactlyOnceLimits& limits() const noexcept { return limits_; }
@@ -103,6 +114,7 @@ class ServiceTables {
     ExactlyOnceLimits limits_;
     Logged logged_;
     bool has_current_rules_ = false;
+    Store* store_ = nullptr;
     OutcomeLedger outcomes_;
     ReplyTable replies_;
     KeyTable keys_;

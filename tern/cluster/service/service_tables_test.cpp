@@ -2,7 +2,10 @@
 
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "tern/cluster/service/crc64.hpp"
+#include "tern/cluster/store/database.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -38,6 +41,59 @@ KeyTable::Decision use_key(KeyTable& keys, const CallAttributes& attributes, std
     if (decision.refusal == CallRefusal::none && decision.earlier == nullptr)
         keys.store(false, as_bytes("done"));
     return decision;
+}
+
+/// Returns all that a caller could notice of a random step.
+std::string use_tables_at_random(ServiceTables& tables, std::uint64_t seed, std::int64_t step) {
+    std::mt19937_64 random(seed);
+    const std::string name = std::to_string(random() % 1500);
+    const std::string text(random() % 900, static_cast<char>('a' + (random() % 26)));
+    KeyTable& keys = tables.keys();
+    keys.expire(step);
+    const auto decision =
+        keys.decide("", {{.key = name, .key_sequence = random() % 3}, false, as_bytes(name)}, step);
+    std::string seen = decision.earlier != nullptr ? decision.earlier->reply : "";
+    if (decision.refusal == CallRefusal::none && decision.earlier == nullptr)
+        keys.store(false, as_bytes(text));
+
+    EventTable& events = *tables.events(0);
+    events.append(as_bytes(text), step, 0);
+    std::string batch;
+    const EventCursor cursor = events.read(events.oldest(), random() % 100'000, batch);
+    if (random() % 400 == 0)
+        seen += std::to_string(int(events.apply(CallOperation::acknowledge, "c", cursor)));
+    for (const std::uint64_t number :
+         {std::uint64_t(decision.refusal), keys.size(), keys.bytes(), events.bytes(),
+          std::uint64_t(events.check(cursor)), events.oldest().sequence})
+        seen += " " + std::to_string(number);
+    return seen + batch;
+}
+
+TEST(ServiceTables, DecideTheSameWithAStoreAndKeepLittleInMemory) {
+    const ExactlyOnceLimits limits{.key_timeout_ns = 1500, .max_key_bytes = 550 << 10};
+    const std::vector<EventOptions> options{{.max_bytes = 400 << 10, .consumers = {"c"}}};
+    const auto database = make_database({});
+    ServiceTables plain(limits, options);
+    std::optional<ServiceTables> stored(std::in_place, limits, options);
+    stored->use_store(database->own_tables());
+    for (std::int64_t step = 1; step <= 6000; ++step) {
+        stored->move_to_store();
+        const auto seed = static_cast<std::uint64_t>(step);
+        ASSERT_TRUE(use_tables_at_random(*stored, seed, step) ==
+                    use_tables_at_random(plain, seed, step))
+            << step;
+        if (step % 700 != 0) continue;
+        std::size_t length = 0;
+        const TableRecords records = records_of(*stored);
+        stored.emplace(limits, options).use_store(database->own_tables());
+        for (const auto& record : records) {
+            length += record.size();
+            ASSERT_TRUE(stored->load(0, as_bytes(record)));
+        }
+        stored->finish_loading(0);
+        EXPECT_LT(length, 330U << 10);
+    }
+    EXPECT_GT(plain.keys().bytes() + plain.events(0)->bytes(), 900U << 10);
 }
 
 TEST(Crc64, HasThePublishedCheckValue) {

@@ -63,6 +63,7 @@ ServiceInterfaces StateMachine::service_interfaces() {
     if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };
     if (!store_) return interfaces;
     interfaces.transact = std::bind_front(&StateMachine::apply_atomically, this);
+    interfaces.poll_store = [this] { return store_->poll(); };
     if (has_queries_) {
         interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {
             store_->query([&] { on_query(caller, request, reply); });
@@ -102,7 +103,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
                             "implements version {0}",
                             last_step));
         }
-        store_ = std::make_shared<ServiceStore>(cluster, schema_, calls_->tables().outcomes());
+        store_ = std::make_shared<ServiceStore>(cluster, schema_, calls_->tables());
     }
     if (snapshot == nullptr) return;
     const std::int32_t version = cluster.service_version();

@@ -5,11 +5,10 @@
 #include <bit>
 
 namespace tern::cluster {
-namespace {
 
-constexpr std::size_t kStorePageLength = WorkingFile::kPageLength;
-
-}  // namespace
+void clear_own_counters(Bytes first_page) {
+    for (const int offset : {24, 92, 96}) store(first_page.data() + offset, std::uint32_t{0});
+}
 
 /// The free list is a chain of trunk pages. Each has the number of the next, a count, and the
 /// numbers of that many free pages. They are big-endian, and the first page has the number 1.
@@ -44,8 +43,7 @@ ConstBytes CanonicalPages::next() {
         } else {
             file_.read(static_cast<std::int64_t>(next_page_ * kStorePageLength), page);
         }
-        if (next_page_ > 0) continue;
-        for (const int offset : {24, 92, 96}) store(page.data() + offset, std::uint32_t{0});
+        if (next_page_ == 0) clear_own_counters(page);
     }
     return part_;
 }

@@ -11,6 +11,9 @@
 
 namespace tern::cluster {
 
+/// Zeroes the counters and the version in the first page.
+void clear_own_counters(Bytes first_page);
+
 class CanonicalPages {
   public:
     explicit CanonicalPages(WorkingFile& file);

@@ -15,6 +15,8 @@
 
 namespace tern::cluster {
 
+class StorePages;
+
 class Database : public Store {
   public:
     static constexpr std::int64_t kPageLength = 4096;
@@ -33,6 +35,11 @@ class Database : public Store {
     /// The statements of `query` share one limit. Outside all three, statements can only read too.
     virtual void read(Moment moment, FunctionRef<void()> query) = 0;
 
+    /// For Tern's own tables, whose names begin with `__tern_`. It may write only between entries.
+    /// Its statements are neither counted nor hashed, and any failure is an AgentTermination.
+    [[nodiscard]] virtual Store& own_tables() noexcept = 0;
+
+    [[nodiscard]] virtual StorePages& pages() = 0;
     [[nodiscard]] virtual std::int64_t page_count() = 0;
     /// Passes on the whole database, a few pages at a time. Together they are a plain SQLite file.
     virtual void save(FunctionRef<void(ConstBytes)> write) = 0;

@@ -7,6 +7,7 @@
 #include <random>
 
 #include "tern/cluster/store/sqlite_connection.hpp"
+#include "tern/cluster/store/store_pages.hpp"
 #include "tern/platform/sim/world.hpp"
 
 namespace tern::cluster {
@@ -47,11 +48,31 @@ class StoreDatabase : public ::testing::Test {
         db_->load(as_bytes(bytes));
     }
 
+    void use_checkpoints() {
+        place_.cluster_directory = "/data";
+        db_ = make_database(place_);
+    }
+    void begin_checkpoint() {
+        await_checkpoint();
+        checkpoint_ = ++position_;
+        db_->pages().begin_checkpoint(checkpoint_, static_cast<std::uint64_t>(checkpoint_));
+    }
+    void await_checkpoint() {
+        while (db_->pages().poll()) world_.scheduler().run_round();
+    }
+    void restart_from_checkpoint() {
+        begin_checkpoint();
+        await_checkpoint();
+        db_ = make_database(place_);
+        db_->pages().load(checkpoint_, static_cast<std::uint64_t>(checkpoint_));
+    }
+
     platform::sim::World world_{1};
     platform::sim::Host& host_ = world_.add_host("host");
     StorePlace place_{&host_.start("member").platform().storage, "/data/working", 64 << 10};
     std::unique_ptr<Database> db_ = make_database(place_);
     std::int64_t position_ = 0;
+    std::int64_t checkpoint_ = 0;
 };
 
 TEST_F(StoreDatabase, ReturnsEveryTypeAsItWasGiven) {
@@ -269,6 +290,39 @@ TEST_F(StoreDatabase, StopsAtPagesThatAreNoDatabase) {
     EXPECT_THROW(write("SELECT 1"), AgentTermination);
 }
 
+TEST_F(StoreDatabase, PutsThePagesOfAFailedCheckpointIntoTheNext) {
+    use_checkpoints();
+    fill(400);
+    host_.disk().fail_next(platform::sim::DiskOperation::write, ".open", ENOSPC);
+    begin_checkpoint();
+    write("DELETE FROM t WHERE a > 300");
+    EXPECT_THAT([&] { await_checkpoint(); }, ThrowsMessage<Error>(HasSubstr("No space left")));
+    EXPECT_TRUE(StoreDirectory(*place_.storage, "/data", 0).at(StoreFile::failed, checkpoint_));
+    const std::string before = saved(*db_);
+    restart_from_checkpoint();
+    EXPECT_EQ(count(), 300);
+    EXPECT_TRUE(saved(*db_) == before);
+}
+
+TEST_F(StoreDatabase, AsksForACheckpointBeforeItsIndexOutgrowsTheCache) {
+    use_checkpoints();
+    fill(10);
+    EXPECT_FALSE(db_->pages().needs_checkpoint());
+    write(std::string(kCountTo) + "INSERT INTO t SELECT i, zeroblob(4000) FROM n", 1000);
+    EXPECT_TRUE(db_->pages().needs_checkpoint());
+    begin_checkpoint();
+    await_checkpoint();
+    EXPECT_FALSE(db_->pages().needs_checkpoint());
+    EXPECT_EQ(count(), 1010);
+}
+
+TEST_F(StoreDatabase, KeepsTheServiceAwayFromItsOwnTables) {
+    db_->own_tables().execute("CREATE TABLE __tern_keys(a)");
+    for (const char* sql :
+         {"SELECT * FROM __tern_keys", "DROP TABLE __TERN_keys", "CREATE TABLE __tern_events(a)"})
+        EXPECT_THROW(write(sql), SqlError) << sql;
+}
+
 std::string random_store_statement(std::mt19937_64& random) {
     const auto below = [&](std::uint64_t limit) { return random() % limit; };
     const std::array conflicts{"ABORT", "FAIL", "IGNORE", "REPLACE", "ROLLBACK"};
@@ -301,6 +355,8 @@ TEST_F(StoreDatabase, AgreesWithPlainSqliteThroughFailuresAndRestarts) {
         std::mt19937_64 random(seed);
         const SqliteConnection plain(":memory:", nullptr);
         const auto twin = make_database({});
+        const bool has_checkpoints = seed % 2 == 0;
+        place_.cluster_directory = has_checkpoints ? "/data" : "";
         db_ = make_database(place_);
         for (int number = 0; number < 400; ++number) {
             std::vector<std::string> statements(1 + (random() % 4));
@@ -344,7 +400,8 @@ TEST_F(StoreDatabase, AgreesWithPlainSqliteThroughFailuresAndRestarts) {
                           expected)
                     << "seed " << seed << ", entry " << number;
             }
-            if (random() % 30 == 0) restart();
+            if (has_checkpoints && random() % 10 == 0) begin_checkpoint();
+            if (random() % 30 == 0) has_checkpoints ? restart_from_checkpoint() : restart();
         }
         EXPECT_TRUE(saved(*db_) == saved(*twin)) << "seed " << seed;
     }

@@ -121,6 +121,7 @@ int SqlGuard::authorize(int action, const char* subject, const char* database) n
 
 void SqlGuard::on_row(sqlite3* connection, int action, std::string_view table, std::int64_t old_id,
                       std::int64_t new_id) noexcept {
+    if (!is_watching_) return;
     if (action != SQLITE_DELETE && new_id == INT64_MAX) {
         findings_.refusal =
             "the store does not allow the rowid 9223372036854775807, because SQLite would choose "

@@ -49,6 +49,16 @@ SqliteConnection connect_to_store(const char* vfs, const StorePlace& place) {
     return connection;
 }
 
+/// SQLite's authorizer would not see the names in a foreign key or in RENAME TO.
+void refuse_own_names(std::string_view sql) {
+    const auto lower = [](char letter) {
+        return letter >= 'A' && letter <= 'Z' ? static_cast<char>(letter - 'A' + 'a') : letter;
+    };
+    if (std::ranges::search(sql, std::string_view("__tern_"), {}, lower).empty()) return;
+    throw SqlError("SQL must not contain __tern_, because Tern's own tables have such names",
+                   SQLITE_AUTH);
+}
+
 class SqliteDatabase final : public Database {
   public:
     explicit SqliteDatabase(const StorePlace& place) : place_(place), system_(own_share(place)) {}
@@ -92,6 +102,7 @@ class SqliteDatabase final : public Database {
     std::uint64_t migrate(Moment moment, const std::string& script) override {
         return transact(moment, [&] {
             checked([&] {
+                refuse_own_names(script);
                 begin_writing();
                 note_schema_change(script);
                 watch([&] { open_->connection.run_script(script); });
@@ -104,6 +115,12 @@ class SqliteDatabase final : public Database {
         checked([&] { begin(moment, kMaxSqlStepsPerQuery); });
         query();
         if (failure_) throw AgentTermination(*failure_);
+    }
+
+    Store& own_tables() noexcept override { return own_tables_; }
+
+    StorePages& pages() override {
+        return *checked([&] { return &system_.pages(); });
     }
 
     std::int64_t page_count() override { return system_.database().size() / kPageLength; }
@@ -144,7 +161,31 @@ class SqliteDatabase final : public Database {
         SqliteStatement roll_back{connection, "ROLLBACK"};
         std::map<std::string, std::unique_ptr<Statement>, std::less<>> cached;
         std::unique_ptr<Statement> uncached;
+        std::map<std::string, SqliteStatement, std::less<>> own;
     };
+    struct OwnTables final : Store {
+        explicit OwnTables(SqliteDatabase& of) : database(of) {}
+        SqlResult execute_with(std::string_view sql,
+                               std::span<const SqlParameter> parameters) override {
+            try {
+                return database.checked([&] { return database.execute_own(sql, parameters); });
+            } catch (const AgentTermination&) {
+                throw;
+            } catch (...) {
+                database.fail(std::current_exception());
+            }
+        }
+        SqliteDatabase& database;
+    };
+
+    SqlResult execute_own(std::string_view sql, std::span<const SqlParameter> parameters) {
+        if (!open_) open_.emplace(system_, place_);
+        if (sql.starts_with("CREATE")) open_->cached.clear();
+        auto found = open_->own.find(sql);
+        if (found == open_->own.end())
+            found = open_->own.try_emplace(std::string(sql), open_->connection, sql).first;
+        return found->second.run(parameters);
+    }
 
     static StorePlace own_share(StorePlace place) {
         place.cache_length -= place.cache_length / kSqliteCacheDivisor;
@@ -202,6 +243,7 @@ class SqliteDatabase final : public Database {
         auto& cached = open_->cached;
         if (has_changed_schema_) cached.clear();
         if (const auto found = cached.find(sql); found != cached.end()) return *found->second;
+        refuse_own_names(sql);
         auto& made = open_->uncached;
         const auto findings =
             watch([&] { made = std::make_unique<Statement>(open_->connection, sql); });
@@ -241,8 +283,10 @@ class SqliteDatabase final : public Database {
             return findings;
         }
         // The statement may have kept its changes, or SQLite may have undone earlier ones.
-        const bool has_refused_row = !findings.refusal.empty() && findings.rows_hash != 0;
-        if (is_writing_ && (has_refused_row || code == SQLITE_ABORT || !is_in_transaction()))
+        const bool may_keep_rows =
+            findings.rows_hash != 0 &&
+            (!findings.refusal.empty() || code == SQLITE_TOOBIG || code == SQLITE_MISMATCH);
+        if (is_writing_ && (may_keep_rows || code == SQLITE_ABORT || !is_in_transaction()))
             abort_ = error;
         throw SqlError(*error);
     }
@@ -291,6 +335,7 @@ class SqliteDatabase final : public Database {
 
     StorePlace place_;
     SqliteSystem system_;
+    OwnTables own_tables_{*this};
     std::optional<Open> open_;
     std::optional<AgentTermination> failure_;
     Mode mode_ = Mode::idle;

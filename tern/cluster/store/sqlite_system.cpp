@@ -14,7 +14,7 @@ struct SqliteSystem::OpenFile {
     WorkingFile* file;  // It is owned, unless it is the database.
 
     static OpenFile& of(sqlite3_file* base) { return *reinterpret_cast<OpenFile*>(base); }
-    [[nodiscard]] bool is_database() const { return file == &system->database_; }
+    [[nodiscard]] bool is_database() const { return file == &system->database(); }
 
     /// No exception may pass through SQLite.
     template <typename Action>
@@ -76,7 +76,7 @@ struct SqliteSystem::OpenFile {
 };
 
 SqliteSystem::SqliteSystem(const StorePlace& place)
-    : name_(fmt::format("tern-{}", fmt::ptr(this))), temporary_place_(place), database_(place) {
+    : name_(fmt::format("tern-{}", fmt::ptr(this))), temporary_place_(place), pages_(place) {
     constexpr std::int64_t kTemporaryCacheLength = 1 << 20;
     temporary_place_.cache_length = std::min(place.cache_length, kTemporaryCacheLength);
     vfs_.iVersion = 2;
@@ -110,7 +110,7 @@ int SqliteSystem::open(sqlite3_file* memory, int flags) noexcept {
     memory->pMethods = nullptr;
     try {
         WorkingFile* const file =
-            (flags & SQLITE_OPEN_MAIN_DB) != 0 ? &database_ : new WorkingFile(temporary_place_);
+            (flags & SQLITE_OPEN_MAIN_DB) != 0 ? &database() : new WorkingFile(temporary_place_);
         OpenFile::of(memory) = {{OpenFile::methods()}, this, file};
         return SQLITE_OK;
     } catch (const std::bad_alloc&) {

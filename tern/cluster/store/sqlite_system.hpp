@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "tern/cluster/store/sqlite_library.hpp"
-#include "tern/cluster/store/working_file.hpp"
+#include "tern/cluster/store/store_pages.hpp"
 
 namespace tern::cluster {
 
@@ -25,7 +25,8 @@ class SqliteSystem {
     SqliteSystem& operator=(const SqliteSystem&) = delete;
 
     [[nodiscard]] const char* name() const noexcept { return name_.c_str(); }
-    [[nodiscard]] WorkingFile& database() noexcept { return database_; }
+    [[nodiscard]] StorePages& pages() noexcept { return pages_; }
+    [[nodiscard]] WorkingFile& database() noexcept { return pages_.file(); }
     void set_time(std::int64_t epoch_ms) noexcept { epoch_ms_ = epoch_ms; }
     /// Why SQLite has been given an I/O error, if it has.
     [[nodiscard]] Failure take_failure() noexcept { return std::exchange(failure_, {}); }
@@ -37,7 +38,7 @@ class SqliteSystem {
 
     std::string name_;
     StorePlace temporary_place_;
-    WorkingFile database_;
+    StorePages pages_;
     sqlite3_vfs vfs_{};
     std::int64_t epoch_ms_ = 0;
     Failure failure_;

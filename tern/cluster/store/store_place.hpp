@@ -19,6 +19,10 @@ struct StorePlace {
     std::int64_t cache_length = kDefaultStoreCacheLength;
     /// For tests: a SELECT without ORDER BY returns its rows in the opposite order.
     bool reverses_unordered_rows = false;
+    /// It holds the checkpoints. Without it, a snapshot contains all the pages.
+    std::string cluster_directory{};
+    std::int32_t service_id = 0;
+    bool is_read_only = false;  ///< The host only loads a checkpoint from that directory.
 };
 
 }  // namespace tern::cluster

@@ -10,14 +10,16 @@ namespace {
 
 /// A client cannot make another record begin like this.
 constexpr std::string_view kStoreMark{"\0TERN SQL STORE\0\xFF\x01\xFE\x02\xFD\x03\xFC\x84", 24};
-constexpr std::uint64_t kStoreFormat = 1;
+constexpr std::uint64_t kFormatWithPages = 1;
+constexpr std::uint64_t kFormatWithCheckpoint = 2;
 
 }  // namespace
 
 std::string StoreHeader::encode() const {
     std::string record(kStoreMark);
-    append_packed(record, kStoreFormat);
-    append_packed(record, *this);
+    append_packed(record, checkpoint_id ? kFormatWithCheckpoint : kFormatWithPages);
+    append_packed(record, checkpoint_id.value_or(static_cast<std::uint64_t>(page_count)));
+    append_packed(record, schema_hash);
     return record;
 }
 
@@ -37,14 +39,19 @@ bool StoreRecords::take(ConstBytes record, FunctionRef<void(ConstBytes)> on_page
     }
     if (header_ || !StoreHeader::begins(record)) return false;
     reader.bytes(kStoreMark.size());
-    if (const auto format = reader.value<std::uint64_t>(); format != kStoreFormat) {
+    const auto format = reader.value<std::uint64_t>();
+    if (format != kFormatWithPages && format != kFormatWithCheckpoint) {
         throw Error(fmt::format(
             "the snapshot's store has format {}, which needs a later release of Tern", format));
     }
-    header_ = reader.value<StoreHeader>();
-    reader.require(header_->page_count >= 0 && header_->page_count < UINT32_MAX,
-                   "its size is invalid");
-    unread_pages_ = header_->page_count;
+    const auto word = reader.value<std::uint64_t>();
+    header_ = {reader.value<std::uint64_t>()};
+    if (format == kFormatWithCheckpoint) {
+        header_->checkpoint_id = word;
+        return true;
+    }
+    reader.require(word <= INT32_MAX, "its size is invalid");
+    unread_pages_ = header_->page_count = static_cast<std::int64_t>(word);
     return true;
 }
 

@@ -1,5 +1,5 @@
 #pragma once
-// The records of a store in a service's snapshot: a header, and then its pages (STO-4). Pure.
+// The records of a store in a service's snapshot: a header, and perhaps its pages (STO-4). Pure.
 
 #include <cstdint>
 #include <optional>
@@ -11,8 +11,10 @@
 namespace tern::cluster {
 
 struct StoreHeader {
-    std::int64_t page_count = 0;
     std::uint64_t schema_hash = 0;
+    /// The pages either follow in the snapshot, or are in a checkpoint.
+    std::int64_t page_count = 0;
+    std::optional<std::uint64_t> checkpoint_id{};
 
     [[nodiscard]] std::string encode() const;
     [[nodiscard]] static bool begins(ConstBytes record) noexcept;

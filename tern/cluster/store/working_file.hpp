@@ -3,15 +3,17 @@
 // because a restart rebuilds the store from a snapshot and the log. Each page on disk has a
 // checksum in memory.
 //
-// After an exception, its content is undefined. Thread safety: none.
+// After an exception, its content is undefined. Thread safety: its owner's thread. While nobody
+// changes it, one other thread may call written_pages() and read_in_background().
 
-#include <array>
 #include <cstdint>
-#include <deque>
+#include <functional>
 #include <memory>
+#include <unordered_map>
 #include <vector>
 
 #include "tern/base/bytes.hpp"
+#include "tern/cluster/store/checkpoint/page_hash.hpp"
 #include "tern/cluster/store/store_place.hpp"
 #include "tern/platform/storage.hpp"
 
@@ -19,44 +21,74 @@ namespace tern::cluster {
 
 class WorkingFile {
   public:
-    static constexpr std::int64_t kPageLength = 4096;
+    static constexpr std::int64_t kPageLength = kStorePageLength;
+    using Source = std::function<void(std::uint32_t number, StorePage& into)>;
 
-    /// The file on disk is created when the cache first overflows.
-    explicit WorkingFile(StorePlace place) : place_(std::move(place)) {}
+    /// The file on disk is created when the cache first overflows. Pages that were never written
+    /// come from `source`, or else are zero.
+    explicit WorkingFile(StorePlace place, Source source = {})
+        : place_(std::move(place)), source_(std::move(source)) {}
 
     [[nodiscard]] std::int64_t size() const noexcept { return size_; }
-    /// Bytes that were never written are zero. Throws AgentTermination for a damaged page.
-    void read(std::int64_t offset, Bytes into);
+    /// Throws AgentTermination for a damaged page.
+    void read(std::int64_t offset, Bytes into) const;
     void write(std::int64_t offset, ConstBytes from);
-    /// It only shortens the file.
+    /// It only shortens the file, and must keep all that comes from the source.
     void truncate(std::int64_t size);
+    void grow(std::int64_t size) noexcept { size_ = size; }
+
+    /// The numbers of the pages that were written, in order.
+    [[nodiscard]] std::vector<std::uint32_t> written_pages() const;
+    /// Returns false if the page was never written.
+    [[nodiscard]] bool read_written(std::uint32_t number, StorePage& into) const;
+    /// The page must have been written.
+    void read_in_background(std::uint32_t number, StorePage& into) const {
+        read_stored(own_.background_file.get(), number, own_.states.at(number), into);
+    }
+    /// Exchanges the pages that were written with those of another file.
+    void swap_pages(WorkingFile& other) noexcept { std::swap(own_, other.own_); }
+
+    /// The memory that it needs to find its pages, and that together with the cached pages.
+    [[nodiscard]] std::int64_t index_length() const noexcept;
+    [[nodiscard]] std::int64_t memory_length() const noexcept;
+    void set_cache_length(std::int64_t length) noexcept { place_.cache_length = length; }
 
   private:
-    using Page = std::array<std::byte, kPageLength>;
     static constexpr std::uint32_t kNone = UINT32_MAX;
     static constexpr std::size_t kMinSlots = 4;
 
     struct PageState {
         std::uint32_t slot = kNone;
-        std::uint32_t checksum = 0;  ///< 0 unless the page is on disk
+        std::uint32_t block = kNone;  ///< its place in the file on disk
+        std::uint32_t checksum = 0;
     };
     struct Slot {
-        std::unique_ptr<Page> bytes;
+        std::unique_ptr<StorePage> bytes;
         std::uint32_t page = kNone;
         bool is_recent = false;
     };
+    struct Pages {
+        std::unordered_map<std::uint32_t, PageState> states;
+        std::vector<Slot> slots;
+        std::size_t hand = 0;  // the next candidate for eviction
+        std::unique_ptr<platform::File> file;
+        std::unique_ptr<platform::File> background_file;  ///< the same, for the other thread
+        std::uint32_t block_count = 0;
+        std::vector<std::uint32_t> free_blocks;
+    };
 
-    void read_uncached(std::size_t page, Bytes into);
-    Page& cache(std::size_t page, bool needs_content);
+    void read_stored(platform::File* file, std::uint32_t number, const PageState& state,
+                     StorePage& into) const;
+    void read_page(std::uint32_t number, StorePage& into) const;
+    StorePage& cache(std::uint32_t number, bool needs_content);
     std::size_t free_slot();
     void write_back(Slot& slot);
+    void release_blocks();
 
     StorePlace place_;
-    std::unique_ptr<platform::File> file_;
+    Source source_;
     std::int64_t size_ = 0;
-    std::deque<PageState> pages_;  // Its memory counts as part of the cache.
-    std::vector<Slot> slots_;
-    std::size_t hand_ = 0;  // the next candidate for eviction
+    Pages own_;
 };
 
 }  // namespace tern::cluster

@@ -7,6 +7,7 @@
 
 #include "tern/base/math.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/store/checkpoint/store_directory.hpp"
 #include "tern/cluster/whole_file.hpp"
 
 namespace tern::cluster {
@@ -66,10 +67,22 @@ void seed_recording_log_from_snapshot(platform::Storage& storage, const std::str
         storage.remove(path);
         return storage.sync_directory(directory);
     }
+    const auto stores = StoreDirectory::all(storage, directory);
+    for (const StoreDirectory& store : stores) {
+        if (const auto latest = store.at(StoreFile::checkpoint, rows.front().log_position))
+            store.commit({0, latest->id, latest->root});
+    }
     std::ranges::for_each(rows,
                           [](auto& row) { row.term_base_log_position = row.log_position = 0; });
     replace_recording_log(storage, directory, rows);
     storage.remove(path + ".replaced");
+    // The new log would take long to reach the positions at which these packs could be merged.
+    for (const StoreDirectory& store : stores) {
+        for (const Checkpoint& pack : store.list(StoreFile::pack)) {
+            storage.rename(store.path(StoreFile::pack, pack),
+                           store.path(StoreFile::pack, store.unused_pack_name(0)));
+        }
+    }
 }
 
 void replace_recording_log(platform::Storage& storage, const std::string& directory,

@@ -1,7 +1,7 @@
 // tern store export: a service's store as a plain SQLite file.
 
-#include "tern/cluster/service/snapshot_records.hpp"
-#include "tern/cluster/store/store_records.hpp"
+#include "tern/cluster/log/stored_store.hpp"
+#include "tern/cluster/store/checkpoint/page_pool.hpp"
 #include "tern/node/stored_member.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
@@ -24,37 +24,51 @@ struct StoreExportOptions {
     bool json = false;
 };
 
-void copy_store(const cluster::StoredLog& log, std::int64_t recording_id, platform::File& file,
-                platform::Clock& clock) {
+void copy_store(const cluster::StoredLog& log, const cluster::RecordingLogEntry& snapshot,
+                platform::File& file, platform::Clock& clock) {
     const auto recording =
-        cluster::find_recording(log.storage(), log.directories().archive, recording_id);
+        cluster::find_recording(log.storage(), log.directories().archive, snapshot.recording_id);
     if (const auto gap = recording.first_checksum_gap())
         throw Error(
             fmt::format("{} is damaged at position {}", recording.segment_path(*gap), *gap));
     Progress bar(
         platform::posix::stderr_is_terminal() ? ProgressStyle::terminal : ProgressStyle::lines,
         clock, [](std::string_view text) { write_text(stderr, text); });
-    bar.begin("Exporting", recording.end, Progress::Unit::bytes);
+    const auto show = [&](std::int64_t done) {
+        if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
+        bar.set(done);
+    };
+    bar.begin("Reading the snapshot", recording.end, Progress::Unit::bytes);
     std::int64_t length = 0;
-    cluster::StoreRecords store;
-    cluster::SnapshotRecords records([&](ConstBytes record) {
-        store.take(record, [&](ConstBytes pages) {
-            file.write_at(std::exchange(length, length + std::ssize(pages)), pages);
-        });
-    });
-    bool has_records = false;  // The container's own messages come first.
+    const auto append = [&](ConstBytes pages) {
+        file.write_at(std::exchange(length, length + std::ssize(pages)), pages);
+    };
+    cluster::StoredStore store(append);
     cluster::StoredMessageReader reader(log.storage(), recording, 0);
     while (const auto message = reader.next()) {
-        if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
-        has_records = has_records || as_text(message->bytes).starts_with("TERNREC");
-        if (has_records) records.take(message->bytes);
-        bar.set(reader.position());
+        store.take(message->bytes);
+        show(reader.position());
     }
     bar.clear();
-    if (has_records && !records.is_complete())
-        throw Error("the latest snapshot is incomplete. Export from another member");
-    if (!store.finish())
+    if (!store.exists())
         throw Error("the latest snapshot has no store. The service must declare a schema");
+    cluster::PagePool pool({log.storage(), log.directories().cluster, snapshot.service_id});
+    if (const auto checkpoint = store.checkpoint(pool.directory())) try {
+            cluster::CheckpointReader pages(pool, checkpoint->root);
+            bar.begin("Exporting", pages.length(), Progress::Unit::bytes);
+            cluster::StorePage page;
+            for (std::uint32_t number = 0; number < pages.page_count(); ++number) {
+                pages.read(number, page);
+                append(page);
+                show(length);
+            }
+            bar.clear();
+        } catch (const cluster::DamagedPage& damage) {
+            throw Error(
+                fmt::format("{}. The member may have deleted that snapshot meanwhile. Try "
+                            "again, or export from another member",
+                            damage.what()));
+        }
     file.sync(true);
 }
 
@@ -74,7 +88,7 @@ void export_store(const StoreExportOptions& options) {
     const std::string partial = options.file + ".partial";
     const auto file = storage.create(partial, {.visibility = platform::Visibility::owner_only});
     try {
-        copy_store(log, snapshots.front().recording_id, *file, platform.clock);
+        copy_store(log, snapshots.front(), *file, platform.clock);
         storage.rename(partial, options.file);
     } catch (...) {
         storage.remove(partial);

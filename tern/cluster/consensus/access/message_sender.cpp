@@ -6,6 +6,7 @@
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/cluster/consensus/reads/round_messages.hpp"
 #include "tern/cluster/consensus/scrub/range_messages.hpp"
+#include "tern/cluster/store/checkpoint/page_messages.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -29,8 +30,8 @@ bool is_own_message(ConstBytes message, const PeerIdentity& peer) {
                                msg::RequestVote, msg::Vote, msg::NewLeadershipTerm,
                                msg::CatchupPosition, msg::TerminationAck, StatusQuery, StatusReply,
                                ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation,
-                               OutcomeVote, LogRangeRequest, LogRangeReply>(
-               message, header->template_id, peer.member_id);
+                               OutcomeVote, LogRangeRequest, LogRangeReply, PageRequest, PageReply,
+                               StoreNotice>(message, header->template_id, peer.member_id);
 }
 
 }  // namespace tern::cluster

@@ -60,6 +60,15 @@ bool BackupSessions::answer_query(const ClusterSession& session, std::int64_t lo
     if (!core_.conditions.may(rules::Permission::supply) && !core_.is_single_member())
         snapshots.clear();
     retention_.hold(snapshots.empty() ? 0 : snapshots.front().log_position);
+    if (!snapshots.empty() && has_store()) {
+        const auto position = snapshots.front().log_position;
+        const auto entries =
+            checkpoints_at(core_.platform.storage, core_.files.directory(), position);
+        if (!egress_.store_notice(
+                *session.connected_response(),
+                {position, core_.ctx.member_id, std::as_bytes(std::span(entries))}))
+            return false;
+    }
     std::ranges::reverse(snapshots);  // upstream's order: the consensus module's is the last
     const auto members = encode_cluster_members(core_.members);
     const auto commit_position_id = core_.counters.at(ModuleCounter::commit_position).id();

@@ -10,10 +10,13 @@
 
 namespace tern::cluster {
 
-SnapshotCopy::SnapshotCopy(ReplicaState& replica, MemberStanding& standing, const Peer& source)
+SnapshotCopy::SnapshotCopy(ReplicaState& replica, MemberStanding& standing, PageExchange& pages,
+                           const Peer& source)
     : replica_(replica),
       standing_(standing),
+      pages_(pages),
       member_(*find_member(replica.members, source.id)),
+      lacks_stores_(source.status->has_store),
       originals_(source.status->snapshot),
       next_report_ns_(replica.now_ns() + kNanosPerSecond) {
     const auto services = std::ssize(originals_) - 1;
@@ -31,10 +34,34 @@ void SnapshotCopy::on_signal(const archive::RecordingSignal& signal) {
     if (replication_) replication_->on_signal(signal);
 }
 
-bool SnapshotCopy::poll() {
+bool SnapshotCopy::poll() { return copy_recordings() && copy_stores(); }
+
+bool SnapshotCopy::copy_stores() {
+    if (!lacks_stores_) return true;
+    if (!stores_) {
+        stores_.emplace(replica_.platform, pages_.source(member_.id),
+                        StoreCopy::Spec{.cluster_directory = replica_.files.directory(),
+                                        .position = log_position(),
+                                        .reserve = replica_.ctx.low_storage_threshold});
+    }
+    lacks_stores_ = !stores_->poll();
+    if (!lacks_stores_ || is_report_due()) {
+        replica_.notify(fmt::format("{} the store from member {}: {}",
+                                    lacks_stores_ ? "copying" : "copied", member_.id,
+                                    stores_->describe()));
+    }
+    return !lacks_stores_;
+}
+
+bool SnapshotCopy::copy_recordings() {
     if (entries_.size() == originals_.size()) return true;
     if (!replication_) begin_next_recording();
-    report_progress();
+    if (is_report_due()) {
+        const auto bytes = copied_bytes_ + std::max<std::int64_t>(replication_->position(), 0);
+        replica_.notify(
+            fmt::format("copying the snapshot from member {}: recording {} of {}, {} MiB so far",
+                        member_.id, entries_.size() + 1, originals_.size(), bytes >> 20));
+    }
     const bool has_ended = replication_->poll();
     standing_.add_disposable_recording(replication_->recording_id());
     if (!has_ended) return false;
@@ -68,13 +95,10 @@ void SnapshotCopy::begin_next_recording() {
         -1, std::max(ctx.leader_heartbeat_timeout_ns, ctx.archive.message_timeout_ns));
 }
 
-void SnapshotCopy::report_progress() {
-    if (replica_.now_ns() < next_report_ns_) return;
+bool SnapshotCopy::is_report_due() {
+    if (replica_.now_ns() < next_report_ns_) return false;
     next_report_ns_ = replica_.now_ns() + kNanosPerSecond;
-    const auto bytes = copied_bytes_ + std::max<std::int64_t>(replication_->position(), 0);
-    replica_.notify(
-        fmt::format("copying the snapshot from member {}: recording {} of {}, {} MiB so far",
-                    member_.id, entries_.size() + 1, originals_.size(), bytes >> 20));
+    return true;
 }
 
 }  // namespace tern::cluster

@@ -65,7 +65,8 @@ void SnapshotFetch::choose_source(std::int64_t own_position) {
                 condition_of(source).may(rules::Permission::vouch));
     };
     const auto sources = snapshot_sources(standing_.peers(), standing_.state().identity, is_useful);
-    if (!sources.empty()) copy_.emplace(replica_, standing_, sources[failures_ % sources.size()]);
+    if (!sources.empty())
+        copy_.emplace(replica_, standing_, pages_, sources[failures_ % sources.size()]);
 }
 
 /// A leader hands over first. A member that is catching up may yet find further differences.

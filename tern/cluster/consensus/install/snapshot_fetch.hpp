@@ -15,8 +15,8 @@ namespace tern::cluster {
 class SnapshotFetch {
   public:
     SnapshotFetch(ReplicaState& replica, MemberStanding& standing,
-                  const MemberConditions& conditions)
-        : replica_(replica), standing_(standing), conditions_(conditions) {}
+                  const MemberConditions& conditions, PageExchange& pages)
+        : replica_(replica), standing_(standing), conditions_(conditions), pages_(pages) {}
 
     /// Only outside elections, and while the member has no snapshot of its own to list. `committed`
     /// is the part of the log that no leader can truncate.
@@ -40,6 +40,7 @@ class SnapshotFetch {
     ReplicaState& replica_;
     MemberStanding& standing_;
     const MemberConditions& conditions_;
+    PageExchange& pages_;
     std::optional<rules::LogEnd> committed_;
     std::optional<SnapshotCopy> copy_;
     bool is_repair_ = false;  // The copy is to replace this member's diverged state (CON-21.2).

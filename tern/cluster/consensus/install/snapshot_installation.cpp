@@ -41,11 +41,11 @@ void replace_snapshots(ReplicaState& replica, MemberStanding& standing,
 }
 
 SnapshotInstallation::SnapshotInstallation(ReplicaState& replica, MemberStanding& standing,
-                                           const Peer& source)
+                                           PageExchange& pages, const Peer& source)
     : replica_(replica),
       standing_(standing),
       source_(*source.status),
-      copy_(replica, standing, source) {}
+      copy_(replica, standing, pages, source) {}
 
 SnapshotInstallation::~SnapshotInstallation() {
     if (log_recording_) log_recording_->forget();

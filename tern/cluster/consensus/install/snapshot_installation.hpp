@@ -18,7 +18,8 @@ namespace tern::cluster {
 class SnapshotInstallation {
   public:
     /// `source` has a snapshot.
-    SnapshotInstallation(ReplicaState& replica, MemberStanding& standing, const Peer& source);
+    SnapshotInstallation(ReplicaState& replica, MemberStanding& standing, PageExchange& pages,
+                         const Peer& source);
     ~SnapshotInstallation();
     SnapshotInstallation(const SnapshotInstallation&) = delete;
     SnapshotInstallation& operator=(const SnapshotInstallation&) = delete;

@@ -14,11 +14,13 @@
 namespace tern::cluster {
 
 MemberStartup::MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber,
-                             Retention& retention)
+                             Retention& retention, PageExchange& pages, StoreUpkeep& upkeep)
     : core_(core),
       cleanup_(cleanup),
       scrubber_(scrubber),
       retention_(retention),
+      pages_(pages),
+      upkeep_(upkeep),
       retry_delay_(
           core.ctx.election_status_interval_ns,
           std::max(core.ctx.election_status_interval_ns, core.ctx.leader_heartbeat_timeout_ns)),
@@ -139,13 +141,14 @@ void MemberStartup::await_admission() {
     const bool needs_data =
         standing.state().pending != PendingInstall::none || !standing.has_data();
     step_ = needs_data ? Step::install : Step::verify;
-    if (core_.is_single_member())
-        step_ = core_.fitness.space().can_record() ? Step::load : Step::verify;
+    if (!core_.is_single_member()) return;
+    step_ = Step::verify;
+    if (core_.fitness.space().can_record() && !stores_.has_marked_store()) begin_load();
 }
 
 void MemberStartup::verify() {
     try {
-        if (scrubber_.verify_latest_snapshot()) step_ = Step::make_room;
+        if (scrubber_.verify_latest_snapshot() && stores_.verify()) step_ = Step::make_room;
     } catch (const DamagedData& damage) {
         const auto& standing = core_.standing;
         if (standing.peers().other_voter_count() == 0 || standing.state().accepts_loss ||
@@ -167,18 +170,23 @@ void MemberStartup::verify() {
 
 /// The archive would refuse to record the log, so the member deletes what it may, and then waits.
 void MemberStartup::make_room() {
-    if (core_.fitness.space().can_record() && !retention_.is_deleting()) {
-        step_ = Step::load;
-        return;
-    }
+    if (core_.fitness.space().can_record() && !retention_.is_deleting()) return begin_load();
+    upkeep_.poll();
     if (core_.conditions.may(rules::Permission::purge)) retention_.poll();
     await_space();
+}
+
+void MemberStartup::begin_load() {
+    upkeep_.pause();
+    stores_.remove_leftovers();
+    step_ = Step::load;
 }
 
 /// Data that the member must replace in any case may be what fills its disk. Deleting it first is
 /// like losing the disk, so the others must be able to do without this member.
 void MemberStartup::await_space() {
     if (core_.now_ns() < next_explanation_ns_) return;
+    if (core_.files.listed_recordings().empty()) stores_.remove_stores();
     auto& standing = core_.standing;
     const auto has_moved_on = [&](const PeerStatus& peer) {
         return peer.identity == standing.state().identity &&
@@ -258,7 +266,7 @@ void MemberStartup::choose_source() {
     if (!sources.empty()) {
         if (!cleanup_.poll()) return;
         if (!core_.fitness.space().can_record()) return await_space();
-        installation_.emplace(core_, standing, sources[failures_ % sources.size()]);
+        installation_.emplace(core_, standing, pages_, sources[failures_ % sources.size()]);
     } else if (pending == PendingInstall::everything) {
         replace_data(core_, standing, {});  // The whole log will come from the leader.
         plan_again();
@@ -299,9 +307,9 @@ void MemberStartup::choose_replacement() {
     if (!cleanup_.poll()) return;
     const Peer& source = sources[failures_ % sources.size()];
     if (is_beyond_log(*source.status)) {
-        installation_.emplace(core_, standing, source);
+        installation_.emplace(core_, standing, pages_, source);
     } else {
-        replacement_.emplace(core_, standing, source);
+        replacement_.emplace(core_, standing, pages_, source);
     }
 }
 

@@ -22,13 +22,14 @@
 #include "tern/cluster/consensus/recovery.hpp"
 #include "tern/cluster/consensus/retention/retention.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
+#include "tern/cluster/consensus/stores/store_startup.hpp"
 
 namespace tern::cluster {
 
 class MemberStartup {
   public:
     MemberStartup(ModuleCore& core, RecordingCleanup& cleanup, Scrubber& scrubber,
-                  Retention& retention);
+                  Retention& retention, PageExchange& pages, StoreUpkeep& upkeep);
 
     [[nodiscard]] bool poll();
     void on_signal(const archive::RecordingSignal& signal);
@@ -57,6 +58,7 @@ class MemberStartup {
     void await_admission();
     void install();
     void make_room();
+    void begin_load();
     void await_space();
     void verify();
     void choose_source();
@@ -72,6 +74,9 @@ class MemberStartup {
     RecordingCleanup& cleanup_;
     Scrubber& scrubber_;
     Retention& retention_;
+    PageExchange& pages_;
+    StoreUpkeep& upkeep_;
+    StoreStartup stores_{core_};
     Step step_ = Step::plan;
     std::optional<Recovery> recovery_;
     std::optional<rules::LogEnd> log_end_;

@@ -92,6 +92,7 @@ std::optional<PeerStatus> read_status(const StatusReply& reply, ClusterIdentity 
         .is_short_of_space = (reply.traits & status_traits::kShortOfSpace) != 0,
         .has_extended_calls = (reply.traits & status_traits::kExtendedCalls) != 0,
         .records_during_snapshot = (reply.traits & status_traits::kRecordsDuringSnapshot) != 0,
+        .has_store = (reply.traits & status_traits::kHasStore) != 0,
         .impairments = reply.impairments,
         .probe_result = static_cast<ProbeResult>(reply.probe_result),
         .log_format = reply.log_format,

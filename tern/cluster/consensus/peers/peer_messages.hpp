@@ -117,6 +117,7 @@ inline constexpr std::uint8_t kShortOfSpace = 16;  ///< It needs a snapshot so t
 inline constexpr std::uint8_t kExtendedCalls = 32;
 /// It records the log during a delegated snapshot, and reports that snapshot's digest (CON-22.5).
 inline constexpr std::uint8_t kRecordsDuringSnapshot = 64;
+inline constexpr std::uint8_t kHasStore = 128;  ///< Its snapshots may have checkpoints (STO-7).
 }  // namespace status_traits
 
 /// Whether a member has reached another's ingress port. The values are sent.
@@ -218,6 +219,7 @@ struct PeerStatus {
     bool is_short_of_space = false;
     bool has_extended_calls = false;
     bool records_during_snapshot = false;
+    bool has_store = false;
     Impairments impairments = 0;
     ProbeResult probe_result = ProbeResult::unknown;
     std::int64_t known_since_ns = 0;  ///< when the first reply with this nonce arrived

@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/log_fence.hpp"
+#include "tern/cluster/store/checkpoint/store_directory.hpp"
 
 namespace tern::cluster {
 
@@ -171,6 +172,8 @@ std::uint8_t StatusExchange::traits_for(const StatusQuery& query) const {
         traits |= status_traits::kForked;
     if (core_.fitness.has_callers()) traits |= status_traits::kHasCallers;
     if (core_.fitness.space().is_short()) traits |= status_traits::kShortOfSpace;
+    if (StoreDirectory::any_exists(core_.platform.storage, core_.files.directory()))
+        traits |= status_traits::kHasStore;
     return traits;
 }
 

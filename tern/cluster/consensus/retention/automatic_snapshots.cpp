@@ -9,6 +9,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/consensus/condition/peer_condition.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
+#include "tern/cluster/store/checkpoint/store_directory.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -28,7 +29,9 @@ constexpr std::int64_t kFreshReportIntervals = 3;
 
 /// A snapshot of all members goes through the toggle, so that it takes turns with operators.
 void AutomaticSnapshots::poll(const ClusterNow& now) {
-    if (!schedule_.is_on() || replica_.state() != ModuleState::active) return;
+    if (!schedule_.is_on() || replica_.state() != ModuleState::active ||
+        replica_.awaits_checkpoint())
+        return;
     const auto now_ns = now.monotonic_ns;
     const SnapshotSchedule::Point here{replica_.commit_position(), now.epoch_ms * kNanosPerMilli};
     if (const auto& action = replica_.snapshot_action();
@@ -86,13 +89,14 @@ bool AutomaticSnapshots::would_free_space(SnapshotSchedule::Point last) const {
 }
 
 /// A member that runs Aeron would not copy the snapshot. One whose state differs must not be
-/// copied.
+/// copied. A running store builds each checkpoint on its own last one, and pauses nobody.
 bool AutomaticSnapshots::may_delegate() const {
     const auto voters = replica_.voters().size();
     const bool have_diverged = replica_.counters.at(ModuleCounter::snapshot_comparison).get() ==
                                std::to_underlying(ComparisonResult::different);
     return replica_.members.size() > quorum_threshold(voters) &&
-           failures_ < kMaxFailedDelegations && !standing_.is_cluster_mixed() && !have_diverged;
+           failures_ < kMaxFailedDelegations && !standing_.is_cluster_mixed() && !have_diverged &&
+           !StoreDirectory::any_exists(replica_.platform.storage, replica_.files.directory());
 }
 
 /// Until a snapshot has been measured, the log's length stands for the state's.

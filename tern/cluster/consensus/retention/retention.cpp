@@ -53,8 +53,9 @@ void Retention::begin_round() {
         snapshot_positions(replica_.files.recording_log(), replica_.ctx.service_count);
     report_state(positions);
     const bool is_short = space_.is_short() && !planted(Fault::nothing_deleted_early);
-    const auto verified =
-        planted(Fault::unverified_snapshot_relied_on) ? INT64_MAX : scrubber_.digest().position;
+    const auto verified = planted(Fault::unverified_snapshot_relied_on)
+                              ? INT64_MAX
+                              : std::min(scrubber_.digest().position, stores_.verified_position());
     auto keep_from = oldest_to_keep(
         positions, {.count = static_cast<std::size_t>(replica_.ctx.retained_snapshots),
                     .verified_position = verified,

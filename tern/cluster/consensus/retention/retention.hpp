@@ -13,6 +13,7 @@
 #include "tern/cluster/consensus/peers/log_extent.hpp"
 #include "tern/cluster/consensus/retention/deletion_round.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
+#include "tern/cluster/consensus/stores/store_upkeep.hpp"
 
 namespace tern::cluster {
 
@@ -20,13 +21,14 @@ class Retention {
   public:
     Retention(ReplicaState& replica, const MemberStanding& standing,
               const MemberConditions& conditions, const DiskSpace& space, LogExtent& extent,
-              Scrubber& scrubber)
+              Scrubber& scrubber, const StoreUpkeep& stores)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
           space_(space),
           extent_(extent),
-          scrubber_(scrubber) {}
+          scrubber_(scrubber),
+          stores_(stores) {}
     Retention(const Retention&) = delete;
     Retention& operator=(const Retention&) = delete;
 
@@ -48,6 +50,7 @@ class Retention {
     const DiskSpace& space_;
     LogExtent& extent_;
     Scrubber& scrubber_;
+    const StoreUpkeep& stores_;
     std::int64_t held_position_ = 0;
     std::int64_t held_until_ns_ = INT64_MIN;
     std::optional<DeletionRound> round_;

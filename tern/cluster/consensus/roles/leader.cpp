@@ -144,9 +144,9 @@ int Leader::slow_tick(const ClusterNow& now) {
     if (transfer_.is_handing_over()) return 0;
     snapshots_.poll(now);
     if (core_.state() == ModuleState::active && core_.fitness.space().can_take_snapshot() &&
-        core_.outcomes.take_snapshot_request())
+        !core_.awaits_checkpoint() && core_.outcomes.take_snapshot_request())
         set_toggle(ControlToggle::snapshot);
-    int work = check_control_toggle();
+    int work = core_.awaits_checkpoint() ? 0 : check_control_toggle();
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_space(now.monotonic_ns);

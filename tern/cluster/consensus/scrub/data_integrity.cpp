@@ -21,6 +21,15 @@ constexpr std::int64_t kFileCheckIntervalNs = kNanosPerSecond;
 
 int DataIntegrity::poll(bool may_scrub) {
     if (damage_) return poll_log_repair();
+    try {
+        return stores_.poll() + poll_scrubber(may_scrub);
+    } catch (const DamagedData& damage) {
+        on_damage(damage.what());
+        return 1;
+    }
+}
+
+int DataIntegrity::poll_scrubber(bool may_scrub) {
     // Alone, a member can repair nothing. It reads data back only before it deletes older data.
     if (replica_.is_single_member() && replica_.ctx.retained_snapshots <= 0) return 0;
     if (!may_scrub) {
@@ -185,6 +194,7 @@ void DataIntegrity::check_old_segments() {
 void DataIntegrity::on_damage(const std::string& description,
                               std::optional<std::int64_t> log_position) {
     scrubber_.pause();
+    stores_.pause();
     damage_ = {description, replica_.now_ns(), log_position};
     conditions_.set_damaged(true);
     replica_.errors.event(

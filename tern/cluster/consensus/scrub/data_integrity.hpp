@@ -17,18 +17,20 @@
 #include "tern/cluster/consensus/scrub/log_repair.hpp"
 #include "tern/cluster/consensus/scrub/scrubber.hpp"
 #include "tern/cluster/consensus/scrub/snapshot_comparison.hpp"
+#include "tern/cluster/consensus/stores/store_upkeep.hpp"
 
 namespace tern::cluster {
 
 class DataIntegrity {
   public:
     DataIntegrity(ReplicaState& replica, MemberStanding& standing, MemberConditions& conditions,
-                  const LogExtent& extent, LogRepair& log_repair)
+                  const LogExtent& extent, LogRepair& log_repair, StoreUpkeep& stores)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
           extent_(extent),
           log_repair_(log_repair),
+          stores_(stores),
           scrubber_(replica) {}
 
     /// Call it in every duty cycle of a running member. Throws DamagedData if the log that an
@@ -67,6 +69,7 @@ class DataIntegrity {
     };
 
     void on_damage(const std::string& description, std::optional<std::int64_t> log_position = {});
+    int poll_scrubber(bool may_scrub);
     [[nodiscard]] bool has_new_replay_error();
     [[nodiscard]] bool can_repair_log() const;
     [[nodiscard]] bool are_all_peers_up() const;
@@ -85,6 +88,7 @@ class DataIntegrity {
     MemberConditions& conditions_;
     const LogExtent& extent_;
     LogRepair& log_repair_;
+    StoreUpkeep& stores_;
     Scrubber scrubber_;
     std::optional<Damage> damage_;
     std::optional<std::int64_t>

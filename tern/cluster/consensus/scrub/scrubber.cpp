@@ -5,15 +5,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "tern/base/duration.hpp"
-
 namespace tern::cluster {
-namespace {
-
-/// The first pass comes this soon, so that a member that restarts often is scrubbed too.
-constexpr std::int64_t kFirstPassAfterNs = 3600 * kNanosPerSecond;
-
-}  // namespace
 
 Scrubber::Scrubber(ReplicaState& replica)
     : replica_(replica),

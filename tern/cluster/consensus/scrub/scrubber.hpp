@@ -9,6 +9,7 @@
 #include <deque>
 #include <optional>
 
+#include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/cluster/consensus/scrub/recording_scan.hpp"
 
@@ -16,6 +17,9 @@ namespace tern::cluster {
 
 class Scrubber {
   public:
+    /// The first pass comes this soon, so that a member that restarts often is scrubbed too.
+    static constexpr std::int64_t kFirstPassAfterNs = 3600 * kNanosPerSecond;
+
     explicit Scrubber(ReplicaState& replica);
 
     /// Reads the latest snapshot as fast as it can, before it is loaded. Returns true when done.

@@ -1,0 +1,62 @@
+#pragma once
+// Reads the pages of this member's stores back, and fetches damaged ones from the others (STO-7).
+// It reads what each new snapshot has changed, and at the scrub's interval the whole latest one.
+//
+// Damage that no member can repair is thrown as DamagedData. Thread safety: the module's thread.
+
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <vector>
+
+#include "tern/cluster/consensus/peers/log_extent.hpp"
+#include "tern/cluster/consensus/stores/page_exchange.hpp"
+
+namespace tern::cluster {
+
+class StoreScrub {
+  public:
+    StoreScrub(ReplicaState& replica, const LogExtent& extent, PageExchange& pages);
+
+    /// While it is urgent, a new snapshot is read at full speed, because deletions wait for it.
+    int poll(bool is_urgent);
+    /// Call it when the checkpoints may be replaced. The next poll() looks at them again.
+    void reset();
+
+    /// Snapshots before this position may be deleted.
+    [[nodiscard]] std::int64_t verified_position() const { return verified_position_; }
+    /// How much the snapshot at that position has changed.
+    [[nodiscard]] std::int64_t changed_length() const { return changed_length_; }
+
+  private:
+    struct Walk {
+        StoreDirectory directory;
+        Checkpoint target;
+        PageHash trusted_root = kZeroPageHash;
+        PageAddress from = 0;
+    };
+
+    void plan_changes();
+    void plan_pass();
+    int walk();
+    void end_walk();
+    void pause();
+
+    ReplicaState& replica_;
+    const LogExtent& extent_;
+    PageExchange& pages_;
+    std::vector<Walk> latest_;
+    std::deque<Walk> changes_;
+    std::deque<Walk> pass_;
+    std::optional<CheckpointCopy> copy_;  // of the first in `changes_`, or else in `pass_`
+    std::optional<PageFetch> fetch_;
+    std::optional<std::int64_t> planned_snapshot_count_;
+    std::int64_t verified_position_ = INT64_MAX;
+    std::int64_t changed_length_ = 0;
+    std::int64_t next_changed_length_ = 0;
+    std::int64_t next_read_ns_ = INT64_MIN;
+    std::int64_t next_file_check_ns_ = INT64_MIN;
+    std::int64_t next_pass_ns_;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,46 @@
+#pragma once
+// The background work on a member's stores: it scrubs them, and merges their old packs. Both rest
+// while the member copies another's snapshot.
+//
+// Thread safety: the module's thread.
+
+#include <cstdint>
+#include <functional>
+
+#include "tern/cluster/consensus/fitness/disk_space.hpp"
+#include "tern/cluster/consensus/stores/store_scrub.hpp"
+#include "tern/cluster/store/checkpoint/background_merge.hpp"
+
+namespace tern::cluster {
+
+class StoreUpkeep {
+  public:
+    StoreUpkeep(ReplicaState& replica, std::function<bool()> is_copying, const DiskSpace& space,
+                const LogExtent& extent, PageExchange& pages)
+        : replica_(replica),
+          is_copying_(std::move(is_copying)),
+          space_(space),
+          scrub_(replica, extent, pages),
+          merge_(replica.platform, replica.files.directory(),
+                 replica.ctx.low_storage_threshold / 2) {}
+
+    /// Returns the work done. Throws DamagedData.
+    int poll();
+    /// The next poll() resumes.
+    void pause();
+
+    /// Snapshots before this position may be deleted.
+    [[nodiscard]] std::int64_t verified_position() const { return scrub_.verified_position(); }
+    /// An estimate of the next checkpoint's length.
+    [[nodiscard]] std::int64_t changed_length() const { return scrub_.changed_length(); }
+
+  private:
+    ReplicaState& replica_;
+    std::function<bool()> is_copying_;
+    const DiskSpace& space_;
+    StoreScrub scrub_;
+    BackgroundMerge merge_;
+    std::int64_t next_merge_check_ns_ = INT64_MIN;
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,128 @@
+#include "tern/cluster/service/event_queue.hpp"
+
+#include <algorithm>
+
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/client/packed.hpp"
+#include "tern/cluster/service/crc64.hpp"
+
+namespace tern::cluster {
+namespace {
+
+/// Twice this stays in memory. It shapes a snapshot, so members with another value would report a
+/// difference.
+constexpr std::size_t kStoredBatchBytes = 32 << 10;
+
+}  // namespace
+
+std::uint64_t EventQueue::bytes_after(std::uint64_t sequence) const {
+    if (sequence <= oldest_.sequence) return bytes();
+    return sequence >= newest().sequence ? 0 : end_offset_ - at(sequence).end_offset;
+}
+
+EventCursor EventQueue::read(EventCursor after, std::size_t max_bytes, std::string& batch) const {
+    while (after.sequence < newest().sequence) {
+        const Event& event = at(after.sequence + 1);
+        if (!batch.empty() && batch.size() + sizeof(EventHeader) + event.data.size() > max_bytes)
+            break;
+        append_packed(batch, event.header);
+        batch += event.data;
+        after = event.header.cursor;
+    }
+    return after;
+}
+
+void EventQueue::push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
+    const EventCursor last = newest();
+    const std::array<std::int64_t, 3> facts{log_position, time_ns, std::ssize(data)};
+    const EventCursor cursor{last.sequence + 1,
+                             crc64(data, crc64(std::as_bytes(std::span(facts)), last.checksum))};
+    if (!recent_.empty() && recent_.back().header.log_position == log_position)
+        recent_.back().header.flags = 0;
+    end_offset_ += sizeof(EventHeader) + data.size();
+    recent_.push_back({{cursor, log_position, time_ns, static_cast<std::uint32_t>(data.size()),
+                        EventHeader::kEndsEntry},
+                       end_offset_,
+                       std::string(as_text(data))});
+}
+
+void EventQueue::pop() {
+    const Event& first = at(oldest_.sequence + 1);
+    oldest_ = first.header.cursor;
+    stored_.begin_offset = first.end_offset;
+    if (oldest_.sequence <= stored_.last.sequence) return;
+    stored_ = {oldest_, first.end_offset, first.end_offset};
+    recent_.pop_front();
+}
+
+const EventQueue::Event& EventQueue::at(std::uint64_t sequence) const {
+    if (sequence > stored_.last.sequence) return recent_[sequence - stored_.last.sequence - 1];
+    const auto index_in = [&](const std::vector<Event>& batch) {
+        return batch.empty() ? 0 : sequence - batch.front().header.cursor.sequence;
+    };
+    auto* found = std::ranges::find_if(
+        cache_, [&](const std::vector<Event>& batch) { return index_in(batch) < batch.size(); });
+    if (found == cache_.end()) *--found = load_batch(sequence);
+    std::rotate(cache_.begin(), found, found + 1);
+    if (index_in(cache_.front()) >= cache_.front().size())
+        throw AgentTermination("the store has lost events", false);
+    return cache_.front()[index_in(cache_.front())];
+}
+
+std::vector<EventQueue::Event> EventQueue::load_batch(std::uint64_t sequence) const {
+    std::vector<Event> events;
+    for (const SqlRow& row : store_->execute(
+             "SELECT begin_offset, batch FROM __tern_events WHERE last >= ? ORDER BY last LIMIT 1",
+             sequence)) {
+        const SqlValue::Blob batch = row[1].blob();
+        auto offset = static_cast<std::uint64_t>(row[0].integer());
+        for (PackedReader reader(batch, "a batch of events in the store");
+             !reader.rest().empty();) {
+            const auto header = reader.value<EventHeader>();
+            offset += sizeof header + header.length;
+            events.push_back({header, offset, std::string(as_text(reader.bytes(header.length)))});
+        }
+    }
+    return events;
+}
+
+/// The offsets begin at 0 again, because they differ between members that have restarted.
+void EventQueue::begin_storing() {
+    for (Event& event : recent_) event.end_offset -= stored_.begin_offset;
+    end_offset_ -= stored_.begin_offset;
+    stored_ = {oldest_};
+    store_->execute(
+        "CREATE TABLE IF NOT EXISTS __tern_events(last INTEGER PRIMARY KEY, begin_offset, batch)");
+    store_->execute("DELETE FROM __tern_events WHERE last > ?", oldest_.sequence);
+}
+
+/// Each new batch deletes up to eight that are no longer retained, so that no entry takes long.
+void EventQueue::move_to_store() {
+    while (end_offset_ - stored_.end_offset > 2 * kStoredBatchBytes && recent_.size() > 1) {
+        if (!stored()) begin_storing();
+        std::string batch;
+        const std::uint64_t begin_offset = stored_.end_offset;
+        for (; batch.size() < kStoredBatchBytes && recent_.size() > 1; recent_.pop_front()) {
+            append_packed(batch, recent_.front().header);
+            batch += recent_.front().data;
+            stored_.last = recent_.front().header.cursor;
+            stored_.end_offset = recent_.front().end_offset;
+        }
+        store_->execute(
+            "DELETE FROM __tern_events WHERE last IN (SELECT last FROM __tern_events WHERE last <= "
+            "? ORDER BY last LIMIT 8)",
+            (planted(Fault::stored_events_deleted) ? stored_.last : oldest_).sequence);
+        store_->execute("INSERT INTO __tern_events VALUES (?, ?, ?)", stored_.last.sequence,
+                        begin_offset, as_bytes(batch));
+    }
+}
+
+void EventQueue::restore(EventCursor oldest, const std::optional<Stored>& stored) {
+    if (stored && store_ == nullptr)
+        throw Error("the snapshot has events in a store, so the service must declare its schema");
+    oldest_ = oldest;
+    stored_ = stored.value_or(Stored{oldest});
+    end_offset_ = stored_.end_offset;
+}
+
+}  // namespace tern::cluster

@@ -1,0 +1,89 @@
+#include "tern/cluster/service/stored_keys.hpp"
+
+#include <algorithm>
+
+namespace tern::cluster {
+
+void StoredKeys::restore(const Totals& totals) {
+    if (store_ == nullptr)
+        throw Error("the snapshot has keys in a store, so the service must declare its schema");
+    totals_ = totals;
+}
+
+void StoredKeys::begin_adding() {
+    store_->execute("BEGIN");
+    if (!is_empty()) return;
+    first_used_ns_ = INT64_MIN;
+    store_->execute(
+        "CREATE TABLE IF NOT EXISTS __tern_keys(id INTEGER PRIMARY KEY, used_ns, bytes, "
+        "reply_bytes, name, state)");
+    store_->execute("CREATE INDEX IF NOT EXISTS __tern_key_names ON __tern_keys(name)");
+}
+
+/// A long state takes several rows, of which only the first has a size.
+void StoredKeys::add(std::string_view name, std::int64_t used_ns, Size size,
+                     std::string_view state) {
+    constexpr std::size_t kStatePerRow = 1 << 20;
+    totals_ = {totals_.count + 1, totals_.bytes + size.bytes,
+               totals_.reply_bytes + size.reply_bytes};
+    for (; !state.empty(); state.remove_prefix(std::min(state.size(), kStatePerRow)), size = {}) {
+        store_->execute("INSERT INTO __tern_keys VALUES (NULL, ?, ?, ?, ?, ?)", used_ns, size.bytes,
+                        size.reply_bytes, as_bytes(name), as_bytes(state.substr(0, kStatePerRow)));
+    }
+}
+
+/// The row begins with the table's first four columns.
+void StoredKeys::subtract(const SqlRow& row) {
+    if (row[2].integer() == 0) return;
+    --totals_.count;
+    totals_.bytes -= static_cast<std::uint64_t>(row[2].integer());
+    totals_.reply_bytes -= static_cast<std::uint64_t>(row[3].integer());
+}
+
+std::optional<StoredKeys::Key> StoredKeys::take(std::string_view name) {
+    if (is_empty()) return std::nullopt;
+    std::optional<Key> key;
+    for (;;) {
+        const SqlResult found = store_->execute(
+            "SELECT id, used_ns, bytes, reply_bytes, state FROM __tern_keys WHERE name = ? ORDER "
+            "BY id LIMIT 1",
+            as_bytes(name));
+        if (found.empty()) return key;
+        const SqlRow& row = found.rows.front();
+        if (!key) key = {row[1].integer()};
+        key->state += as_text(row[4].blob());
+        subtract(row);
+        store_->execute("DELETE FROM __tern_keys WHERE id = ?", row[0]);
+        first_used_ns_ = INT64_MIN;
+    }
+}
+
+void StoredKeys::expire(std::int64_t until_ns) {
+    constexpr std::int64_t kMostRowsAtOnce = 4096;
+    for (std::int64_t count = 1; !is_empty() && first_used_ns_ <= until_ns;
+         count = std::min(count * 16, kMostRowsAtOnce)) {
+        const SqlResult first = store_->execute(
+            "SELECT id, used_ns, bytes, reply_bytes FROM __tern_keys WHERE bytes > 0 ORDER BY id "
+            "LIMIT ?",
+            count);
+        if (first.empty()) throw AgentTermination("the store has lost idempotency keys", false);
+        std::optional<std::int64_t> last_id;
+        for (const SqlRow& row : first) {
+            if ((first_used_ns_ = row[1].integer()) > until_ns) break;
+            subtract(row);
+            last_id = row[0].integer();
+        }
+        if (last_id)
+            store_->execute(
+                "DELETE FROM __tern_keys WHERE id < coalesce((SELECT min(id) FROM __tern_keys "
+                "WHERE id > ? AND bytes > 0), 9223372036854775807)",
+                last_id);
+    }
+}
+
+void StoredKeys::restart_clock() {
+    if (!is_empty()) store_->execute("UPDATE __tern_keys SET used_ns = 0");
+    first_used_ns_ = INT64_MIN;
+}
+
+}  // namespace tern::cluster

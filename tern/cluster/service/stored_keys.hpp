@@ -1,0 +1,55 @@
+// The idempotency keys that a KeyTable has moved to the service's store, in the order of their last
+// use. Spec: chapter 57 STO-8.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "tern/cluster/store/store.hpp"
+
+namespace tern::cluster {
+
+class StoredKeys {
+  public:
+    struct Size {
+        std::uint64_t bytes = 0;  ///< without the replies
+        std::uint64_t reply_bytes = 0;
+    };
+    /// A snapshot has these.
+    struct Totals {
+        std::uint64_t count = 0;
+        std::uint64_t bytes = 0;
+        std::uint64_t reply_bytes = 0;
+    };
+    struct Key {
+        std::int64_t used_ns = 0;
+        std::string state{};
+    };
+
+    void use_store(Store* store) noexcept { store_ = store; }
+    [[nodiscard]] const Totals& totals() const noexcept { return totals_; }
+    [[nodiscard]] bool is_empty() const noexcept { return totals_.count == 0; }
+    /// Throws Error if the service has no store.
+    void restore(const Totals& totals);
+
+    void begin_adding();
+    void add(std::string_view name, std::int64_t used_ns, Size size, std::string_view state);
+    void end_adding() { store_->execute("COMMIT"); }
+
+    /// Removes the key, and returns it.
+    [[nodiscard]] std::optional<Key> take(std::string_view name);
+    /// Removes the first keys, as long as they were last used at or before this time.
+    void expire(std::int64_t until_ns);
+    void restart_clock();
+
+  private:
+    void subtract(const SqlRow& row);
+
+    Store* store_ = nullptr;
+    Totals totals_;
+    std::int64_t first_used_ns_ = INT64_MIN;  // or earlier, if that is unknown
+};
+
+}  // namespace tern::cluster

@@ -1,0 +1,46 @@
+#pragma once
+// Merges the packs of a member's or a backup's stores on another thread, whenever their oldest
+// snapshot has changed (STO-6).
+//
+// Thread safety: the owner's thread.
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/store/checkpoint/store_job.hpp"
+#include "tern/platform/platform.hpp"
+
+namespace tern::cluster {
+
+/// Returns kNullPosition if there is none.
+[[nodiscard]] std::int64_t oldest_snapshot_position(const RecordingLog& log);
+
+class BackgroundMerge {
+  public:
+    /// A merge leaves `reserve` bytes of the disk free.
+    BackgroundMerge(platform::Platform platform, std::string cluster_directory,
+                    std::int64_t reserve)
+        : platform_(platform),
+          cluster_directory_(std::move(cluster_directory)),
+          reserve_(reserve) {}
+
+    /// Starts a merge if one is due.
+    void request(const RecordingLog& log);
+    /// Returns true while a merge runs. If one has failed, it throws Error and tries again later.
+    [[nodiscard]] bool poll();
+    /// The next request() resumes it.
+    void stop() noexcept;
+
+  private:
+    platform::Platform platform_;
+    std::string cluster_directory_;
+    std::int64_t reserve_;
+    std::optional<std::int64_t> keep_from_;  // of the merge that is running or complete
+    std::int64_t retry_ns_ = INT64_MIN;
+    bool is_running_ = false;
+    StoreJob job_{platform_.storage};
+};
+
+}  // namespace tern::cluster
