@@ -1,5 +1,6 @@
-"""Runs the programs of `./dev bench links`, `manual`, `paced` and `store`."""
+"""Runs the programs of `./dev bench links`, `manual`, `paced`, `store` and `store-size`."""
 
+import re
 import socket
 import subprocess
 import sys
@@ -76,15 +77,25 @@ class Members:
 
     def start(self, command: Callable[[int], Sequence[str | Path]]) -> None:
         """Returns when each has printed that it is ready."""
-        for i in range(3):
-            with (self.data / f"{i}.log").open("wb") as log:
-                member = subprocess.Popen(command(i), stdout=log, stderr=log)
-            self._stack.enter_context(member)
-            self._stack.callback(member.kill)
-            self.processes.append(member)
-        deadline = time.monotonic() + self._ready_timeout_s
+        self._command = command
+        self.processes += [self.launch(str(i), command(i)) for i in range(3)]
         for i, member in enumerate(self.processes):
-            while ": ready" not in (text := (self.data / f"{i}.log").read_text()):
-                if member.poll() is not None or time.monotonic() > deadline:
-                    raise OSError(f"member {i} of `{command(i)[0]}` did not become ready:\n{text}")
-                time.sleep(0.02)
+            self.await_line(str(i), member, ": ready")
+
+    def restart(self, i: int) -> None:
+        self.processes[i] = self.launch(str(i), self._command(i))
+
+    def launch(self, name: str, command: Sequence[str | Path]) -> subprocess.Popen[bytes]:
+        with (self.data / f"{name}.log").open("wb") as log:
+            process = subprocess.Popen(command, stdout=log, stderr=log)
+        self._stack.enter_context(process)
+        self._stack.callback(process.kill)
+        return process
+
+    def await_line(self, name: str, process: subprocess.Popen[bytes], pattern: str) -> re.Match[str]:
+        deadline = time.monotonic() + self._ready_timeout_s
+        while not (match := re.search(pattern, text := (self.data / f"{name}.log").read_text())):
+            if process.poll() is not None or time.monotonic() > deadline:
+                raise OSError(f"`{process.args!r}` did not print `{pattern}`:\n{text}")
+            time.sleep(0.005)
+        return match

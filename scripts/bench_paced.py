@@ -64,8 +64,8 @@ def measure(arguments: argparse.Namespace, system: str, rounds: Rounds) -> None:
                 output = cluster.run(
                     "client", rate, arguments.seconds, timeout=arguments.seconds + 60
                 )
-            for name, value in json.loads(output).items():
-                rounds[f"{load}: {name.replace('_us', ', µs')}"][system].append(value)
+            for name in ["p50", "p99"]:
+                rounds[f"{load}: {name}, µs"][system].append(json.loads(output)[f"{name}_us"])
             if system in TERN and rate == 0:
                 cluster.run("timer")
                 time.sleep(0.5)  # The client's streams close.

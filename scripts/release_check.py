@@ -189,7 +189,7 @@ def files(tier: Tier) -> None:
 
 def power(tier: Tier) -> None:
     """Power cuts on ext4 and XFS, with direct and with buffered writes."""
-    tier.build("debug", "http_member")
+    tier.build("debug", "http_member", "tern")
     tier.step("cuts", "tests/http/power_cut_test.py", "build/debug/bin")
 
 
@@ -226,6 +226,7 @@ def bench(tier: Tier) -> None:
     tier.step("http", "./dev", "bench", "http", "--rounds=1", "--seconds=0.1", "--idle=100")
     tier.step("paced", "./dev", "bench", "paced", "--rounds=1", "--seconds=0.1")
     tier.step("store", "./dev", "bench", "store", "--rounds=1", "--seconds=1", "--accounts=10")
+    tier.step("store size", "./dev", "bench", "store-size", "--megabytes=1", "--seconds=1")
     tier.step("hosts", "./dev", "bench", "links", "--check")
     tier.step("links", "./dev", "bench", "links", "--rounds=1")
 

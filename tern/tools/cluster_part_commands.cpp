@@ -22,6 +22,7 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/error_lines.hpp"
+#include "tern/tools/sql/sql_service.hpp"
 #include "tern/tools/text.hpp"
 
 namespace tern::tools {
@@ -133,8 +134,7 @@ void run_service(const PartOptions& options) {
     PartProcess process(platform);
     const Properties properties = read_configuration(options.configuration, platform);
     cluster::ServiceContainerContext context = read_parts(properties, platform).container;
-    context.service =
-        node::make_builtin_service(options.service, node::announces_exactly_once(properties));
+    context.service = make_named_service(options.service, node::announces_exactly_once(properties));
     context.error_handler = process.error_handler();
     context.termination_hook = process.termination_hook();
     const auto container = launch_once_free(platform, process.stop(), [&] {
@@ -160,7 +160,7 @@ int replay_builtin_service(const PartOptions& options, const std::string& direct
     if (options.replay_until) {
         replay.until = cluster::parse_typed_number("--until", *options.replay_until);
     }
-    return node::replay_service(node::make_builtin_service(options.service), replay, platform);
+    return node::replay_service(make_named_service(options.service), replay, platform);
 }
 
 void add_replay_options(Command& command, PartOptions& options) {
@@ -209,8 +209,8 @@ void add_service_command(Command& tern) {
     auto options = std::make_shared<PartOptions>();
     Command command =
         tern.add_command("service", "Run a built-in service that attaches to a running node");
-    command.add_option("SERVICE", options->service, "The service: echo, counter or kv")
-        .one_of({"echo", "counter", "kv"})
+    command.add_option("SERVICE", options->service, "The service: echo, counter, kv or sql")
+        .one_of({"echo", "counter", "kv", "sql"})
         .required();
     add_configuration_arguments(command, options->configuration);
     add_replay_options(command, *options);

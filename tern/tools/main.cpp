@@ -38,6 +38,7 @@ int main(int argc, char** argv, const std::vector<AddCommand>& more, const Build
         add_certs_command(tern);
         add_kv_command(tern);
         add_counter_command(tern);
+        add_sql_command(tern);
         add_events_command(tern);
         add_relay_command(tern);
         add_metrics_command(tern);

@@ -15,6 +15,7 @@
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
 #include "tern/tools/http_options.hpp"
+#include "tern/tools/sql/sql_service.hpp"
 
 namespace tern::tools {
 namespace {
@@ -41,7 +42,9 @@ void run(const NodeOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     node::ServiceProcess process(platform);
     node::run_member_process(read_node_configuration(options, platform),
-                             {.service = options.service, .exec = node::exec_own_program()},
+                             {.service = options.service,
+                              .exec = node::exec_own_program(),
+                              .make_named_service = make_named_service},
                              process, platform);
 }
 
@@ -117,7 +120,7 @@ void add_node_command(Command& tern) {
         .add_option("--service", options->service,
                     "Built-in service to run; none waits for an external service container. "
                     "Default: the one that DIR remembers, or none")
-        .one_of({"none", "echo", "counter", "kv"});
+        .one_of({"none", "echo", "counter", "kv", "sql"});
     command.add_flag("--join", options->only_joins,
                      "Never found a cluster, unless `tern cluster-tool DIR bootstrap` asks for it");
     add_certs_option(command, options->configuration.certs);

@@ -40,8 +40,8 @@ inline void measure(auto& client, double rate, double seconds) {
             times.at(done) = now() - times.at(done);
     }
     std::ranges::sort(times);
-    std::printf("{\"p50_us\": %.0f, \"p99_us\": %.0f}\n", times.at(done / 2) * 1e6,
-                times.at(done * 99 / 100) * 1e6);
+    std::printf("{\"p50_us\": %.0f, \"p99_us\": %.0f, \"max_us\": %.0f}\n",
+                times.at(done / 2) * 1e6, times.at(done * 99 / 100) * 1e6, times.back() * 1e6);
 }
 
 }  // namespace paced

@@ -2,6 +2,8 @@
 //
 //   store_member member ACCOUNTS FLAG...      the flags of any member
 //   store_member client MEMBERS ACCOUNTS SECONDS
+//   store_member paced MEMBERS ACCOUNTS SECONDS   1,000 transactions a second
+//   store_member pad MEMBERS MIB              lengthens the log, and changes no row
 //   store_member alone ACCOUNTS SECONDS       the same statements on SQLite alone, in memory
 
 #include <fmt/format.h>
@@ -17,6 +19,7 @@
 #include "tern/cluster/service/state_machine.hpp"
 #include "tern/node/embedded_client.hpp"
 #include "tern/node/run_member.hpp"
+#include "tests/bench/paced_load.hpp"
 
 namespace tpcb {
 namespace {
@@ -79,40 +82,72 @@ double seconds_since(Clock::time_point begin) {
     return std::chrono::duration<double>(Clock::now() - begin).count();
 }
 
+/// It has made one transaction, so its session is open.
+class Caller {
+  public:
+    Caller(const char* members, std::int64_t accounts) : accounts_(accounts) {
+        tern::cluster::ClusterClientContext context;
+        context.ingress_endpoints = members;
+        const auto on_result = [this](const tern::cluster::CallResult& result) {
+            if (result.status != tern::cluster::CallStatus::ok)
+                throw tern::Error(std::string(result.error));
+            ++replies_;
+        };
+        client_ = tern::node::exactly_once_client(
+            context, {.on_result = on_result, .timeout_ns = 600'000'000'000});
+        client_->call(next());
+    }
+
+    tern::cluster::ExactlyOnceClient& client() { return *client_; }
+    std::string next() {
+        const Transaction transaction = draw(random_, accounts_);
+        return std::string(tern::as_text(std::as_bytes(std::span(&transaction, 1))));
+    }
+    bool begin() { return client_->call_async(next()).has_value(); }
+    /// Returns the number of replies.
+    int poll(std::chrono::nanoseconds timeout) {
+        if (client_->poll() == 0)
+            std::this_thread::sleep_for(std::min<Clock::duration>(timeout, kLongestSleep));
+        return std::exchange(replies_, 0);
+    }
+
+    static constexpr std::chrono::milliseconds kLongestSleep{1};
+
+  private:
+    std::int64_t accounts_;
+    std::mt19937_64 random_{std::random_device{}()};
+    int replies_ = 0;
+    std::shared_ptr<tern::cluster::ExactlyOnceClient> client_;
+};
+
+void pad_log(const char* members, std::int64_t mebibytes) {
+    Caller caller(members, 1);
+    const std::string padding(1024, ' ');
+    for (std::int64_t left = mebibytes * 1024; left > 0 || caller.client().pending() > 0;) {
+        while (left > 0 && caller.client().call_async(padding)) --left;
+        caller.poll(Caller::kLongestSleep);
+    }
+}
+
 /// Transactions and echo calls take turns for the latency.
 void run_client(const char* members, std::int64_t accounts, double seconds) {
-    tern::cluster::ClusterClientContext context;
-    context.ingress_endpoints = members;
-    double replies = 0;
-    const auto on_result = [&](const tern::cluster::CallResult& result) {
-        if (result.status != tern::cluster::CallStatus::ok)
-            throw tern::Error(std::string(result.error));
-        ++replies;
-    };
-    const auto client = tern::node::exactly_once_client(
-        context, {.on_result = on_result, .timeout_ns = 600'000'000'000});
-    std::mt19937_64 random(std::random_device{}());
-    const auto next = [&] {
-        const Transaction transaction = draw(random, accounts);
-        return std::string(tern::as_text(std::as_bytes(std::span(&transaction, 1))));
-    };
-    client->call(next());
+    Caller caller(members, accounts);
     std::array<std::vector<double>, 2> latencies;
     for (const auto begin = Clock::now(); seconds_since(begin) < seconds / 2;) {
         for (auto& kind : latencies) {
-            const std::string command = &kind == latencies.data() ? next() : "echo";
+            const std::string command = &kind == latencies.data() ? caller.next() : "echo";
             const auto sent = Clock::now();
-            client->call(command);
+            caller.client().call(command);
             kind.push_back(seconds_since(sent) * 1e6);
         }
     }
     for (auto& kind : latencies) std::ranges::sort(kind);
-    replies = 0;
+    double replies = 0;
     const auto begin = Clock::now();
     while (seconds_since(begin) < seconds) {
-        while (client->call_async(next())) {
+        while (caller.begin()) {
         }
-        if (client->poll() == 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+        replies += caller.poll(Caller::kLongestSleep);
     }
     fmt::print("{{\"per_second\": {}, \"p50_us\": {}, \"echo_p50_us\": {}}}\n",
                replies / seconds_since(begin), latencies[0][latencies[0].size() / 2],
@@ -175,6 +210,11 @@ int main(int argc, char** argv) try {
         tpcb::run_alone(std::stoll(argv[2]), std::stod(argv[3]));
     } else if (role == "client" && argc == 5) {
         tpcb::run_client(argv[2], std::stoll(argv[3]), std::stod(argv[4]));
+    } else if (role == "paced" && argc == 5) {
+        tpcb::Caller caller(argv[2], std::stoll(argv[3]));
+        paced::measure(caller, 1000, std::stod(argv[4]));
+    } else if (role == "pad") {
+        tpcb::pad_log(argv[2], std::stoll(argv[3]));
     } else {
         return 2;
     }

@@ -10,6 +10,7 @@ loop device has no volatile cache of its own, so this cannot show that the disk 
 import contextlib
 import fcntl
 import http.client
+import json
 import os
 import pathlib
 import struct
@@ -37,10 +38,18 @@ def has_direct_writer(pid: int) -> bool:
 
 
 class PowerCutTest(unittest.TestCase):
+    program = f"{BIN}/http_member"
+
+    def command(self) -> bytes:
+        return b"x" * (self.acknowledged * 37 % 3000)
+
+    def count_applied(self, api: Caller) -> int:
+        return int(api.send("POST /v1/query").body.lstrip(b":"))
+
     def start(self, is_direct: bool) -> Server:
         subprocess.run(["mount", "-o", "loop", "image", "disk"], check=True)
         flags = f"--data disk/d --http 0 -Dtern.archive.direct.writes={str(is_direct).lower()}"
-        member = Server([str(BIN / "http_member"), *flags.split()], pathlib.Path(f"{self.cut}.log"))
+        member = Server(f"{self.program} {flags}".split(), pathlib.Path(f"{self.cut}.log"))
         self.addCleanup(member.kill)
         member.await_log(": ready")
         return member
@@ -48,7 +57,7 @@ class PowerCutTest(unittest.TestCase):
     def call_until_refused(self, port: int) -> None:
         api = Caller(port)
         with contextlib.suppress(OSError, http.client.HTTPException):
-            while api.call(b"x" * (self.acknowledged * 37 % 3000)).status == 200:
+            while api.call(self.command()).status == 200:
                 self.acknowledged += 1
 
     def cut_power(self, member: Server, is_direct: bool) -> None:
@@ -74,7 +83,7 @@ class PowerCutTest(unittest.TestCase):
         self.acknowledged = 0
         for self.cut in range(CUTS + 1):
             member = self.start(is_direct)
-            applied = int(Caller(member.port).send("POST /v1/query").body.lstrip(b":"))
+            applied = self.count_applied(Caller(member.port))
             self.assertIn(applied - self.acknowledged, [0, 1])  # One call was in flight.
             self.acknowledged = applied
             self.cut_power(member, is_direct)
@@ -91,6 +100,26 @@ class PowerCutTest(unittest.TestCase):
 
     def test_xfs_with_buffered_writes(self) -> None:
         self.check("xfs", is_direct=False)
+
+
+class StorePowerCutTest(PowerCutTest):
+    """The store takes checkpoints and merges them all the time."""
+
+    program = (
+        f"{BIN}/tern node --service sql -Dtern.cluster.store.cache.size=64k"
+        " -Dtern.cluster.snapshot.log.length=4k -Dtern.cluster.retention.snapshots=1"
+        " -Daeron.cluster.leader.heartbeat.interval=20ms"
+    )
+
+    def command(self) -> bytes:
+        insert = "INSERT INTO t VALUES (randomblob(100), zeroblob(abs(random()) % 3000))"
+        return json.dumps([insert, "UPDATE t SET b = random() WHERE rowid % 50 = 0"]).encode()
+
+    def count_applied(self, api: Caller) -> int:
+        self.assertEqual(self.cut > 0, pathlib.Path("disk/d/cluster/store/0/base.pages").exists())
+        statements = ["CREATE TABLE IF NOT EXISTS t(a UNIQUE, b)", "SELECT count(hex(b)) FROM t"]
+        reply = json.loads(api.call(json.dumps(statements).encode()).body)
+        return int(reply["results"][1]["rows"][0][0])
 
 
 if __name__ == "__main__":

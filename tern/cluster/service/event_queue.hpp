@@ -43,7 +43,7 @@ class EventQueue {
     void push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
     void pop();
 
-    void use_store(Store* store) noexcept { store_ = store; }
+    void use_store(SqlExecutor* store) noexcept { store_ = store; }
     /// It writes to the store, which the other functions only read.
     void move_to_store();
     [[nodiscard]] std::optional<Stored> stored() const {
@@ -66,7 +66,7 @@ class EventQueue {
     [[nodiscard]] std::vector<Event> load_batch(std::uint64_t sequence) const;
     void begin_storing();
 
-    Store* store_ = nullptr;
+    SqlExecutor* store_ = nullptr;
     EventCursor oldest_;
     Stored stored_;             // It is empty if its last cursor is the oldest.
     std::deque<Event> recent_;  // They follow the stored ones.

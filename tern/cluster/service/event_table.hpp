@@ -60,7 +60,7 @@ class EventTable {
     /// last one's cursor.
     EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;
 
-    void use_store(Store* store) noexcept { events_.use_store(store); }
+    void use_store(SqlExecutor* store) noexcept { events_.use_store(store); }
     void move_to_store() { events_.move_to_store(); }
 
     void save(const std::function<void(ConstBytes)>& write) const;

@@ -57,7 +57,7 @@ class KeyTable {
     /// Stores the result of the command that decide() has just found to be new.
     void store(bool has_failed, ConstBytes reply);
 
-    void use_store(Store* store) noexcept { stored_.use_store(store); }
+    void use_store(SqlExecutor* store) noexcept { stored_.use_store(store); }
     /// Moves the least recently used keys there, so that few stay in memory.
     void move_to_store();
 

@@ -36,7 +36,7 @@ class ServiceTables {
     [[nodiscard]] OutcomeLedger& outcomes() noexcept { return outcomes_; }
 
     /// The store holds the older keys and events. Where they are decides nothing.
-    void use_store(Store& store) noexcept {
+    void use_store(SqlExecutor& store) noexcept {
         keys_.use_store(store_ = &store);
         events_.use_store(store_);
     }
@@ -114,7 +114,7 @@ class ServiceTables {
     ExactlyOnceLimits limits_;
     Logged logged_;
     bool has_current_rules_ = false;
-    Store* store_ = nullptr;
+    SqlExecutor* store_ = nullptr;
     OutcomeLedger outcomes_;
     ReplyTable replies_;
     KeyTable keys_;

@@ -28,7 +28,7 @@ class StoredKeys {
         std::string state{};
     };
 
-    void use_store(Store* store) noexcept { store_ = store; }
+    void use_store(SqlExecutor* store) noexcept { store_ = store; }
     [[nodiscard]] const Totals& totals() const noexcept { return totals_; }
     [[nodiscard]] bool is_empty() const noexcept { return totals_.count == 0; }
     /// Throws Error if the service has no store.
@@ -47,7 +47,7 @@ class StoredKeys {
   private:
     void subtract(const SqlRow& row);
 
-    Store* store_ = nullptr;
+    SqlExecutor* store_ = nullptr;
     Totals totals_;
     std::int64_t first_used_ns_ = INT64_MIN;  // or earlier, if that is unknown
 };

@@ -37,7 +37,7 @@ class Database : public Store {
 
     /// For Tern's own tables, whose names begin with `__tern_`. It may write only between entries.
     /// Its statements are neither counted nor hashed, and any failure is an AgentTermination.
-    [[nodiscard]] virtual Store& own_tables() noexcept = 0;
+    [[nodiscard]] virtual SqlExecutor& own_tables() noexcept = 0;
 
     [[nodiscard]] virtual StorePages& pages() = 0;
     [[nodiscard]] virtual std::int64_t page_count() = 0;

@@ -135,6 +135,11 @@ void SqlGuard::on_row(sqlite3* connection, int action, std::string_view table, s
         sqlite3_value* value = nullptr;
         const int status = read(connection, column, &value);
         if (status == SQLITE_OK) hash = mix_sql_value(hash, value);
+        if (status == SQLITE_OK && is_strict_ && action != SQLITE_DELETE) {
+            const int type = library.value_type(value);
+            if (type == SQLITE_TEXT || type == SQLITE_BLOB)
+                steps_left_ -= library.value_bytes(value) / kChangedBytesPerStep;
+        }
         if (status == SQLITE_NOMEM) findings_.is_out_of_memory = true;
     }
     findings_.rows_hash += hash;

@@ -2,6 +2,7 @@
 // Watches the statements of a service through SQLite's hooks. It refuses what could make members
 // differ, counts steps, and hashes the changed rows (STO-2, STO-3). Thread safety: none.
 
+#include <algorithm>
 #include <cstdint>
 #include <string_view>
 
@@ -27,7 +28,16 @@ class SqlGuard {
     void begin() noexcept;
     Findings end() noexcept;
 
-    void allow_steps(std::int64_t count) noexcept { steps_left_ = count; }
+    void allow_steps(std::int64_t count) noexcept {
+        steps_left_ = count;
+        is_strict_ = false;
+    }
+    /// Until the next allow_steps(), it allows those of a query, and changed rows cost steps too.
+    void be_strict() noexcept {
+        steps_left_ = std::min(steps_left_, kMaxSqlStepsPerQuery);
+        is_strict_ = true;
+    }
+    [[nodiscard]] bool is_strict() const noexcept { return is_strict_; }
     /// Steps count only between these two, because whether SQLite must first prepare a statement or
     /// read the schema depends on when the member started.
     void start_counting() noexcept { is_counting_ = true; }
@@ -36,6 +46,7 @@ class SqlGuard {
 
   private:
     static constexpr int kStepsPerCheck = 1000;
+    static constexpr int kChangedBytesPerStep = 8;
 
     int authorize(int action, const char* subject, const char* database) noexcept;
     void on_row(sqlite3* connection, int action, std::string_view table, std::int64_t old_id,
@@ -44,6 +55,7 @@ class SqlGuard {
     Findings findings_;
     bool is_watching_ = false;
     bool is_counting_ = false;
+    bool is_strict_ = false;
     std::int64_t steps_left_ = 0;
 };
 

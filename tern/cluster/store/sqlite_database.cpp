@@ -14,6 +14,7 @@
 #include "tern/cluster/store/database.hpp"
 #include "tern/cluster/store/sql_functions.hpp"
 #include "tern/cluster/store/sql_guard.hpp"
+#include "tern/cluster/store/sql_strict_limits.hpp"
 #include "tern/cluster/store/sqlite_system.hpp"
 #include "tern/cluster/word_hash.hpp"
 
@@ -92,7 +93,7 @@ class SqliteDatabase final : public Database {
         try {
             entry();
         } catch (...) {
-            checked([&] { planted(Fault::failed_entry_keeps_rows) ? commit() : roll_back(); });
+            checked([&] { planted(Fault::failed_entry_keeps_rows) ? commit() : undo(); });
             throw;
         }
         checked([&] { commit(); });
@@ -117,7 +118,18 @@ class SqliteDatabase final : public Database {
         if (failure_) throw AgentTermination(*failure_);
     }
 
-    Store& own_tables() noexcept override { return own_tables_; }
+    void roll_back() override {
+        checked([&] { undo(); });
+        abort_.reset();
+        rows_hash_ = 0;
+    }
+
+    void use_strict_limits() override {
+        if (mode_ == Mode::idle) throw Error("SQL has strict limits only in an entry or a query");
+        open_->guard.be_strict();
+    }
+
+    SqlExecutor& own_tables() noexcept override { return own_tables_; }
 
     StorePages& pages() override {
         return *checked([&] { return &system_.pages(); });
@@ -163,7 +175,7 @@ class SqliteDatabase final : public Database {
         std::unique_ptr<Statement> uncached;
         std::map<std::string, SqliteStatement, std::less<>> own;
     };
-    struct OwnTables final : Store {
+    struct OwnTables final : SqlExecutor {
         explicit OwnTables(SqliteDatabase& of) : database(of) {}
         SqlResult execute_with(std::string_view sql,
                                std::span<const SqlParameter> parameters) override {
@@ -259,23 +271,33 @@ class SqliteDatabase final : public Database {
         SqlGuard& guard = open_->guard;
         std::optional<SqlError> error;
         guard.begin();
+        bool is_out_of_memory = false;
         try {
+            std::optional<StrictSqlLimits> limits;
+            if (guard.is_strict())
+                limits.emplace(open_->connection, place_.cache_length / kSqliteCacheDivisor);
             action();
         } catch (const SqlError& failure) {
             error = failure;
+        } catch (const std::bad_alloc&) {
+            is_out_of_memory = true;
         } catch (...) {
             guard.end();
             throw;
         }
         const SqlGuard::Findings findings = guard.end();
-        if (findings.is_out_of_memory) throw std::bad_alloc();
+        if (is_out_of_memory || findings.is_out_of_memory) {
+            if (!guard.is_strict()) throw std::bad_alloc();
+            abort_ = error.emplace("the SQL needs too much memory. Simplify it", SQLITE_ABORT);
+        }
         const int code = error ? error->code() : SQLITE_OK;
         if (!findings.refusal.empty()) error.emplace(std::string(findings.refusal), SQLITE_AUTH);
         if (guard.is_out_of_steps() && (code & 0xFF) != SQLITE_IOERR) {
             abort_ = error.emplace(
                 fmt::format(
                     "the SQL has taken more than {} steps. Add an index, or do the work in parts",
-                    mode_ == Mode::query ? kMaxSqlStepsPerQuery : kMaxSqlStepsPerEntry),
+                    mode_ == Mode::query || guard.is_strict() ? kMaxSqlStepsPerQuery
+                                                              : kMaxSqlStepsPerEntry),
                 SQLITE_INTERRUPT);
         }
         if (!error) {
@@ -314,13 +336,13 @@ class SqliteDatabase final : public Database {
             if (abort_) throw SqlError(*abort_);
             if (is_writing_) open_->commit.run();
         } catch (const SqlError&) {
-            roll_back();
+            undo();
             throw;
         }
         end_transaction();
     }
 
-    void roll_back() {
+    void undo() {
         if (is_in_transaction()) open_->roll_back.run();
         end_transaction();
     }

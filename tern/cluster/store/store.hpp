@@ -32,6 +32,8 @@ inline constexpr std::size_t kMaxSqlResultLength = std::size_t{16} << 20;
 /// decides what a log means, so it must never change.
 inline constexpr std::int64_t kMaxSqlStepsPerEntry = 100'000'000;
 inline constexpr std::int64_t kMaxSqlStepsPerQuery = 10'000'000;
+/// The longest statement, value or row after Store::use_strict_limits().
+inline constexpr std::size_t kStrictSqlLength = std::size_t{64} << 10;
 
 /// A statement has failed, as it does on every member. code() is SQLite's extended result code.
 class SqlError : public Error {
@@ -111,7 +113,7 @@ struct SqlResult {
     [[nodiscard]] SqlValue value() const;
 };
 
-class Store {
+class SqlExecutor {
   public:
     /// Runs one statement, whose `?` stand for the arguments. It may write only in the callbacks of
     /// log entries. Throws SqlError, which the service may catch, or AgentTermination if this
@@ -124,7 +126,16 @@ class Store {
     virtual SqlResult execute_with(std::string_view sql,
                                    std::span<const SqlParameter> parameters) = 0;
 
-    virtual ~Store() = default;
+    virtual ~SqlExecutor() = default;
+};
+
+class Store : public SqlExecutor {
+  public:
+    /// Undoes what this log entry has changed in the store. The entry goes on, so it can answer.
+    virtual void roll_back() = 0;
+    /// Lowers the limits for the rest of this entry or query. Call it before SQL that a caller has
+    /// written.
+    virtual void use_strict_limits() = 0;
 };
 
 }  // namespace tern::cluster

@@ -48,8 +48,8 @@ ServiceFactory choose_service(const MemberProgram& program, const std::string& n
             "the data directory belongs to a program that contains its own service; start that "
             "program instead of `tern node`");
     }
-    if (!make_builtin_service(name)) return {};
-    return [=] { return make_builtin_service(name, exactly_once); };
+    if (!program.make_named_service(name, exactly_once)) return {};
+    return [=, make = program.make_named_service] { return make(name, exactly_once); };
 }
 
 void check_settings(const Properties& properties, const NodeContext& context,

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tern/base/properties.hpp"
+#include "tern/node/builtin_services.hpp"
 #include "tern/node/run_member.hpp"
 #include "tern/node/runtime/service_process.hpp"
 
@@ -22,6 +23,7 @@ struct MemberProgram {
     /// Runs the program again, with a RestartNote. It is called when a member that must restart has
     /// closed. Without it, the member restarts inside the process.
     std::function<void(const std::string& note)> exec{};
+    std::function<decltype(make_builtin_service)> make_named_service = make_builtin_service;
 };
 
 /// Returns when the process is asked to stop or the cluster ends. Throws if the member fails.

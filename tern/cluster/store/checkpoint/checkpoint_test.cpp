@@ -76,7 +76,7 @@ bool survives_power_cuts(std::uint64_t seed) {
                         random() % 5;
                 const Checkpoint next = write_checkpoint(directory, latest, changes);
                 changes.insert(states[latest.position].begin(), states[latest.position].end());
-                states[(latest = next).position] = changes;
+                if (process.is_alive()) states[(latest = next).position] = changes;
             }
         } catch (const Error&) {
             if (process.is_alive()) return false;

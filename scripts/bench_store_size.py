@@ -1,0 +1,195 @@
+"""Shows how the costs of a store depend on its size, on three synced members with default settings.
+
+A restart is the time from starting a killed follower until it is ready, as the median of five. The
+longest wait is that of 1,000 transactions a second while one snapshot follows the other, and the
+bare quorum runs beside them on the same disk. Then 1 % of the pages change while one member is away,
+and the others delete the log that it lacks. The largest size needs ten times its space on the disk.
+"""
+
+import argparse
+import json
+import re
+import signal
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import ExitStack
+from pathlib import Path
+from statistics import median
+
+from bench_common import ROOT, Members, output_of
+
+PROGRAMS = ROOT / "build/release/bin"
+TERN, MEMBER, BARE = (PROGRAMS / name for name in ["tern", "store_member", "event_quorum"])
+BYTES_PER_ACCOUNT = 96
+PAGE_LENGTH = 4096
+RETAINED_SNAPSHOTS = 3
+TIMEOUT_S = 900
+FETCHED = r"copied the store .*: (\d+) KiB fetched"
+
+
+class Bank:
+    """Three running members, which `stack` stops. Member 0 leads."""
+
+    def __init__(self, stack: ExitStack, parent: Path, megabytes: int) -> None:
+        self._accounts = str(megabytes * 1_000_000 // BYTES_PER_ACCOUNT)
+        self._members = Members(stack, parent, TIMEOUT_S)
+        self._members.start_tern([MEMBER, "member", self._accounts])
+        self._peak_memory_kib = 0
+        self.transact(0.001)
+        self.snapshot()
+        self._await_merge()
+        self.length = (self._store(0) / "base.pages").stat().st_size
+
+    def transact(self, seconds: float) -> float:
+        """Returns the longest latency in milliseconds."""
+        return longest_ms(MEMBER, "paced", self._members.addresses, self._accounts, str(seconds))
+
+    def snapshot(self) -> str:
+        """Returns its position."""
+        self._tool("transfer-leadership", "0")
+        self._tool("snapshot")
+        return str(max(int(path.name.split("-")[0]) for path in self._store(0).glob("*.checkpoint")))
+
+    def restart_ms(self) -> float:
+        self.snapshot()
+        self.transact(1)
+        self._kill(2)
+        begin = time.monotonic()
+        self._members.restart(2)
+        self._await_line(2, ": ready")
+        return (time.monotonic() - begin) * 1000
+
+    def copied_bytes(self) -> tuple[int, int]:
+        """Returns what a returning member and a backup fetch after 1 % of the pages have changed."""
+        members = self._members
+        self._run_backup(self.snapshot())
+        self._kill(2)
+        self.transact(max(self.length / PAGE_LENGTH / 100 / 1000, 0.001))
+        output_of(MEMBER, "pad", members.addresses, "40", timeout=TIMEOUT_S)
+        positions = [self.snapshot() for _ in range(RETAINED_SNAPSHOTS)]
+        for i in range(2):
+            self._await_line(i, f"deleted the snapshots before position {positions[0]} and the log")
+        members.restart(2)
+        to_member = int(self._await_line(2, FETCHED)[1])
+        self._await_line(2, ": ready")
+        return to_member * 1024, self._run_backup(positions[-1]) * 1024
+
+    def peak_memory_mib(self) -> float:
+        for member in self._members.processes:
+            status = Path(f"/proc/{member.pid}/status").read_text()
+            peak_kib = int(re.findall(r"VmHWM:\s*(\d+)", status)[0])
+            self._peak_memory_kib = max(self._peak_memory_kib, peak_kib)
+        return self._peak_memory_kib / 1024
+
+    def _run_backup(self, position: str) -> int:
+        members = self._members
+        leader = members.addresses.split(",")[0]
+        command = [str(TERN), "backup", f"--data={members.data}/backup", f"--endpoints={leader}"]
+        backup = members.launch("backup", command)
+        fetched = members.await_line("backup", backup, FETCHED.replace(".*", f".*{position}"))
+        members.await_line("backup", backup, "up to date")
+        backup.terminate()
+        backup.wait(TIMEOUT_S)
+        return int(fetched[1])
+
+    def _await_merge(self) -> None:
+        deadline = time.monotonic() + TIMEOUT_S
+        while any(any(self._store(i).glob("*.pack")) or not (self._store(i) / "base.pages").exists() for i in range(3)):
+            if time.monotonic() > deadline:
+                raise OSError("the first checkpoint was not merged")
+            time.sleep(0.1)
+
+    def _await_line(self, i: int, pattern: str) -> re.Match[str]:
+        return self._members.await_line(str(i), self._members.processes[i], pattern)
+
+    def _kill(self, i: int) -> None:
+        self.peak_memory_mib()
+        self._members.processes[i].kill()
+        self._members.processes[i].wait()
+
+    def _store(self, i: int) -> Path:
+        return self._members.data / f"{i}/cluster/store/0"
+
+    def _tool(self, *arguments: str) -> str:
+        return output_of(TERN, "cluster-tool", self._members.data / "0", *arguments)
+
+
+def longest_ms(*client: str | Path) -> float:
+    return float(json.loads(output_of(*client, timeout=TIMEOUT_S))["max_us"]) / 1000
+
+
+def longest_waits(bank: Bank, parent: Path, seconds: int) -> list[float]:
+    with ExitStack() as stack:
+        bare = Members(stack, parent, TIMEOUT_S)
+        port = str(bare.port)
+        bare.start(lambda i: [BARE, "member", port, str(i), f"{bare.data}/{i}", "direct"])
+        pool = stack.enter_context(ThreadPoolExecutor())
+        loads = [
+            pool.submit(bank.transact, seconds),
+            pool.submit(longest_ms, BARE, "client", port, "1000", str(seconds)),
+        ]
+        while not loads[0].done():
+            bank.snapshot()
+            time.sleep(1)
+        return [load.result() for load in loads]
+
+
+def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
+    def report(step: str) -> None:
+        print(f"{megabytes} MB: {step}", file=sys.stderr)
+
+    with ExitStack() as stack:
+        report("filling the store")
+        bank = Bank(stack, arguments.dir, megabytes)
+        report("taking snapshots under load")
+        own_wait, bare_wait = longest_waits(bank, arguments.dir, arguments.seconds)
+        report("restarting a follower")
+        restart = median(bank.restart_ms() for _ in range(5))
+        report("copying to a backup and a member")
+        to_member, to_backup = bank.copied_bytes()
+        return {
+            "size of the store, MB": bank.length / 1e6,
+            "restart after kill -9, ms": restart,
+            "longest wait during snapshots, ms": own_wait,
+            "the bare quorum's beside it, ms": bare_wait,
+            "copied to a returning member, %": 100 * to_member / bank.length,
+            "copied to a backup, %": 100 * to_backup / bank.length,
+            "peak resident memory, MiB": bank.peak_memory_mib(),
+        }
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(
+        "./dev bench store-size", description=__doc__, allow_abbrev=False
+    )
+    parser.add_argument("--dir", type=Path, default="/var/tmp", help="parent of the members' data")
+    parser.add_argument(
+        "--megabytes", type=int, nargs="+", default=[50, 5000], help="sizes (default: 50 5000)"
+    )
+    parser.add_argument("--seconds", type=int, default=20, help="time under load (default: 20)")
+    parser.add_argument("--json", action="store_true", help="print the figures as JSON")
+    arguments = parser.parse_args()
+    if min(*arguments.megabytes, arguments.seconds) < 1 or not arguments.dir.is_dir():
+        parser.error("--megabytes and --seconds must be positive, and --dir a directory")
+    build = ["./dev", "build", "release", TERN.name, MEMBER.name, BARE.name]
+    subprocess.run(build, cwd=ROOT, check=True, stdout=sys.stderr)
+    results = {f"{size} MB": measure(arguments, size) for size in arguments.megabytes}
+    if arguments.json:
+        print(json.dumps(results))
+        return
+    print(f"{'Figure':<36}{''.join(f'{size:>12}' for size in results)}")
+    for name in next(iter(results.values())):
+        print(f"{name:<36}{''.join(f'{each[name]:>12.1f}' for each in results.values())}")
+
+
+if __name__ == "__main__":
+    for stop in [signal.SIGTERM, signal.SIGHUP]:
+        signal.signal(stop, signal.default_int_handler)
+    try:
+        main()
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"bench store-size: {error}")

@@ -1,0 +1,111 @@
+// tern sql: runs a statement on the built-in service `sql`.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+
+#include "tern/tools/clients/calling_client.hpp"
+#include "tern/tools/command.hpp"
+#include "tern/tools/json.hpp"
+#include "tern/tools/text.hpp"
+
+namespace tern::tools {
+namespace {
+
+struct SqlOptions {
+    ServiceOptions service;
+    std::string statement;
+    std::vector<std::string> arguments;
+};
+
+std::string make_sql_request(const SqlOptions& options) {
+    if (options.arguments.empty()) return options.statement;
+    try {
+        return nlohmann::json{{"sql", options.statement}, {"args", options.arguments}}.dump();
+    } catch (const nlohmann::json::exception&) {
+        throw ConfigurationError("the statement and its arguments must be UTF-8");
+    }
+}
+
+std::string send_sql_request(const SqlOptions& options) {
+    const std::string request = make_sql_request(options);
+    auto& stop = platform::posix::ShutdownSignal::of_process();
+    CallingClient client(options.service, [&] { return !stop.is_raised(); });
+    const auto lower = [](unsigned char letter) { return std::tolower(letter); };
+    if (std::ranges::equal(options.statement.substr(0, 6), std::string_view("select"), {}, lower))
+        return client.cluster().query(request);
+    try {
+        return client.cluster().call(request);
+    } catch (const cluster::CallError& error) {
+        if (error.status() == cluster::CallStatus::outcome_unknown) throw Unconfirmed(error.what());
+        if (error.status() != cluster::CallStatus::failed) throw;
+        throw Error(
+            "the request was undone at its end. Check its deferred foreign keys, and run "
+            "`tern errors` on a member for the cause");
+    } catch (const Error& error) {
+        if (!stop.is_raised()) throw;
+        throw Unconfirmed("interrupted, so the statement may or may not have been applied");
+    }
+}
+
+std::string sql_line(const nlohmann::json& values) {
+    std::vector<std::string> cells;
+    for (const auto& value : values) {
+        if (value.is_object()) {
+            cells.push_back(fmt::format("x'{}'", printable(value.at("hex").get<std::string>())));
+        } else if (value.is_string()) {
+            cells.push_back(printable(value.get<std::string>()));
+        } else {
+            cells.push_back(value.is_null() ? "NULL" : value.dump());
+        }
+    }
+    return fmt::format("{}\n", fmt::join(cells, "\t"));
+}
+
+int run_sql(const SqlOptions& options) try {
+    const std::string text = send_sql_request(options);
+    const auto reply = nlohmann::json::parse(text);
+    std::string output;
+    for (const auto& result : reply.contains("error") ? nlohmann::json() : reply.at("results")) {
+        if (const auto& columns = result.at("columns"); !columns.empty()) {
+            output += sql_line(columns);
+        } else {
+            const auto changes = result.at("changes").get<std::int64_t>();
+            output += fmt::format("{} {} changed\n", changes, changes == 1 ? "row" : "rows");
+        }
+        for (const auto& row : result.at("rows")) output += sql_line(row);
+    }
+    if (!write_text(stdout, options.service.json ? text + "\n" : output))
+        throw Error("the request was answered, but the reply could not be written");
+    if (reply.contains("error"))
+        throw Error(printable(reply["error"].get<std::string>()) + ". Nothing was changed");
+    return kExitSuccess;
+} catch (const nlohmann::json::exception&) {
+    throw Error("the reply is not an SQL result; check that the cluster runs the `sql` service");
+}
+
+}  // namespace
+
+void add_sql_command(Command& tern) {
+    auto options = std::make_shared<SqlOptions>();
+    Command command = tern.add_command("sql", "Run a statement on the built-in `sql` service");
+    command.add_option("SQL", options->statement, "One statement, or a request in JSON").required();
+    command.add_option("ARGUMENT", options->arguments, "A text for each ? in the statement");
+    add_service_options(command, options->service);
+    command.footer(fmt::format(
+        "For a cluster whose nodes run `tern node --service sql`. It prints the rows with tabs\n"
+        "between their values.\n\n"
+        "Examples:\n"
+        "  tern sql 'CREATE TABLE people(name TEXT, born INTEGER)'\n"
+        "  tern sql 'INSERT INTO people VALUES (?, ?)' Ada 1815\n"
+        "  tern sql 'SELECT * FROM people ORDER BY born' --json\n\n"
+        "{}\n\n"
+        "Exit codes: 0 success, 1 failure, 2 usage error, 4 unconfirmed: the statement\n"
+        "was sent and may or may not have been applied.",
+        kServiceClientHelp));
+    command.run_for_code([options] { return run_confirmed([&] { return run_sql(*options); }); });
+}
+
+}  // namespace tern::tools

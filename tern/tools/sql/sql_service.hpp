@@ -1,0 +1,16 @@
+#pragma once
+// The built-in service `sql`, which runs its callers' statements on its store. docs/sql.md has its
+// requests and replies.
+
+#include <memory>
+#include <string_view>
+
+#include "tern/cluster/service/clustered_service.hpp"
+
+namespace tern::tools {
+
+/// Like node::make_builtin_service(), but it also knows `sql`, which needs the JSON library.
+[[nodiscard]] std::unique_ptr<cluster::ClusteredService> make_named_service(
+    std::string_view name, bool announces_exactly_once = false);
+
+}  // namespace tern::tools

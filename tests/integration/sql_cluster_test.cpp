@@ -1,0 +1,125 @@
+// A store on real members, through the built-in service `sql`.
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "tests/support/counter_hosts.hpp"
+
+namespace tern::sql_cluster {
+namespace {
+
+using ::testing::HasSubstr;
+
+class SqlCluster : public support::CounterHosts {
+  protected:
+    void start_sql(int host, const std::string& list = kMembers) {
+        start(host, {"--members", list, "--service", "sql", "-Dtern.cluster.store.cache.size=256k",
+                     "-Dtern.cluster.retention.snapshots=1"});
+    }
+    static std::string sql(const std::string& statement, int exit_code = 0) {
+        return support::expect_exit(*spawn({"tern", "sql", statement, "--endpoints", kMembers,
+                                            "--timeout", "60"}),
+                                    exit_code);
+    }
+    static void fill() {
+        sql("CREATE TABLE t(id INTEGER PRIMARY KEY, n, filler)");
+        sql("WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 4000) "
+            "INSERT INTO t SELECT i, 1, randomblob(900) FROM n");
+    }
+    static std::string total() { return sql("SELECT sum(n) AS n FROM t"); }
+    void await_merge(int host) const {
+        shell(fmt::format("cd {}/data/cluster/store/0 && timeout 60 sh -c 'until [ -e base.pages ] "
+                          "&& ! ls *.pack; do sleep 0.05; done' >/dev/null 2>&1",
+                          host));
+    }
+    void damage_page(int host) const {
+        shell(fmt::format("echo damage | dd of={}/data/cluster/store/0/base.pages bs=4096 seek=500 "
+                          "conv=notrunc status=none",
+                          host));
+    }
+};
+
+TEST_F(SqlCluster, CopiesRepairsAndRestoresItsPages) {
+    for (const int host : {0, 1, 2}) start_sql(host);
+    fill();
+    tool(leader(), {"snapshot"});
+    stop(2);
+    shell("rm -r 2");
+    start_sql(2);
+    await_log(2, "copied the store from member");
+    await_health(2);
+
+    await_merge(1);
+    stop(1);
+    damage_page(1);
+    EXPECT_THAT(run_on(1, {"tern", "store", "export", data(1), path("damaged.db")}, 1),
+                HasSubstr("is damaged or missing"));
+    sql("UPDATE t SET n = 2");
+    start_sql(1);
+    await_log(1, ": 4 KiB fetched");
+    await_health(1);
+
+    tool(leader(), {"shutdown", "--wait"});
+    members_.clear();
+    run_on(1, {"tern", "store", "export", data(1), path("1.db")});
+    run_on(2, {"tern", "store", "export", data(2), path("2.db")});
+    shell("cmp 1.db 2.db && mv 1 old && rm -r 0 2");
+    run_on(1, {"tern", "restore", path("old/data"), data(1)});
+    for (const int host : {0, 1, 2}) start_sql(host);
+    EXPECT_EQ(total(), "n\n8000\n");
+}
+
+TEST_F(SqlCluster, AloneSeedsANewLogAndNamesItsDamage) {
+    start_sql(0, "10.77.0.1:9000");
+    fill();
+    tool(0, {"snapshot"});
+    sql("UPDATE t SET n = 2");
+    stop(0);
+    run_on(0, {"tern", "cluster-tool", data(0), "seed-recording-log-from-snapshot"});
+    start_sql(0, "10.77.0.1:9000");
+    EXPECT_EQ(total(), "n\n4000\n");
+    await_merge(0);
+    stop(0);
+    damage_page(0);
+    start_sql(0, "10.77.0.1:9000");
+    await_health(0);
+    const auto reader = spawn({"tern", "sql", "SELECT sum(n) FROM t", "--endpoints", kMembers});
+    EXPECT_THAT(support::expect_exit(*members_.at(0), 1), HasSubstr("Run `tern restore`"));
+}
+
+TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
+    start_sql(0, "10.77.0.1:9000");
+    fill();
+    const std::string endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) ";
+    std::string doubling = "WITH a0 AS (SELECT 1 x)";
+    for (int i = 1; i < 30; ++i)
+        doubling += fmt::format(", a{0} AS (SELECT p.x FROM a{1} p, a{1} q)", i, i - 1);
+    const std::vector<std::pair<std::string, const char*>> refusals{
+        {endless + "SELECT count(*) FROM n", "more than 10000000 steps"},
+        {endless + "INSERT INTO t SELECT NULL, 1, zeroblob(60000) FROM n", "steps"},
+        {doubling + " SELECT * FROM a29", "too much memory"},
+        {"UPDATE t SET filler = zeroblob(70000)", "too big"},
+        {"SELECT * FROM t", "longer than 500 KiB"},
+        {"ATTACH 'other.db' AS other", "does not allow"},
+        {"VACUUM INTO 'other.db'", "Nothing was changed"},
+        {"SELECT load_extension('other')", "does not allow"},
+        {"DELETE FROM t; SELECT 1", "only one statement"}};
+    for (const auto& [statement, reason] : refusals) {
+        EXPECT_THAT(sql(R"(["UPDATE t SET n = 5 WHERE id = 1", ")" + statement + "\"]", 1),
+                    HasSubstr(reason));
+    }
+    for (const char* request :
+         {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})", R"({"sql": "SELECT ?", "args": [[]]})",
+          R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",
+          R"({"sql": "SELECT ?", "args": [9223372036854775808]})"})
+        EXPECT_THAT(sql(request, 1), HasSubstr("Nothing was changed")) << request;
+    EXPECT_EQ(sql(R"({"sql": "SELECT ? a, ? b, ? c, ? d, hex(?) e, 1e999 f",
+                      "args": [null, -9223372036854775808, 0.5, {"hex": "00fF"}, "\u0000é"]})"),
+              "a\tb\tc\td\te\tf\nNULL\t-9223372036854775808\t0.5\tx'00ff'\t00C3A9\tInf\n");
+    stop(0);
+    start_sql(0, "10.77.0.1:9000");
+    EXPECT_EQ(total(), "n\n4000\n");
+}
+
+}  // namespace
+}  // namespace tern::sql_cluster
