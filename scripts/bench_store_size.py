@@ -4,10 +4,13 @@ A restart is the time from starting a killed follower until it is ready, as the 
 longest wait is that of 1,000 transactions a second while one snapshot follows the other, and the
 bare quorum runs beside them on the same disk. Then 1 % of the pages change while one member is away,
 and the others delete the log that it lacks. The largest size needs ten times its space on the disk.
+
+TERN_BENCH_PROGRAMS names a directory with programs to use instead of building them.
 """
 
 import argparse
 import json
+import os
 import re
 import signal
 import subprocess
@@ -20,9 +23,9 @@ from statistics import median
 
 from bench_common import ROOT, Members, output_of
 
-PROGRAMS = ROOT / "build/release/bin"
+PROGRAMS = Path(os.environ.get("TERN_BENCH_PROGRAMS", ROOT / "build/release/bin"))
 TERN, MEMBER, BARE = (PROGRAMS / name for name in ["tern", "store_member", "event_quorum"])
-BYTES_PER_ACCOUNT = 96
+BYTES_PER_ACCOUNT = 1024
 PAGE_LENGTH = 4096
 RETAINED_SNAPSHOTS = 3
 TIMEOUT_S = 900
@@ -35,7 +38,7 @@ class Bank:
     def __init__(self, stack: ExitStack, parent: Path, megabytes: int) -> None:
         self._accounts = str(megabytes * 1_000_000 // BYTES_PER_ACCOUNT)
         self._members = Members(stack, parent, TIMEOUT_S)
-        self._members.start_tern([MEMBER, "member", self._accounts])
+        self._members.start_tern([MEMBER, "wide-member", self._accounts])
         self._peak_memory_kib = 0
         self.transact(0.001)
         self.snapshot()
@@ -48,7 +51,15 @@ class Bank:
 
     def snapshot(self) -> str:
         """Returns its position."""
-        self._tool("transfer-leadership", "0")
+        deadline = time.monotonic() + TIMEOUT_S
+        while True:
+            try:
+                self._tool("transfer-leadership", "0")
+                break
+            except subprocess.CalledProcessError:  # That member may still be filling its store.
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(1)
         self._tool("snapshot")
         return str(max(int(path.name.split("-")[0]) for path in self._store(0).glob("*.checkpoint")))
 
@@ -67,7 +78,7 @@ class Bank:
         self._run_backup(self.snapshot())
         self._kill(2)
         self.transact(max(self.length / PAGE_LENGTH / 100 / 1000, 0.001))
-        output_of(MEMBER, "pad", members.addresses, "40", timeout=TIMEOUT_S)
+        output_of(MEMBER, "pad", members.addresses, "80", timeout=TIMEOUT_S)
         positions = [self.snapshot() for _ in range(RETAINED_SNAPSHOTS)]
         for i in range(2):
             self._await_line(i, f"deleted the snapshots before position {positions[0]} and the log")
@@ -173,8 +184,9 @@ def main() -> None:
     arguments = parser.parse_args()
     if min(*arguments.megabytes, arguments.seconds) < 1 or not arguments.dir.is_dir():
         parser.error("--megabytes and --seconds must be positive, and --dir a directory")
-    build = ["./dev", "build", "release", TERN.name, MEMBER.name, BARE.name]
-    subprocess.run(build, cwd=ROOT, check=True, stdout=sys.stderr)
+    if "TERN_BENCH_PROGRAMS" not in os.environ:
+        build = ["./dev", "build", "release", TERN.name, MEMBER.name, BARE.name]
+        subprocess.run(build, cwd=ROOT, check=True, stdout=sys.stderr)
     results = {f"{size} MB": measure(arguments, size) for size in arguments.megabytes}
     if arguments.json:
         print(json.dumps(results))

@@ -50,8 +50,11 @@ TEST(FastFailover, AFollowerProbesTheLeaderWhenAnotherHasLostIt) {
                 return has_line(member->node->notices, "is closed");
             });
         };
+        // Otherwise both would find the closed port at once, because they report at the same times.
+        run.world().network().block(trio.second->host->index(), trio.leader->host->index());
         trio.lose(*trio.leader, true);
         run.await("the first follower to notice", kTimeoutNs, [&] { return noticed() > 0; });
+        run.world().network().heal();
         run.await("the second to notice too", 40 * kNanosPerMilli, [&] { return noticed() == 2; });
         for (auto& client : trio.clients()) client->set_quiet(false);
         trio.serve_again("by the new leader");

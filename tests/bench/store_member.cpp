@@ -1,6 +1,7 @@
 // The transaction of TPC-B on a store, for `./dev bench store`.
 //
 //   store_member member ACCOUNTS FLAG...      the flags of any member
+//   store_member wide-member ACCOUNTS FLAG... the same with accounts of 1 KiB
 //   store_member client MEMBERS ACCOUNTS SECONDS
 //   store_member paced MEMBERS ACCOUNTS SECONDS   1,000 transactions a second
 //   store_member pad MEMBERS MIB              lengthens the log, and changes no row
@@ -41,17 +42,17 @@ std::int64_t branches(std::int64_t accounts) {
     return std::max<std::int64_t>(accounts / 100'000, 1);
 }
 
-std::string schema(std::int64_t accounts) {
+std::string schema(std::int64_t accounts, int filler = 84) {
     return fmt::format(
         "CREATE TABLE accounts(id INTEGER PRIMARY KEY, balance, filler);"
         "CREATE TABLE tellers(id INTEGER PRIMARY KEY, balance);"
         "CREATE TABLE branches(id INTEGER PRIMARY KEY, balance);"
         "CREATE TABLE history(account, delta, teller, branch, time);"
         "WITH RECURSIVE n(i) AS (SELECT 0 UNION ALL SELECT i + 1 FROM n LIMIT {}) "
-        "INSERT INTO accounts SELECT i, 0, zeroblob(84) FROM n;"
+        "INSERT INTO accounts SELECT i, 0, zeroblob({}) FROM n;"
         "INSERT INTO tellers SELECT id, 0 FROM accounts ORDER BY id LIMIT {} * 10;"
         "INSERT INTO branches SELECT id, 0 FROM accounts ORDER BY id LIMIT {};",
-        accounts, branches(accounts), branches(accounts));
+        accounts, filler, branches(accounts), branches(accounts));
 }
 
 Transaction draw(std::mt19937_64& random, std::int64_t accounts) {
@@ -64,7 +65,7 @@ Transaction draw(std::mt19937_64& random, std::int64_t accounts) {
 
 class Bank final : public tern::cluster::StoredStateMachine {
   public:
-    explicit Bank(std::int64_t accounts) : StoredStateMachine({schema(accounts)}) {}
+    Bank(std::int64_t accounts, int filler) : StoredStateMachine({schema(accounts, filler)}) {}
 
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes message) override {
         if (message.size() != sizeof(Transaction)) return answer(sender, message);
@@ -200,11 +201,12 @@ void run_alone(std::int64_t accounts, double seconds) {
 
 int main(int argc, char** argv) try {
     const std::string_view role = argc > 3 ? argv[1] : "";
-    if (role == "member") {
+    if (role == "member" || role == "wide-member") {
+        const int filler = role == "member" ? 84 : 1000;
         const std::int64_t accounts = std::stoll(argv[2]);
         argv[2] = argv[0];
-        return tern::node::run_member([=] { return std::make_shared<tpcb::Bank>(accounts); },
-                                      argc - 2, argv + 2);
+        return tern::node::run_member(
+            [=] { return std::make_shared<tpcb::Bank>(accounts, filler); }, argc - 2, argv + 2);
     }
     if (role == "alone") {
         tpcb::run_alone(std::stoll(argv[2]), std::stod(argv[3]));

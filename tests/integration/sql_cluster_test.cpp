@@ -17,9 +17,9 @@ class SqlCluster : public support::CounterHosts {
                      "-Dtern.cluster.retention.snapshots=1"});
     }
     static std::string sql(const std::string& statement, int exit_code = 0) {
-        return support::expect_exit(*spawn({"tern", "sql", statement, "--endpoints", kMembers,
-                                            "--timeout", "60"}),
-                                    exit_code);
+        return support::expect_exit(
+            *spawn({"tern", "sql", statement, "--endpoints", kMembers, "--timeout", "60"}),
+            exit_code);
     }
     static void fill() {
         sql("CREATE TABLE t(id INTEGER PRIMARY KEY, n, filler)");
@@ -28,14 +28,16 @@ class SqlCluster : public support::CounterHosts {
     }
     static std::string total() { return sql("SELECT sum(n) AS n FROM t"); }
     void await_merge(int host) const {
-        shell(fmt::format("cd {}/data/cluster/store/0 && timeout 60 sh -c 'until [ -e base.pages ] "
-                          "&& ! ls *.pack; do sleep 0.05; done' >/dev/null 2>&1",
-                          host));
+        shell(
+            fmt::format("cd {}/data/cluster/store/0 && timeout 60 sh -c 'until [ -e base.pages ] "
+                        "&& ! ls *.pack; do sleep 0.05; done' >/dev/null 2>&1",
+                        host));
     }
     void damage_page(int host) const {
-        shell(fmt::format("echo damage | dd of={}/data/cluster/store/0/base.pages bs=4096 seek=500 "
-                          "conv=notrunc status=none",
-                          host));
+        shell(
+            fmt::format("echo damage | dd of={}/data/cluster/store/0/base.pages bs=4096 seek=500 "
+                        "conv=notrunc status=none",
+                        host));
     }
 };
 
@@ -109,8 +111,8 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
                     HasSubstr(reason));
     }
     for (const char* request :
-         {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})", R"({"sql": "SELECT ?", "args": [[]]})",
-          R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",
+         {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})",
+          R"({"sql": "SELECT ?", "args": [[]]})", R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",
           R"({"sql": "SELECT ?", "args": [9223372036854775808]})"})
         EXPECT_THAT(sql(request, 1), HasSubstr("Nothing was changed")) << request;
     EXPECT_EQ(sql(R"({"sql": "SELECT ? a, ? b, ? c, ? d, hex(?) e, 1e999 f",

@@ -476,9 +476,9 @@ RecoveryStage ConsensusModule::Impl::recovery_stage() const {
 }
 
 void ConsensusModule::Impl::publish_standing() {
-    const auto snapshot_length = integrity_.scrubber().snapshot_length() + stores_.changed_length();
+    const auto snapshot_length = integrity_.scrubber().snapshot_length();
     core_.fitness.poll(
-        {.snapshot_length = snapshot_length,
+        {.snapshot_length = snapshot_length + stores_.lengths().changed,
          .failed_snapshots = snapshotting_.failures(),
          .lacks_ingress = ingress_.lacks_subscription() && core_.state() == ModuleState::active});
     integrity_.scrubber().set_urgent(core_.fitness.space().is_short());
@@ -488,7 +488,7 @@ void ConsensusModule::Impl::publish_standing() {
     core_.counters.set(ModuleCounter::service_version, core_.versions.in_force());
     if (const auto versions = core_.versions.supported())
         core_.counters.set(ModuleCounter::newest_version, versions->newest);
-    core_.counters.set(ModuleCounter::snapshot_length, snapshot_length);
+    core_.counters.set(ModuleCounter::snapshot_length, snapshot_length + stores_.lengths().total);
     core_.serving.poll(office());
     awaits_successor_.store(leader_ && are_successors_saving(), std::memory_order_relaxed);
 }

@@ -51,7 +51,8 @@ std::string use_tables_at_random(ServiceTables& tables, std::uint64_t seed, std:
     KeyTable& keys = tables.keys();
     keys.expire(step * kNanosPerMilli);
     const auto decision =
-        keys.decide("", {{.key = name, .key_sequence = random() % 3}, false, as_bytes(name)}, step * kNanosPerMilli);
+        keys.decide("", {{.key = name, .key_sequence = random() % 3}, false, as_bytes(name)},
+                    step * kNanosPerMilli);
     std::string seen = decision.earlier != nullptr ? decision.earlier->reply : "";
     if (decision.refusal == CallRefusal::none && decision.earlier == nullptr)
         keys.store(false, as_bytes(text));
@@ -70,7 +71,8 @@ std::string use_tables_at_random(ServiceTables& tables, std::uint64_t seed, std:
 }
 
 TEST(ServiceTables, DecideTheSameWithAStoreAndKeepLittleInMemory) {
-    const ExactlyOnceLimits limits{.key_timeout_ns = 1500 * kNanosPerMilli, .max_key_bytes = 550 << 10};
+    const ExactlyOnceLimits limits{.key_timeout_ns = 1500 * kNanosPerMilli,
+                                   .max_key_bytes = 550 << 10};
     const std::vector<EventOptions> options{{.max_bytes = 400 << 10, .consumers = {"c"}}};
     const auto database = make_database({});
     ServiceTables plain(limits, options);

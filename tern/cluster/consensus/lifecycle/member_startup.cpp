@@ -298,8 +298,17 @@ void MemberStartup::choose_replacement() {
     if (sources.empty() || !core_.fitness.space().can_record()) {
         if (core_.now_ns() < next_explanation_ns_) return;
         if (do_others_serve() || standing.is_cluster_mixed()) throw DamagedData(snapshot_damage_);
-        const auto is_up = [&](const PeerStatus& peer) { return peer.asked_ns >= fresh_ns; };
-        if (sources.empty() && standing.peers().are_all(is_up)) return use_earlier_snapshot();
+        const bool are_all_up = standing.peers().are_all(
+            [&](const PeerStatus& peer) { return peer.asked_ns >= fresh_ns; });
+        // A member that offers no snapshot may still have the pages, and may have just returned.
+        if (stores_.has_marked_store() &&
+            !(std::exchange(have_all_been_asked_, are_all_up) && are_all_up)) {
+            snapshot_damage_.clear();
+            core_.conditions.set_damaged(false);
+            step_ = Step::verify;
+            return;
+        }
+        if (sources.empty() && are_all_up) return use_earlier_snapshot();
         return explain(
             "this member is waiting for one that has an intact copy of its latest snapshot. If "
             "there is none, stop it and run `tern cluster-tool DIR invalidate-latest-snapshot`");
@@ -337,6 +346,7 @@ void MemberStartup::plan_again() {
     snapshot_damage_.clear();
     core_.conditions.set_damaged(false);
     has_installed_ = true;
+    have_all_been_asked_ = false;
     log_end_.reset();
     begin_plan();
 }

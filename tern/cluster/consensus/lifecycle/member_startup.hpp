@@ -76,7 +76,8 @@ class MemberStartup {
     Retention& retention_;
     PageExchange& pages_;
     StoreUpkeep& upkeep_;
-    StoreStartup stores_{core_};
+    StoreStartup stores_{core_, pages_};
+    bool have_all_been_asked_ = false;  // for the damaged pages of a store
     Step step_ = Step::plan;
     std::optional<Recovery> recovery_;
     std::optional<rules::LogEnd> log_end_;

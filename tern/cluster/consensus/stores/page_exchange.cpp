@@ -56,6 +56,7 @@ int PageExchange::poll() {
 PageSource PageExchange::source(std::int32_t first_id) {
     constexpr std::int64_t kAttemptsPerMember = 3;
     inbox_.forget_notice();
+    if (replica_.members.size() == 1) return {&inbox_};
     return {&inbox_,
             [this, first_id](const PageRequest& request, std::size_t attempt) {
                 return send(request, first_id, attempt);

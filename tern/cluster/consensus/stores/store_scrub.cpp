@@ -54,7 +54,7 @@ void StoreScrub::plan_changes() {
         return !target;
     });
     verified_position_ = latest_.empty() ? INT64_MAX : trusted;
-    next_changed_length_ = 0;
+    next_lengths_ = {};
     planned_snapshot_count_ = replica_.snapshot_count();
 }
 
@@ -104,8 +104,7 @@ int StoreScrub::walk() {
         copy_.emplace(next.directory, next.target, next.trusted_root, next.from);
         fetch_.emplace(replica_.platform.clock, pages_.source(-1));
     }
-    const int pages = replica_.members.size() == 1 ? copy_->verify(kPagesPerPoll)
-                                                   : fetch_->poll(*copy_, kPagesPerPoll);
+    const int pages = fetch_->poll(*copy_, kPagesPerPoll);
     if (copy_->is_complete()) end_walk();
     return pages;
 }
@@ -121,20 +120,19 @@ void StoreScrub::end_walk() {
             "the disk",
             directory.path(), copy_->supplied_bytes() / std::int64_t{kStorePageLength}));
     }
-    next_changed_length_ += copy_->read_bytes();
+    PagePool pool(directory);
+    next_lengths_.total += CheckpointReader(pool, target.root).length();
+    next_lengths_.changed += copy_->read_bytes();
     copy_.reset();
     if (changes_.empty()) {
-        pass_.pop_front();
-        PagePool pool(directory);
-        pool.refresh();
         for (const Checkpoint& pack : pool.unreadable_packs())
             directory.remove(StoreFile::pack, pack);
-        return;
+        return pass_.pop_front();
     }
     changes_.pop_front();
     if (!changes_.empty()) return;
     verified_position_ = target.position;
-    changed_length_ = next_changed_length_;
+    lengths_ = next_lengths_;
 }
 
 }  // namespace tern::cluster

@@ -14,6 +14,12 @@
 
 namespace tern::cluster {
 
+/// The stores in the latest snapshot that has been read back.
+struct StoreLengths {
+    std::int64_t total = 0;
+    std::int64_t changed = 0;  ///< It is an estimate of the next checkpoint's length.
+};
+
 class StoreScrub {
   public:
     StoreScrub(ReplicaState& replica, const LogExtent& extent, PageExchange& pages);
@@ -25,8 +31,7 @@ class StoreScrub {
 
     /// Snapshots before this position may be deleted.
     [[nodiscard]] std::int64_t verified_position() const { return verified_position_; }
-    /// How much the snapshot at that position has changed.
-    [[nodiscard]] std::int64_t changed_length() const { return changed_length_; }
+    [[nodiscard]] StoreLengths lengths() const { return lengths_; }
 
   private:
     struct Walk {
@@ -52,8 +57,8 @@ class StoreScrub {
     std::optional<PageFetch> fetch_;
     std::optional<std::int64_t> planned_snapshot_count_;
     std::int64_t verified_position_ = INT64_MAX;
-    std::int64_t changed_length_ = 0;
-    std::int64_t next_changed_length_ = 0;
+    StoreLengths lengths_;
+    StoreLengths next_lengths_;
     std::int64_t next_read_ns_ = INT64_MIN;
     std::int64_t next_file_check_ns_ = INT64_MIN;
     std::int64_t next_pass_ns_;

@@ -17,12 +17,15 @@ std::optional<StoreDirectory> StoreStartup::find_marked() const {
 bool StoreStartup::verify() try {
     const auto directory = copy_ ? copy_->directory() : find_marked();
     if (!directory) return true;
-    replica_.platform.clock.wake_by(replica_.now_ns());
     if (!read_latest(*directory)) return false;
+    replica_.platform.clock.wake_by(replica_.now_ns());
     copy_.reset();
     directory->remove_all(StoreFile::damaged);
     directory->sync();
     return false;
+} catch (const platform::StorageError& failure) {
+    copy_.reset();
+    throw DamagedData(fmt::format("the store cannot be repaired: {}", failure.what()));
 } catch (const DamagedPage& damage) {
     copy_.reset();
     throw DamagedData(
@@ -45,14 +48,19 @@ bool StoreStartup::read_latest(const StoreDirectory& directory) {
         const auto latest = directory.at(StoreFile::checkpoint, position);
         if (!latest) return true;
         copy_.emplace(directory, *latest);
+        fetch_.emplace(replica_.platform.clock, pages_.source(-1));
     }
-    copy_->verify(kPagesPerPoll);
+    if (fetch_->poll(*copy_, kPagesPerPoll) > 0) replica_.platform.clock.wake_by(replica_.now_ns());
     if (replica_.now_ns() >= next_report_ns_) {
         next_report_ns_ = replica_.now_ns() + kNanosPerSecond;
         replica_.notify(fmt::format("checking the store in {} for damage: {} MiB so far",
                                     directory.path(), copy_->read_bytes() >> 20));
     }
-    return copy_->is_complete();
+    if (!copy_->is_complete()) return false;
+    copy_->commit();
+    replica_.notify(fmt::format("the store in {} is intact again: {} KiB fetched", directory.path(),
+                                copy_->supplied_bytes() >> 10));
+    return true;
 }
 
 void StoreStartup::remove_leftovers() const {

@@ -7,18 +7,17 @@
 #include <cstdint>
 #include <optional>
 
-#include "tern/cluster/consensus/replica_state.hpp"
-#include "tern/cluster/store/checkpoint/checkpoint_copy.hpp"
+#include "tern/cluster/consensus/stores/page_exchange.hpp"
 
 namespace tern::cluster {
 
 class StoreStartup {
   public:
-    explicit StoreStartup(ReplicaState& replica) : replica_(replica) {}
+    StoreStartup(ReplicaState& replica, PageExchange& pages) : replica_(replica), pages_(pages) {}
 
     [[nodiscard]] bool has_marked_store() const { return find_marked().has_value(); }
-    /// Reads the latest snapshot of each store that is marked as damaged. Returns true when none is
-    /// left. Throws DamagedData.
+    /// Reads the latest snapshot of each store that is marked as damaged, and fetches damaged
+    /// pages. Returns true when none is left. Throws DamagedData if no member supplies a page.
     [[nodiscard]] bool verify();
     /// Deletes the checkpoints that no snapshot has, and what was being written.
     void remove_leftovers() const;
@@ -30,7 +29,9 @@ class StoreStartup {
     [[nodiscard]] bool read_latest(const StoreDirectory& directory);
 
     ReplicaState& replica_;
+    PageExchange& pages_;
     std::optional<CheckpointCopy> copy_;
+    std::optional<PageFetch> fetch_;
     std::int64_t next_report_ns_ = INT64_MIN;
 };
 

@@ -31,8 +31,7 @@ class StoreUpkeep {
 
     /// Snapshots before this position may be deleted.
     [[nodiscard]] std::int64_t verified_position() const { return scrub_.verified_position(); }
-    /// An estimate of the next checkpoint's length.
-    [[nodiscard]] std::int64_t changed_length() const { return scrub_.changed_length(); }
+    [[nodiscard]] StoreLengths lengths() const { return scrub_.lengths(); }
 
   private:
     ReplicaState& replica_;

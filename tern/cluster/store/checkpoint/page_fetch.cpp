@@ -34,7 +34,7 @@ int PageFetch::poll(CheckpointCopy& copy, int count) {
         asked_.erase(address);
         ++received;
     }
-    const int read = copy.advance(count);
+    const int read = source_.send ? copy.advance(count) : copy.verify(count);
     const auto missing = copy.missing();
     const std::int64_t now_ns = clock_->nano_time();
     if (received > 0 || missing.empty()) waiting_since_ns_.reset();

@@ -41,7 +41,8 @@ class PageInbox {
 /// How a process reaches those who have the pages.
 struct PageSource {
     PageInbox* inbox = nullptr;
-    /// Returns false if it must be tried again. `attempt` rises whenever nobody has replied.
+    /// Returns false if it must be tried again. `attempt` rises whenever nobody has replied. It is
+    /// empty if there is nobody to ask.
     std::function<bool(PageRequest request, std::size_t attempt)> send{};
     std::int64_t timeout_ns = 0;
 };

@@ -50,6 +50,8 @@ bool StoreCopy::poll() try {
     read_bytes_ += copy_->read_bytes();
     copy_.reset();
     return remaining_->empty();
+} catch (const platform::StorageError& failure) {  // No file that counts is in doubt.
+    throw Error(failure.what());
 } catch (const DamagedPage&) {
     throw TimeoutError(
         fmt::format("no member has sent the remaining pages of the store at "
