@@ -154,6 +154,7 @@ class ServiceReplay {
                       const platform::Clock& clock, const ReplayOptions& options) {
         cluster::StoredLogReader reader(log_, from + 1);
         tables_ = service_.service_interfaces().tables;
+        if (tables_ != nullptr && from == 0) tables_->begin_new_log();
         if (tables_ != nullptr) decided_end_ = tables_->outcomes().windows().decided_end;
         std::int64_t count = 0;
         std::int64_t next_progress_ns = clock.nano_time() + kNanosPerSecond;

@@ -58,7 +58,7 @@ TEST_F(SqlCluster, CopiesRepairsAndRestoresItsPages) {
                 HasSubstr("is damaged or missing"));
     sql("UPDATE t SET n = 2");
     start_sql(1);
-    await_log(1, ": 4 KiB fetched");
+    await_log(1, "intact again: 4 KiB fetched");
     await_health(1);
 
     tool(leader(), {"shutdown", "--wait"});

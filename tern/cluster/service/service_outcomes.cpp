@@ -6,6 +6,7 @@ namespace tern::cluster {
 
 void ServiceContainer::Impl::declare_outcomes() {
     if (interfaces_.tables == nullptr) return;
+    if (log_position_ == 0) interfaces_.tables->begin_new_log();
     outcomes_ = &interfaces_.tables->outcomes();
     outcomes_->accept_until(context_.accepted_outcomes_position);
     if (context_.confirms_replies) outcomes_->confirm_replies();

@@ -71,6 +71,11 @@ class ServiceTables {
     /// The time by which keys and clients expire.
     [[nodiscard]] std::int64_t age_clock_ns(std::int64_t cluster_time_ns) const noexcept;
 
+    /// Call it after loading the snapshot that has seeded a log. Its positions are the old log's.
+    void begin_new_log() noexcept {
+        if (outcomes_.is_on()) outcomes_.restore({.decided_end = 1, .pending = {}, .open = {}});
+        logged_.limits_position = 0;
+    }
     /// Applies an OutcomeEntry that ends at this position. Throws Error if it is malformed.
     void apply(ConstBytes entry, std::int64_t position, std::int32_t service_id,
                std::int32_t service_version);
