@@ -52,14 +52,10 @@ class Bank:
     def snapshot(self) -> str:
         """Returns its position."""
         deadline = time.monotonic() + TIMEOUT_S
-        while True:
-            try:
-                self._tool("transfer-leadership", "0")
-                break
-            except subprocess.CalledProcessError:  # That member may still be filling its store.
-                if time.monotonic() > deadline:
-                    raise
-                time.sleep(1)
+        while not self._make_first_lead():  # It may still be filling its store.
+            if time.monotonic() > deadline:
+                raise OSError("member 0 did not become the leader")
+            time.sleep(1)
         self._tool("snapshot")
         return str(max(int(path.name.split("-")[0]) for path in self._store(0).glob("*.checkpoint")))
 
@@ -94,6 +90,13 @@ class Bank:
             self._peak_memory_kib = max(self._peak_memory_kib, peak_kib)
         return self._peak_memory_kib / 1024
 
+    def _make_first_lead(self) -> bool:
+        try:
+            self._tool("transfer-leadership", "0")
+        except subprocess.CalledProcessError:
+            return False
+        return True
+
     def _run_backup(self, position: str) -> int:
         members = self._members
         leader = members.addresses.split(",")[0]
@@ -124,7 +127,8 @@ class Bank:
         return self._members.data / f"{i}/cluster/store/0"
 
     def _tool(self, *arguments: str) -> str:
-        return output_of(TERN, "cluster-tool", self._members.data / "0", *arguments)
+        timeout = f"-Daeron.cluster.tool.timeout={TIMEOUT_S}s"
+        return output_of(TERN, "cluster-tool", timeout, self._members.data / "0", *arguments)
 
 
 def longest_ms(*client: str | Path) -> float:

@@ -108,7 +108,7 @@ void ServiceStore::save(FunctionRef<void(ConstBytes)> write) {
     if (!exists_in(schema_version_)) return;
     StoreHeader header{schema_hash(schema_version_), database_->page_count()};
     if (database_->pages().takes_checkpoints()) {
-        while (poll()) cluster_.idle();
+        while (poll() && !database_->pages().can_begin_checkpoint()) cluster_.idle();
         header.checkpoint_id = begin_checkpoint();
     }
     write(as_bytes(header.encode()));

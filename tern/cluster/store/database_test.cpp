@@ -53,7 +53,7 @@ class StoreDatabase : public ::testing::Test {
         db_ = make_database(place_);
     }
     void begin_checkpoint() {
-        await_checkpoint();
+        if (!db_->pages().can_begin_checkpoint()) await_checkpoint();
         checkpoint_ = ++position_;
         db_->pages().begin_checkpoint(checkpoint_, static_cast<std::uint64_t>(checkpoint_));
     }
@@ -294,6 +294,9 @@ TEST_F(StoreDatabase, PutsThePagesOfAFailedCheckpointIntoTheNext) {
     use_checkpoints();
     fill(400);
     host_.disk().fail_next(platform::sim::DiskOperation::write, ".open", ENOSPC);
+    begin_checkpoint();
+    write("DELETE FROM t WHERE a > 350");
+    ASSERT_TRUE(db_->pages().can_begin_checkpoint());
     begin_checkpoint();
     write("DELETE FROM t WHERE a > 300");
     EXPECT_THAT([&] { await_checkpoint(); }, ThrowsMessage<Error>(HasSubstr("No space left")));

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <ranges>
+#include <utility>
 
 #include "tern/cluster/store/canonical_pages.hpp"
 #include "tern/cluster/store/checkpoint/checkpoint_writer.hpp"
@@ -44,12 +46,15 @@ void StorePages::load(std::int64_t position, std::uint64_t id) {
 }
 
 void StorePages::read(std::uint32_t number, StorePage& into) {
-    if (frozen_ && frozen_->read_written(number, into)) return;
+    for (const Frozen& each : frozen_ | std::views::reverse) {
+        if (each.pages->read_written(number, into)) return;
+    }
     try {
         reader_ ? reader_->read(number, into) : into.fill(std::byte{});
     } catch (const DamagedPage& damage) {
         // During a long entry, the next checkpoint may have replaced this one. It has the page too.
-        const auto next = frozen_ ? pool_->directory().find(next_.id) : std::nullopt;
+        const auto next =
+            frozen_.empty() ? std::nullopt : pool_->directory().find(frozen_.front().checkpoint.id);
         if (!next || next->root == reader_->root()) fail(damage);
         reader_.emplace(*pool_, next->root, kCachedTreeLeaves);
         read(number, into);
@@ -70,40 +75,52 @@ void StorePages::fail(const DamagedPage& damage) const {
 }
 
 bool StorePages::needs_checkpoint() const noexcept {
-    return file_.index_length() > max_index_length_ && takes_checkpoints() && !is_busy_;
+    return file_.index_length() > max_index_length_ && takes_checkpoints() && running_ == Job::none;
 }
 
 void StorePages::begin_checkpoint(std::int64_t position, std::uint64_t id) {
     // If this one fails, the next is not due at once.
     max_index_length_ = file_.index_length() + (place_.cache_length / kIndexDivisor);
-    next_ = {position, id};
-    pool_->directory().remove(StoreFile::failed, next_);
-    pool_->directory().add(StoreFile::pending, next_);
-    frozen_ = std::make_shared<WorkingFile>(place_);
-    frozen_->swap_pages(file_);
-    frozen_->grow(file_.size());
-    file_.set_cache_length(std::max(place_.cache_length - frozen_->memory_length(),
-                                    place_.cache_length / kLeastCacheDivisor));
-    is_busy_ = true;
-    job_->start([this](const std::atomic<bool>& must_stop) { write_frozen(must_stop); });
+    const Checkpoint name{position, id};
+    pool_->directory().remove(StoreFile::failed, name);
+    pool_->directory().add(StoreFile::pending, name);
+    WorkingFile& pages =
+        *frozen_.emplace_back(Frozen{std::make_shared<WorkingFile>(place_), name}).pages;
+    pages.swap_pages(file_);
+    pages.grow(file_.size());
+    share_cache();
+    if (running_ == Job::none) begin_writing();
 }
 
-void StorePages::write_frozen(const std::atomic<bool>& must_stop) {
+void StorePages::share_cache() noexcept {
+    std::int64_t length = place_.cache_length;
+    for (const Frozen& each : frozen_) length -= each.pages->memory_length();
+    file_.set_cache_length(std::max(length, place_.cache_length / kLeastCacheDivisor));
+}
+
+void StorePages::begin_writing() {
+    running_ = Job::writing;
+    job_->start([this, first = &frozen_.front()](const std::atomic<bool>& must_stop) {
+        write(*first, must_stop);
+    });
+}
+
+void StorePages::write(Frozen& frozen, const std::atomic<bool>& must_stop) const {
     const StoreDirectory& directory = pool_->directory();
-    CheckpointWriter writer(directory, next_.position, latest_.root);
-    for (StorePage page; const std::uint32_t number : frozen_->written_pages()) {
+    CheckpointWriter writer(directory, frozen.checkpoint.position, latest_.root);
+    for (StorePage page; const std::uint32_t number : frozen.pages->written_pages()) {
         if (must_stop) return;
-        frozen_->read_in_background(number, page);
+        frozen.pages->read_in_background(number, page);
         if (number == 0) clear_own_counters(page);
         writer.write(number, page);
     }
-    next_.root = writer.finish(frozen_->size() / WorkingFile::kPageLength);
-    directory.commit(next_);
-    directory.remove(StoreFile::pending, next_);
+    frozen.checkpoint.root = writer.finish(frozen.pages->size() / WorkingFile::kPageLength);
+    directory.commit(frozen.checkpoint);
+    directory.remove(StoreFile::pending, frozen.checkpoint);
 }
 
 bool StorePages::poll() {
-    if (!is_busy_) return false;
+    if (running_ == Job::none) return false;
     try {
         if (job_->is_running()) return true;
     } catch (const DamagedPage& damage) {
@@ -111,35 +128,47 @@ bool StorePages::poll() {
     } catch (const AgentTermination&) {
         throw;
     } catch (const std::exception& error) {
+        const std::int64_t position = frozen_.front().checkpoint.position;
         thaw();
         throw Error(fmt::format("the store's checkpoint at log position {} has failed: {}",
-                                next_.position, error.what()));
+                                position, error.what()));
     }
-    if (!frozen_) {
-        file_.set_cache_length(place_.cache_length);
-        return is_busy_ = false;
+    if (std::exchange(running_, Job::none) == Job::freeing) {
+        share_cache();
+        if (!frozen_.empty()) begin_writing();
+        return !frozen_.empty();
     }
-    latest_ = next_;
+    latest_ = frozen_.front().checkpoint;
     reader_.emplace(*pool_, latest_.root, kCachedTreeLeaves);
     max_index_length_ = place_.cache_length / kIndexDivisor;
     // Freeing the pages and their file takes long too.
-    job_->start([pages = std::move(frozen_)](const auto& /*must_stop*/) mutable { pages.reset(); });
+    auto pages = std::move(frozen_.front().pages);
+    frozen_.pop_front();
+    running_ = Job::freeing;
+    job_->start([pages = std::move(pages)](const auto& /*must_stop*/) mutable { pages.reset(); });
     return true;
 }
 
-/// The consensus module waits for the pending checkpoint, so it must learn of the failure.
+/// The consensus module waits for the pending checkpoints, so it must learn of the failure.
 void StorePages::thaw() try {
-    is_busy_ = false;
+    running_ = Job::none;
     const StoreDirectory& directory = pool_->directory();
-    directory.storage().rename(directory.path(StoreFile::pending, next_),
-                               directory.path(StoreFile::failed, next_));
-    for (StorePage page; const std::uint32_t number : file_.written_pages()) {
-        static_cast<void>(file_.read_written(number, page));
-        frozen_->write(number * WorkingFile::kPageLength, page);
+    WorkingFile& oldest = *frozen_.front().pages;
+    const auto add_to_oldest = [&](const WorkingFile& later) {
+        for (StorePage page; const std::uint32_t number : later.written_pages()) {
+            static_cast<void>(later.read_written(number, page));
+            oldest.write(number * WorkingFile::kPageLength, page);
+        }
+    };
+    for (const Frozen& each : frozen_) {
+        directory.storage().rename(directory.path(StoreFile::pending, each.checkpoint),
+                                   directory.path(StoreFile::failed, each.checkpoint));
+        if (each.pages.get() != &oldest) add_to_oldest(*each.pages);
     }
-    file_.swap_pages(*frozen_);
-    file_.set_cache_length(place_.cache_length);
-    frozen_.reset();
+    add_to_oldest(file_);
+    file_.swap_pages(oldest);
+    frozen_.clear();
+    share_cache();
 } catch (const std::exception& error) {
     throw AgentTermination::curable(fmt::format(
         "the member must restart: its store has failed after a checkpoint: {}", error.what()));

@@ -6,6 +6,7 @@
 // Its functions throw AgentTermination if a page is damaged. Thread safety: the service's thread.
 
 #include <cstdint>
+#include <deque>
 #include <memory>
 #include <optional>
 
@@ -28,15 +29,25 @@ class StorePages {
     [[nodiscard]] bool takes_checkpoints() const noexcept { return job_.has_value(); }
     /// Whether so many pages have changed that their index takes too much of the cache.
     [[nodiscard]] bool needs_checkpoint() const noexcept;
-    /// Call it between transactions, once poll() has returned false. Throws StorageError.
+    /// One checkpoint may wait for another, so that a snapshot need not wait for a long one.
+    [[nodiscard]] bool can_begin_checkpoint() const noexcept { return frozen_.size() < 2; }
+    /// Call it between transactions. Throws StorageError.
     void begin_checkpoint(std::int64_t position, std::uint64_t id);
     /// Returns true while a checkpoint is in progress. It throws Error if that has failed. The next
     /// checkpoint then includes its pages.
     [[nodiscard]] bool poll();
 
   private:
+    struct Frozen {
+        std::shared_ptr<WorkingFile> pages;
+        Checkpoint checkpoint;
+    };
+    enum class Job : std::uint8_t { none, writing, freeing };
+
     void read(std::uint32_t number, StorePage& into);
-    void write_frozen(const std::atomic<bool>& must_stop);
+    void share_cache() noexcept;
+    void begin_writing();
+    void write(Frozen& frozen, const std::atomic<bool>& must_stop) const;
     void thaw();
     [[noreturn]] void fail(const DamagedPage& damage) const;
 
@@ -46,10 +57,8 @@ class StorePages {
     Checkpoint latest_;
     std::optional<CheckpointReader> reader_;
     std::int64_t max_index_length_;
-    bool is_busy_ = false;
-    // The job has these two while it runs.
-    std::shared_ptr<WorkingFile> frozen_;
-    Checkpoint next_;
+    std::deque<Frozen> frozen_;  // The job writes the first.
+    Job running_ = Job::none;
     std::optional<StoreJob> job_;
 };
 
