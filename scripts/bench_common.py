@@ -92,7 +92,9 @@ class Members:
         self._stack.callback(process.kill)
         return process
 
-    def await_line(self, name: str, process: subprocess.Popen[bytes], pattern: str) -> re.Match[str]:
+    def await_line(
+        self, name: str, process: subprocess.Popen[bytes], pattern: str
+    ) -> re.Match[str]:
         deadline = time.monotonic() + self._ready_timeout_s
         while not (match := re.search(pattern, text := (self.data / f"{name}.log").read_text())):
             if process.poll() is not None or time.monotonic() > deadline:

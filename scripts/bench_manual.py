@@ -53,7 +53,9 @@ SECTIONS = {
     "store": Section(
         "store", "--rounds=3 --seconds=5", "--rounds=1 --seconds=1 --accounts=10", tables.printed
     ),
-    "store-size": Section("store-size", "--megabytes 50 5000", "--megabytes=1 --seconds=1", tables.printed),
+    "store-size": Section(
+        "store-size", "--megabytes 50 5000", "--megabytes=1 --seconds=1", tables.printed
+    ),
     "links": Section(
         "links", "--rounds=5 --seconds=0.7", "--rounds=1 --seconds=0.1", tables.printed
     ),

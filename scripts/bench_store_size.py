@@ -57,7 +57,9 @@ class Bank:
                 raise OSError("member 0 did not become the leader")
             time.sleep(1)
         self._tool("snapshot")
-        return str(max(int(path.name.split("-")[0]) for path in self._store(0).glob("*.checkpoint")))
+        return str(
+            max(int(path.name.split("-")[0]) for path in self._store(0).glob("*.checkpoint"))
+        )
 
     def restart_ms(self) -> float:
         self.snapshot()
@@ -110,7 +112,10 @@ class Bank:
 
     def _await_merge(self) -> None:
         deadline = time.monotonic() + TIMEOUT_S
-        while any(any(self._store(i).glob("*.pack")) or not (self._store(i) / "base.pages").exists() for i in range(3)):
+        while any(
+            any(self._store(i).glob("*.pack")) or not (self._store(i) / "base.pages").exists()
+            for i in range(3)
+        ):
             if time.monotonic() > deadline:
                 raise OSError("the first checkpoint was not merged")
             time.sleep(0.1)

@@ -217,7 +217,7 @@ void StoreScenario::disturb_checkpoints(MembersStage::Member& member) {
 }
 
 /// It overwrites the ends of some pages, where their rows are, as torn writes would.
-void StoreScenario::damage_working_file(MembersStage::Member& member) {
+void StoreScenario::damage_working_file(MembersStage::Member& member) try {
     const auto file = working_files_[member.host].lock();
     if (!file) return;
     run_.tell(fmt::format("the working file of member {} is damaged", member.id));
@@ -226,6 +226,7 @@ void StoreScenario::damage_working_file(MembersStage::Member& member) {
         member.host->disk().write("/damage", *file, (run_.prng().between({1, 20}) * 4096) - 2048,
                                   garbage, false);
     }
+} catch (const platform::StorageError&) {  // The disk has refused this write too.
 }
 
 void StoreScenario::await(std::string_view what, const std::function<bool()>& condition) {

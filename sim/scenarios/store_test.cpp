@@ -1,9 +1,13 @@
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <string>
 
+#include "sim/scenarios/store_bank.hpp"
 #include "sim/scenarios/test_runs.hpp"
+#include "sim/scenarios/trio.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/log/stored_log.hpp"
 
 namespace tern::sim {
 namespace {
@@ -14,9 +18,55 @@ TEST(Stores, MatchTheirModelThroughFailuresSnapshotsAndDamage) {
     for (std::uint64_t seed = 1; seed <= 3; ++seed) kStoreRuns.expect_good(seed);
 }
 
+/// The first cannot write the pages that it copies. The second needs pages from a member that
+/// offers no snapshot.
+TEST(StoreRegressions, CopiesAndRepairsGoOn) {
+    for (const std::uint64_t seed : {6U, 79U}) TestRuns{"store", 60'000'000'000}.expect_good(seed);
+}
+
 /// The first has an I/O error after an accident, and the second a timer that is a year ahead.
 TEST(StoreRegressions, ExpectedFailuresAndDistantTimersAreNoViolations) {
     for (const std::uint64_t seed : {17U, 38U}) TestRuns{"store", 60'000'000'000}.expect_good(seed);
+}
+
+TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
+    expect_to_depend_on(Fault::checkpoint_listed_early, [](sim::Run& run) {
+        auto& world = run.make_world({FaultKind::delay});
+        BankModel model(run);
+        std::optional<MembersStage> stage;
+        const auto make_bank = [&](std::int32_t /*id*/, const auto& /*kv*/) {
+            return std::make_shared<BankService>(model, *stage->members().front().node->process());
+        };
+        stage.emplace(
+            run,
+            MembersSpec{.members = 1, .clients = 0, .sync_level = 1, .wrap_service = make_bank});
+        auto& member = stage->members().front();
+        const auto begin_slow_snapshot = [&](cluster::ControlToggle toggle) {
+            stage->await_all_active();
+            member.host->disk().on_change(
+                [&world, is_first = true](const std::string& path) mutable {
+                    if (path.ends_with(".open") && std::exchange(is_first, false))
+                        world.scheduler().delay(3 * kNanosPerSecond);
+                });
+            run.await("the request", kStoryPatienceNs,
+                      [&] { return stage->request(member, toggle); });
+            stage->pass(kNanosPerSecond);
+        };
+        const auto snapshots = [&] {
+            return with_storage(member, [](platform::Storage& storage) {
+                return cluster::StoredLog(storage,
+                                          cluster::find_member_directories(storage, "/tern"))
+                    .snapshots(0)
+                    .size();
+            });
+        };
+        begin_slow_snapshot(cluster::ControlToggle::snapshot);
+        member.host->crash();
+        begin_slow_snapshot(cluster::ControlToggle::shutdown);
+        run.await("the shutdown", kStoryPatienceNs, [&] { return !member.node->is_running(); });
+        if (snapshots() != 1) return run.violation("the shutdown has left no snapshot");
+        stage->await_all_active();
+    });
 }
 
 #ifdef TERN_PLANTED_FAULTS
@@ -30,10 +80,9 @@ TEST_P(PlantedInStores, IsFound) {
 INSTANTIATE_TEST_SUITE_P(
     Quickly, PlantedInStores,
     ::testing::Values(Fault::failed_entry_keeps_rows, Fault::failed_entry_keeps_effects,
-                      Fault::store_pages_unchecked, Fault::checkpoint_listed_early,
-                      Fault::checkpoint_not_synced, Fault::checkpoint_pages_unchecked,
-                      Fault::merge_not_synced, Fault::stored_keys_forgotten,
-                      Fault::stored_events_deleted),
+                      Fault::store_pages_unchecked, Fault::checkpoint_not_synced,
+                      Fault::checkpoint_pages_unchecked, Fault::merge_not_synced,
+                      Fault::stored_keys_forgotten, Fault::stored_events_deleted),
     [](const auto& each) { return std::string(to_string(each.param)); });
 #endif
 
