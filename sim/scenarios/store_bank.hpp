@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "sim/harness/run.hpp"
+#include "tern/cluster/client/events.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 
 namespace tern::sim {

@@ -45,7 +45,8 @@ TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
             stage->await_all_active();
             member.host->disk().on_change(
                 [&world, is_first = true](const std::string& path) mutable {
-                    if (path.ends_with(".open") && std::exchange(is_first, false))
+                    if ((path.ends_with(".open") || path.ends_with(".checkpoint")) &&
+                        std::exchange(is_first, false))
                         world.scheduler().delay(3 * kNanosPerSecond);
                 });
             run.await("the request", kStoryPatienceNs,
@@ -63,8 +64,9 @@ TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
         begin_slow_snapshot(cluster::ControlToggle::snapshot);
         member.host->crash();
         begin_slow_snapshot(cluster::ControlToggle::shutdown);
+        const std::size_t before = snapshots();
         run.await("the shutdown", kStoryPatienceNs, [&] { return !member.node->is_running(); });
-        if (snapshots() != 1) return run.violation("the shutdown has left no snapshot");
+        if (snapshots() != before + 1) return run.violation("the shutdown has left no snapshot");
         stage->await_all_active();
     });
 }
