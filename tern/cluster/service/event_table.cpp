@@ -169,7 +169,7 @@ EventStatus EventTable::status() const {
     return status;
 }
 
-CallRefusal EventTable::check(EventCursor cursor) const noexcept {
+CallRefusal EventTable::check(EventCursor cursor) const {
     if (cursor.sequence < oldest().sequence) return CallRefusal::trimmed;
     const bool matches =
         cursor.sequence <= newest().sequence && cursor == events_.cursor(cursor.sequence);

@@ -55,7 +55,7 @@ class EventTable {
     [[nodiscard]] EventCursor newest() const noexcept { return events_.newest(); }
     [[nodiscard]] EventStatus status() const;
     /// Returns `none`, `trimmed` or `other_history`.
-    [[nodiscard]] CallRefusal check(EventCursor cursor) const noexcept;
+    [[nodiscard]] CallRefusal check(EventCursor cursor) const;
     /// Appends the events after a checked cursor, at least one if there is one, and returns the
     /// last one's cursor.
     EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;

@@ -69,7 +69,8 @@ void StoredKeys::expire(std::int64_t until_ns) {
         if (first.empty()) throw AgentTermination("the store has lost idempotency keys", false);
         std::optional<std::int64_t> last_id;
         for (const SqlRow& row : first) {
-            if ((first_used_ns_ = row[1].integer()) > until_ns) break;
+            first_used_ns_ = row[1].integer();
+            if (first_used_ns_ > until_ns) break;
             subtract(row);
             last_id = row[0].integer();
         }
