@@ -93,7 +93,7 @@ class KeyTable {
     StoredKeys stored_;    // They were all used before those in memory.
     std::list<Key> keys_;  // the least recently used first
     std::map<std::string_view, std::list<Key>::iterator> index_;
-    std::size_t bytes_ = 0;  // of the keys in memory, without the replies
+    std::size_t bytes_ = 0;  // It counts the keys in memory, without their replies.
     std::size_t reply_bytes_ = 0;
     bool is_shared_ = false;
     std::string name_;  // scratch

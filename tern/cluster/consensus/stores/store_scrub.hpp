@@ -53,7 +53,8 @@ class StoreScrub {
     std::vector<Walk> latest_;
     std::deque<Walk> changes_;
     std::deque<Walk> pass_;
-    std::optional<CheckpointCopy> copy_;  // of the first in `changes_`, or else in `pass_`
+    // It performs the first walk in `changes_`, or else the first in `pass_`.
+    std::optional<CheckpointCopy> copy_;
     std::optional<PageFetch> fetch_;
     std::optional<std::int64_t> planned_snapshot_count_;
     std::int64_t verified_position_ = INT64_MAX;

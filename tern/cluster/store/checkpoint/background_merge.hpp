@@ -37,7 +37,7 @@ class BackgroundMerge {
     platform::Platform platform_;
     std::string cluster_directory_;
     std::int64_t reserve_;
-    std::optional<std::int64_t> keep_from_;  // of the merge that is running or complete
+    std::optional<std::int64_t> keep_from_;  // The latest merge keeps this position.
     std::int64_t retry_ns_ = INT64_MIN;
     bool is_running_ = false;
     StoreJob job_{platform_.storage};
