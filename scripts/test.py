@@ -50,11 +50,6 @@ def by_suite(
     return [replace(whole, suite=suite, shards=shards) for suite, shards in suites.items()]
 
 
-# The sanitizers cover these layers here, and all layers in `./dev release-check sanitizers`.
-SANITIZED_LAYERS = {"base", "memory", "wire", "logbuffer", "client", "driver", "archive"}
-SANITIZED_UNITS = [name for name, layer in unit_programs().items() if layer in SANITIZED_LAYERS]
-
-
 def lint(tier: Tier) -> None:
     tier.stop_building_ahead()
     tier.step("format", "./dev", "lint", "format")  # This installs the linters, so it runs alone.
@@ -63,10 +58,8 @@ def lint(tier: Tier) -> None:
 
 
 def unit(tier: Tier) -> None:
-    tier.stop_building_ahead()
     tier.step("release record", "scripts/release_record_test.py")
-    run_units(tier, "asan", SANITIZED_UNITS)
-    run_units(tier, "debug", [name for name in unit_programs() if name not in SANITIZED_UNITS])
+    run_units(tier, "debug", unit_programs())
 
 
 def integration(tier: Tier) -> None:
@@ -144,6 +137,10 @@ def clients(tier: Tier) -> None:
         tier.step("application lint", "tests/application/check", "lint")
 
 
+# `./dev release-check models` runs all searches of the model.
+SHORT_SEARCH = ["start=2", "terms=3", "entries=2", "crashes=1", "snapshots=1"]
+
+
 def sim(tier: Tier) -> None:
     models = ["consensus_model", "consensus_model_of_five", "membership_model"]
     tier.build("debug", "sim_tests", "example_ledger_test", *models)
@@ -154,7 +151,7 @@ def sim(tier: Tier) -> None:
         tier.step_beside(
             "transcripts of five", "build/debug/bin/consensus_model_of_five", "transcript", *of_five
         ),
-        tier.step_beside("consensus model", "build/debug/bin/consensus_model"),
+        tier.step_beside("consensus model", "build/debug/bin/consensus_model", *SHORT_SEARCH),
         tier.step_beside(
             "transcripts", "build/debug/bin/consensus_model", "transcript", *transcripts
         ),
@@ -219,7 +216,6 @@ TIERS = [sim, integration, bindings, clients, install, interop, unit, release, l
 # The release build comes first, because an interruption of its link would waste a minute.
 LATE_WORK = {
     "release": ["build", "release", "tern"],
-    "unit": ["build", "asan", *SANITIZED_UNITS],
     "lint": ["lint", "tidy"],
 }
 

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from xml.etree import ElementTree
 
-from capabilities import missing_capability
+from capabilities import missing_capability, works_in_namespaces
 from costs import Cost
 
 # A program that has said nothing for so long is taken for one that hangs, and ended.
@@ -20,6 +20,7 @@ SILENCE_LIMIT_S = 900
 REPORT_INTERVAL_S = 30
 # How much of what a failed test said is told again at the end of a run; its log has it all.
 FAILURE_LINES = 12
+START_LOOPBACK = "ip link set lo up"
 
 
 @dataclass
@@ -61,6 +62,12 @@ class Program:
     shards: int = 1
     environment: Mapping[str, str] = field(default_factory=dict)
     suite: str = ""  # the one that runs; empty: all
+    has_own_network: bool = False  # for each shard, if the machine permits it
+
+    def command(self) -> list[str]:
+        if not (self.has_own_network and works_in_namespaces(START_LOOPBACK)):
+            return [str(self.path)]
+        return ["unshare", "--net", "sh", "-c", f'{START_LOOPBACK} && exec "$0"', str(self.path)]
 
     def suites(self) -> list[str]:
         """Of all its tests, in their order."""
@@ -98,7 +105,7 @@ class Shard:
         # A file and not a pipe: a process that a failed test left behind would hold a pipe open.
         with self.log.open("wb") as log:
             self.process = subprocess.Popen(
-                [str(program.path)],
+                program.command(),
                 stdin=subprocess.DEVNULL,
                 stdout=log,
                 stderr=subprocess.STDOUT,

@@ -23,6 +23,10 @@ JOBS = os.cpu_count() or 1
 WAITING_JOBS = 2 * JOBS
 LOGS = ROOT / "build" / "tests"
 
+# A cluster goes on sending to the ephemeral port of a client that has died. If another test's client
+# gets that port and has the same session id, it follows the wrong cluster.
+CLUSTER_PROGRAMS = {"fault_tests", "integration_tests", "interop_tests"}
+
 # The exit code of a step that this machine does not permit.
 SKIPPED = 77
 
@@ -39,6 +43,7 @@ REPETITIONS = {
         "*IsTheSameForTheSameSeed*:SevenMembers.LiveThroughAllFaults:*/CloseAtEveryStep.*/2"
         ":*/EveryDamage.*_emptied:*/EveryDamage.*_garbage:*/EveryDamage.*_sector_zeroed"
         ":*/EveryDamage.*_cut_short:*/EveryWrite.*1:*/EveryWrite.*2:*/EveryWrite.*3"
+        ":Seeds/Regressions.*"
     ),
     "fault_tests": (
         "ClusterRetention.UsesNoMoreResources*:*/ClusterSoak.*/any:ArchiveUnderLoad.*AMillion*"
@@ -156,7 +161,8 @@ class Tier:
 
 
 def program(preset: str, name: str, shards: int = 1, **environment: str) -> Program:
-    return Program(ROOT / "build" / preset / "bin" / name, shards, environment)
+    path = ROOT / "build" / preset / "bin" / name
+    return Program(path, shards, environment, has_own_network=name in CLUSTER_PROGRAMS)
 
 
 def room_tests() -> list[str]:
@@ -167,13 +173,10 @@ def room_tests() -> list[str]:
     return [f"{room}_tests" for room in rooms]
 
 
-def unit_programs() -> dict[str, str]:
-    """The unit test programs and the fuzz targets, each with the highest layer that it links."""
-    build = (ROOT / "CMakeLists.txt").read_text()
-    fuzzers = re.findall(r"tern_fuzz_target\((\w+) +USES tern_(\w+)", build)
-    extended = re.findall(r"target_link_libraries\((\w+_tests) PRIVATE tern_(\w+)", build)
-    tests = {name: name.removesuffix("_tests") for name in room_tests()}
-    return tests | dict(extended) | {f"fuzz_{name}": layer for name, layer in fuzzers}
+def unit_programs() -> list[str]:
+    """The unit test programs and the fuzz targets."""
+    fuzzers = re.findall(r"tern_fuzz_target\((\w+)", (ROOT / "CMakeLists.txt").read_text())
+    return [*room_tests(), *(f"fuzz_{name}" for name in fuzzers)]
 
 
 def run_units(tier: Tier, preset: str, names: Sequence[str]) -> None:
