@@ -62,18 +62,35 @@ def unit_tests_with(word: str) -> list[str]:
 
 def repetitions(tier: Tier) -> None:
     environment = java()
-    tier.build("debug", "consensus_model_of_five", *REPETITIONS)
+    tier.build("debug", *REPETITIONS)
     tier.run(
         *(
             program("debug", name, JOBS, GTEST_FILTER=tests, **environment)
             for name, tests in REPETITIONS.items()
         )
     )
-    tier.step("model of five", "build/debug/bin/consensus_model_of_five")
+
+
+def models(tier: Tier) -> None:
+    names = ["consensus_model", "consensus_model_of_five"]
+    tier.build("debug", *names)
+    tier.steps({name: [f"build/debug/bin/{name}"] for name in names}, JOBS)
+
+
+def analyzer(tier: Tier) -> None:
+    tier.step("analyzer", "./dev", "lint", "analyzer")
+
+
+def proxies(tier: Tier) -> None:
+    """The conformance suite of every client behind every proxy."""
+    subprocess.run(["./dev", "clients"], cwd=ROOT, check=True)
+    tier.build("debug", "tern", "http_member")
+    check = ["clients/check", "test", "build/debug/bin/tern", "-k", "Behind"]
+    tier.step("conformance", "env", "TERN_EVERY_PROXY=1", *check)
 
 
 def sanitizers(tier: Tier) -> None:
-    run_units(tier, "asan", list(unit_programs()))
+    run_units(tier, "asan", unit_programs())
     tier.build("asan", "sim_tests")
     tier.build("tsan", "thread_tests")
     tier.run(
@@ -267,6 +284,9 @@ PARTS = {
     scripts: PROCESSES,
     files: PROCESSES,
     repetitions: [*PROCESSES, "tests/cost"],
+    models: ["sim/model", "tern/cluster/consensus/rules", "tern/base"],
+    analyzer: ["*.cpp", "*.hpp", ".clang-tidy", "cmake/tidy.cmake"],
+    proxies: HTTP,
     sanitizers: [*PROCESSES, "tests/fuzz", "tests/golden"],
     newer: [*PROCESSES, "tests/golden", "tests/metrics"],
     same: SIMULATED,

@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import http
+import os
 import unittest
 
 import proxy
@@ -429,6 +430,11 @@ class PythonBehindHAProxy(Conformance, unittest.TestCase):
 
 class TypeScriptBehindHAProxy(Conformance, unittest.TestCase):
     command, front = TypeScript.command, "haproxy"
+
+
+# `./dev release-check proxies` runs every client behind every proxy.
+if "TERN_EVERY_PROXY" not in os.environ:
+    del GoBehindHAProxy, PythonBehindNginx, TypeScriptBehindNginx, TypeScriptBehindHAProxy
 
 
 class Failover(unittest.TestCase):
