@@ -34,12 +34,13 @@ class Section:
     table: Callable[[str], tables.Table] | None  # None draws the chart.
 
 
+# Several benchmarks measure the same quantity. The page shows it in only one table.
 SECTIONS = {
     "sustained": Section(
         "cluster --only=sustained --column='calls single' --json",
         "--rounds=5",
         "--rounds=1 --sustain=3 -Dtern.cluster.snapshot.log.length=8m",
-        tables.cluster,
+        lambda output: tables.without(tables.by_column(output), ", ns$"),
     ),
     "durable": Section(
         "cluster --sync --only=echo --only=idle --only=throughput --in-flight=1m --json"
@@ -47,7 +48,7 @@ SECTIONS = {
         " --column='bare quorum' --column='bare disk'",
         "--rounds=5 --seconds=1 --messages=1000 --warm-up=500",
         "--rounds=1 --seconds=0.1 --messages=10 --warm-up=0",
-        tables.cluster,
+        lambda output: tables.without(tables.by_column(output), "calls|, ns$"),
     ),
     "paced": Section("paced", "--rounds=5 --seconds=1.5", "--rounds=1 --seconds=0.1", tables.paced),
     "store": Section(
@@ -63,7 +64,7 @@ SECTIONS = {
         "defaults",
         "--rounds=5 --seconds=0.3",
         "--rounds=1 --seconds=0.05 --sessions=5",
-        tables.first_values,
+        lambda output: tables.without(tables.first_values(output), "run_member|tern node"),
     ),
     "security": Section(
         "security --sync",
@@ -84,7 +85,7 @@ SECTIONS = {
         "cluster --sync --only=kill --column=tern --json",
         "--rounds=5",
         "--rounds=1",
-        lambda output: [row for row in tables.cluster(output) if "memory" not in row[0]],
+        lambda output: tables.without(tables.by_column(output), "memory"),
     ),
     "transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
     "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),

@@ -10,7 +10,6 @@ Rounds = dict[str, dict[str, list[float]]]
 TITLES = {
     "upstream": "Aeron",
     "calls single": "Calls, `single`",
-    "calls shared": "Calls, `shared`",
     "disk alone": "Raw file I/O",
     "with a log": "File I/O through a log buffer",
     "p50_us": "Round trip p50, µs",
@@ -20,16 +19,6 @@ TITLES = {
     "frozen_host_ms": "Frozen host, ms",
     "frozen_disk_ms": "Frozen disk, ms",
     "longest_wait_ms": "Transfer, ms",
-}
-# Linux keeps the first 15 characters of a thread's name.
-THREADS = {
-    "tern-node": "node",
-    "[conductor, sen": "driver",
-    "archive": "archive",
-    "archive-writer": "writer",
-    "log-pages": "page",
-    "consensus-modul": "consensus",
-    "clustered-servi": "service",
 }
 
 
@@ -60,6 +49,13 @@ def printed(output: str) -> Table:
     return [[text for text in row if text != "target"] for row in rows if len(row) > 1]
 
 
+def without(table: Table, pattern: str) -> Table:
+    """Leaves out the rows and columns whose titles match, and the rows that are then empty."""
+    kept = [i for i, title in enumerate(table[0]) if not re.search(pattern, title, re.IGNORECASE)]
+    rows = [[row[i] for i in kept if i < len(row)] for row in table]
+    return [row for row in rows if any(row[1:]) and not re.search(pattern, row[0], re.IGNORECASE)]
+
+
 def paced(output: str) -> Table:
     header, *rows = printed(output)
     return [["Median", *header], *(row + [""] * (len(header) + 1 - len(row)) for row in rows)]
@@ -82,13 +78,6 @@ def by_row(output: str) -> Table:
 
 def by_column(output: str) -> Table:
     return [list(column) for column in zip(*by_row(output), strict=True)]
-
-
-def cluster(output: str) -> Table:
-    """Names the leader's threads by their roles, and leaves out those that only keep watch."""
-    for thread, role in THREADS.items():
-        output = output.replace(f"CPU time of {thread},", f"{role} thread,")
-    return [row for row in by_column(output) if not re.search("CPU time of .*, ns", row[0])]
 
 
 def waits(output: str) -> Table:
