@@ -2,7 +2,8 @@
 
 A restart is the time from starting a killed follower until it is ready, as the median of five. The
 longest wait is that of 1,000 transactions a second while one snapshot follows the other, and the
-bare quorum runs beside them on the same disk. Then 1 % of the pages change while one member is away,
+bare quorum runs beside them on the same disk. That starts in the steady state, in which each snapshot
+is followed by the merge of an old one. The same load also runs without snapshots. Then 1 % of the pages change while one member is away,
 and the others delete the log that it lacks. The largest size needs ten times its space on the disk.
 
 TERN_BENCH_PROGRAMS names a directory with programs to use instead of building them.
@@ -43,6 +44,10 @@ class Bank:
         self.transact(0.001)
         self.snapshot()
         self._await_merge()
+        for _ in range(RETAINED_SNAPSHOTS):
+            self.snapshot()
+        for i in range(3):
+            self._await_line(i, "deleted the snapshots before")
         self.length = (self._store(0) / "base.pages").stat().st_size
 
     def transact(self, seconds: float) -> float:
@@ -140,7 +145,7 @@ def longest_ms(*client: str | Path) -> float:
     return float(json.loads(output_of(*client, timeout=TIMEOUT_S))["max_us"]) / 1000
 
 
-def longest_waits(bank: Bank, parent: Path, seconds: int) -> list[float]:
+def longest_waits(bank: Bank, parent: Path, seconds: int, with_snapshots: bool) -> list[float]:
     with ExitStack() as stack:
         bare = Members(stack, parent, TIMEOUT_S)
         port = str(bare.port)
@@ -150,7 +155,7 @@ def longest_waits(bank: Bank, parent: Path, seconds: int) -> list[float]:
             pool.submit(bank.transact, seconds),
             pool.submit(longest_ms, BARE, "client", port, "1000", str(seconds)),
         ]
-        while not loads[0].done():
+        while with_snapshots and not loads[0].done():
             bank.snapshot()
             time.sleep(1)
         return [load.result() for load in loads]
@@ -164,7 +169,8 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
         report("filling the store")
         bank = Bank(stack, arguments.dir, megabytes)
         report("taking snapshots under load")
-        own_wait, bare_wait = longest_waits(bank, arguments.dir, arguments.seconds)
+        own_wait, bare_wait = longest_waits(bank, arguments.dir, arguments.seconds, True)
+        usual_wait, _ = longest_waits(bank, arguments.dir, arguments.seconds, False)
         report("restarting a follower")
         restart = median(bank.restart_ms() for _ in range(5))
         report("copying to a backup and a member")
@@ -174,6 +180,7 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
             "restart after kill -9, ms": restart,
             "longest wait during snapshots, ms": own_wait,
             "the bare quorum's beside it, ms": bare_wait,
+            "longest wait without snapshots, ms": usual_wait,
             "copied to a returning member, %": 100 * to_member / bank.length,
             "copied to a backup, %": 100 * to_backup / bank.length,
             "peak resident memory, MiB": bank.peak_memory_mib(),

@@ -17,6 +17,8 @@ class BackgroundWorker {
     virtual void start() = 0;
     /// Call this in every duty cycle. The end of a job wakes the agent's thread if it is parked.
     [[nodiscard]] virtual bool is_busy() noexcept = 0;
+    /// Later jobs get only a small share of a CPU that other threads want. It cannot be undone.
+    virtual void lower_priority() noexcept {}
 };
 
 /// A job must not throw.

@@ -12,8 +12,8 @@
 namespace tern::cluster {
 namespace {
 
-/// They cover 1 GiB of a store.
-constexpr std::size_t kCachedTreeLeaves = 1024;
+/// The hashes may take this part of the cache. With the default cache, they cover 5 GB of a store.
+constexpr std::int64_t kTreeDivisor = 4;
 /// The index of the changed pages may take this part of the cache.
 constexpr std::int64_t kIndexDivisor = 4;
 /// While the frozen pages fill the cache, new ones get this part of it on top.
@@ -38,11 +38,23 @@ void StorePages::load(std::int64_t position, std::uint64_t id) {
     latest_ = found.value_or(Checkpoint{position, id});
     try {
         if (!found) throw DamagedPage(pool_->directory(), 0);
-        reader_.emplace(*pool_, latest_.root, kCachedTreeLeaves);
+        read_from(latest_.root);
         file_.grow(reader_->length());
+        share_cache();
     } catch (const DamagedPage& damage) {
         fail(damage);
     }
+}
+
+void StorePages::read_from(const PageHash& root) {
+    if (reader_) return reader_->change_root(root);
+    // A quarter of this memory is for the upper levels.
+    const auto nodes = static_cast<std::size_t>(max_tree_length() / WorkingFile::kPageLength);
+    reader_.emplace(*pool_, root, std::max<std::size_t>(nodes * 3 / 4, 1));
+}
+
+std::int64_t StorePages::max_tree_length() const noexcept {
+    return place_.cache_length / kTreeDivisor;
 }
 
 void StorePages::read(std::uint32_t number, StorePage& into) {
@@ -56,7 +68,7 @@ void StorePages::read(std::uint32_t number, StorePage& into) {
         const auto next =
             frozen_.empty() ? std::nullopt : pool_->directory().find(frozen_.front().checkpoint.id);
         if (!next || next->root == reader_->root()) fail(damage);
-        reader_.emplace(*pool_, next->root, kCachedTreeLeaves);
+        read_from(next->root);
         read(number, into);
     }
 }
@@ -93,7 +105,9 @@ void StorePages::begin_checkpoint(std::int64_t position, std::uint64_t id) {
 }
 
 void StorePages::share_cache() noexcept {
-    std::int64_t length = place_.cache_length;
+    const std::int64_t tree_length =
+        file_.size() / WorkingFile::kPageLength * std::int64_t{sizeof(PageHash)};
+    std::int64_t length = place_.cache_length - std::min(tree_length, max_tree_length());
     for (const Frozen& each : frozen_) length -= each.pages->memory_length();
     file_.set_cache_length(std::max(length, place_.cache_length / kLeastCacheDivisor));
 }
@@ -120,9 +134,8 @@ void StorePages::write(Frozen& frozen, const std::atomic<bool>& must_stop) const
 }
 
 bool StorePages::poll() {
-    if (running_ == Job::none) return false;
     try {
-        if (job_->is_running()) return true;
+        if (job_ && job_->is_running()) return true;
     } catch (const DamagedPage& damage) {
         fail(damage);
     } catch (const AgentTermination&) {
@@ -133,13 +146,14 @@ bool StorePages::poll() {
         throw Error(fmt::format("the store's checkpoint at log position {} has failed: {}",
                                 position, error.what()));
     }
+    if (running_ == Job::none) return false;
     if (std::exchange(running_, Job::none) == Job::freeing) {
         share_cache();
         if (!frozen_.empty()) begin_writing();
         return !frozen_.empty();
     }
     latest_ = frozen_.front().checkpoint;
-    reader_.emplace(*pool_, latest_.root, kCachedTreeLeaves);
+    read_from(latest_.root);
     max_index_length_ = place_.cache_length / kIndexDivisor;
     // Freeing the pages and their file takes long too.
     auto pages = std::move(frozen_.front().pages);

@@ -44,6 +44,8 @@ class StorePages {
     };
     enum class Job : std::uint8_t { none, writing, freeing };
 
+    void read_from(const PageHash& root);
+    [[nodiscard]] std::int64_t max_tree_length() const noexcept;
     void read(std::uint32_t number, StorePage& into);
     void share_cache() noexcept;
     void begin_writing();

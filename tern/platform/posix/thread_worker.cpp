@@ -1,6 +1,7 @@
 #include "tern/platform/posix/thread_worker.hpp"
 
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 
 #include <atomic>
 #include <condition_variable>
@@ -47,7 +48,12 @@ class ThreadWorker final : public BackgroundWorker {
         return false;
     }
 
+    void lower_priority() noexcept override { must_lower_priority_ = true; }
+
   private:
+    /// A thread with this nice value weighs a tenth of a normal one.
+    static constexpr int kLowPriority = 10;
+
     /// An agent can move to another thread, even during a job.
     void wake_this_thread() noexcept {
         WakeSet& owner = WakeSet::of_this_thread();
@@ -72,6 +78,8 @@ class ThreadWorker final : public BackgroundWorker {
         name_thread(name);
         unpin_thread();
         while (await_job()) {
+            // On Linux, this affects only the calling thread. A failure does no harm.
+            if (must_lower_priority_.exchange(false)) ::setpriority(PRIO_PROCESS, 0, kLowPriority);
             job_();
             is_busy_.store(false, std::memory_order_release);
             ::eventfd_write(signal_.get(), 1);
@@ -86,6 +94,7 @@ class ThreadWorker final : public BackgroundWorker {
     std::condition_variable changed_;
     std::atomic<bool> is_busy_{false};
     std::atomic<bool> is_closing_{false};
+    std::atomic<bool> must_lower_priority_{false};
     std::thread thread_;  // This is last, because the thread uses the other members.
 };
 

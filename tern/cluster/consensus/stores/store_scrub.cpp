@@ -15,10 +15,12 @@ StoreScrub::StoreScrub(ReplicaState& replica, const LogExtent& extent, PageExcha
     : replica_(replica),
       extent_(extent),
       pages_(pages),
+      reading_(replica.platform.storage),
       next_pass_ns_(replica.now_ns() +
                     std::min(Scrubber::kFirstPassAfterNs, replica.ctx.scrub_interval_ns)) {}
 
 void StoreScrub::pause() {
+    reading_.stop();
     if (copy_) (changes_.empty() ? pass_ : changes_).front().from = copy_->progress();
     copy_.reset();
 }
@@ -74,7 +76,7 @@ void StoreScrub::plan_pass() {
 
 int StoreScrub::poll(bool is_urgent) try {
     const std::int64_t rate = replica_.ctx.scrub_bytes_per_second;
-    if (rate == 0) return 0;
+    if (rate == 0 || reading_.is_running()) return 0;
     if (changes_.empty() && planned_snapshot_count_ != replica_.snapshot_count()) plan_changes();
     if (latest_.empty()) return 0;
     if (changes_.empty() && pass_.empty()) plan_pass();
@@ -104,9 +106,18 @@ int StoreScrub::walk() {
         copy_.emplace(next.directory, next.target, next.trusted_root, next.from);
         fetch_.emplace(replica_.platform.clock, pages_.source(-1));
     }
-    const int pages = fetch_->poll(*copy_, kPagesPerPoll);
-    if (copy_->is_complete()) end_walk();
-    return pages;
+    const int pages = std::exchange(pages_read_, 0);
+    // During a repair, this thread reads too, so that it can ask for many pages at once.
+    if (!copy_->missing().empty()) return pages + fetch_->poll(*copy_, kPagesPerPoll);
+    copy_->is_complete() ? end_walk() : begin_reading();
+    return std::max(pages, 1);
+}
+
+void StoreScrub::begin_reading() {
+    constexpr int kPagesPerJob = 256;
+    reading_.start([this](const std::atomic<bool>& must_stop) {
+        while (pages_read_ < kPagesPerJob && !must_stop && copy_->advance(1) > 0) ++pages_read_;
+    });
 }
 
 void StoreScrub::end_walk() {

@@ -1,6 +1,7 @@
 #pragma once
 // Reads the pages of this member's stores back, and fetches damaged ones from the others (STO-7).
 // It reads what each new snapshot has changed, and at the scrub's interval the whole latest one.
+// Another thread reads, because the module's thread must not wait for the disk.
 //
 // Damage that no member can repair is thrown as DamagedData. Thread safety: the module's thread.
 
@@ -11,6 +12,7 @@
 
 #include "tern/cluster/consensus/peers/log_extent.hpp"
 #include "tern/cluster/consensus/stores/page_exchange.hpp"
+#include "tern/cluster/store/checkpoint/store_job.hpp"
 
 namespace tern::cluster {
 
@@ -44,6 +46,7 @@ class StoreScrub {
     void plan_changes();
     void plan_pass();
     int walk();
+    void begin_reading();
     void end_walk();
     void pause();
 
@@ -56,6 +59,8 @@ class StoreScrub {
     // It performs the first walk in `changes_`, or else the first in `pass_`.
     std::optional<CheckpointCopy> copy_;
     std::optional<PageFetch> fetch_;
+    int pages_read_ = 0;
+    StoreJob reading_;  // While it runs, it owns `copy_` and `pages_read_`.
     std::optional<std::int64_t> planned_snapshot_count_;
     std::int64_t verified_position_ = INT64_MAX;
     StoreLengths lengths_;

@@ -15,7 +15,7 @@
 namespace tern::cluster {
 
 /// Whoever writes many pages syncs after this many, so that the log's syncs never wait for more.
-inline constexpr std::uint32_t kPagesPerSync = 512;
+inline constexpr std::uint32_t kPagesPerSync = 64;
 
 class PackIndex {
   public:

@@ -58,6 +58,8 @@ class CheckpointReader {
     CheckpointReader(PagePool& pool, const PageHash& root, std::size_t cached_leaves = 1);
 
     [[nodiscard]] const PageHash& root() const { return root_; }
+    /// Continues with another checkpoint, and keeps the nodes that the two have in common.
+    void change_root(const PageHash& root) noexcept { root_ = root; }
     [[nodiscard]] std::int64_t page_count();
     [[nodiscard]] std::int64_t length() { return page_count() * std::int64_t{kStorePageLength}; }
     [[nodiscard]] PageHash hash_at(PageAddress address);

@@ -1,5 +1,6 @@
 #pragma once
-// Runs one long job of a store at a time on another thread. Its owner polls it at every tick.
+// Runs one long job of a store at a time on another thread, which has a low priority. Its
+// owner polls it at every tick, also between jobs.
 //
 // Thread safety: the owner's thread.
 
@@ -26,20 +27,22 @@ class StoreJob {
     void start(Body body) {
         body_ = std::move(body);
         must_stop_ = false;
-        if (!worker_) worker_ = storage_.make_worker("tern-store", [this] { run(); });
+        if (!worker_) {
+            worker_ = storage_.make_worker("tern-store", [this] { run(); });
+            if (worker_) worker_->lower_priority();
+        }
         worker_ ? worker_->start() : run();
     }
     /// Throws what the job has thrown, once.
     [[nodiscard]] bool is_running() {
         if (worker_ && worker_->is_busy()) return true;
-        worker_.reset();
         if (failure_) std::rethrow_exception(std::exchange(failure_, nullptr));
         return false;
     }
     /// Asks the job to stop, and waits for that.
     void stop() noexcept {
         must_stop_ = true;
-        worker_.reset();
+        if (worker_ && worker_->is_busy()) worker_.reset();
         failure_ = nullptr;
     }
 
