@@ -3,7 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <nlohmann/json.hpp>
+
 #include "tests/support/counter_hosts.hpp"
+#include "tests/support/small_disk.hpp"
 
 namespace tern::sql_cluster {
 namespace {
@@ -33,11 +36,11 @@ class SqlCluster : public support::CounterHosts {
                         "&& ! ls *.pack; do sleep 0.05; done' >/dev/null 2>&1",
                         host));
     }
-    void damage_page(int host) const {
+    void damage_page(int host, int page = 500) const {
         shell(
-            fmt::format("echo damage | dd of={}/data/cluster/store/0/base.pages bs=4096 seek=500 "
+            fmt::format("echo damage | dd of={}/data/cluster/store/0/base.pages bs=4096 seek={} "
                         "conv=notrunc status=none",
-                        host));
+                        host, page));
     }
 };
 
@@ -71,6 +74,67 @@ TEST_F(SqlCluster, CopiesRepairsAndRestoresItsPages) {
     EXPECT_EQ(total(), "n\n8000\n");
 }
 
+TEST_F(SqlCluster, MembersThatAreAllDamagedRepairEachOther) {
+    for (const int host : {0, 1, 2}) start_sql(host);
+    fill();
+    tool(leader(), {"snapshot"});
+    for (const int host : {0, 1, 2}) await_merge(host);
+    sql("UPDATE t SET n = 2");
+    stop_all();
+    for (const int host : {0, 1, 2}) damage_page(host, 500 + host);
+    damage_page(0, 501);
+    for (const int host : {0, 1, 2}) start_sql(host);
+    EXPECT_EQ(total(), "n\n8000\n");
+    tool(leader(), {"shutdown", "--wait"});
+    for (const int host : {0, 1, 2})
+        run_on(host, {"tern", "store", "export", data(host), path(fmt::format("{}.db", host))});
+    shell("cmp 0.db 1.db && cmp 0.db 2.db");
+}
+
+TEST_F(SqlCluster, MovesToANewMemberAndIsRestoredToAnEarlierTime) {
+    start_sql(0, "10.77.0.1:9000");
+    fill();
+    tool(0, {"raise-level"});
+    tool(0, {"snapshot"});
+    tool(0, {"add-member", "1=10.77.0.2:9000"});
+    start_sql(1, "10.77.0.1:9000,10.77.0.2:9000");
+    await_log(1, "copied the store from member 0");
+    tool(0, {"promote", "1"});
+    tool(0, {"transfer-leadership", "1"});
+    tool(1, {"remove-member", "0"});
+    members_.erase(0);
+    sql("UPDATE t SET n = 2");
+    sql("DROP TABLE t");
+    const auto log = run({"tern", "log", data(1), "--json"});
+    const auto line = log.rfind('\n', log.rfind("session-open")) + 1;
+    const std::string time =
+        nlohmann::json::parse(log.substr(line, log.find('\n', line) - line))["time"];
+    stop(1);
+    shell("mv 1 old && rm -r 0");
+    run_on(0, {"tern", "restore", path("old/data"), data(0), "--before", time});
+    start_sql(0, "10.77.0.1:9000");
+    EXPECT_EQ(total(), "n\n8000\n");
+}
+
+TEST_F(SqlCluster, AFollowerWhoseDiskFillsUpCatchesUpAfterwards) {
+    support::SmallDisk disk(platform_, path("2"), 400);
+    if (!disk.is_there()) GTEST_SKIP() << disk.why_not();
+    for (const int host : {0, 1, 2}) start_sql(host);
+    await_health(2);
+    tool(leader(), {"transfer-leadership", "0"});
+    disk.fill();
+    fill();
+    tool(0, {"snapshot"});
+    sql("UPDATE t SET n = 2");
+    run_on(2, {"tern", "health", data(2)}, 1);
+    disk.make_room();
+    members_.erase(2);
+    start_sql(2);
+    tool(leader(), {"transfer-leadership", "2"});
+    EXPECT_EQ(total(), "n\n8000\n");
+    stop_all();
+}
+
 TEST_F(SqlCluster, AloneSeedsANewLogAndNamesItsDamage) {
     start_sql(0, "10.77.0.1:9000");
     fill();
@@ -99,6 +163,8 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     const std::vector<std::pair<std::string, const char*>> refusals{
         {endless + "SELECT count(*) FROM n", "more than 10000000 steps"},
         {endless + "INSERT INTO t SELECT NULL, 1, zeroblob(60000) FROM n", "steps"},
+        {endless + "SELECT i, zeroblob(60000) FROM n ORDER BY -i", "512 MiB"},
+        {"CREATE TABLE u AS " + endless + "SELECT zeroblob(60000) FROM n", "512 MiB"},
         {doubling + " SELECT * FROM a29", "too much memory"},
         {"UPDATE t SET filler = zeroblob(70000)", "too big"},
         {"SELECT * FROM t", "longer than 500 KiB"},

@@ -28,6 +28,11 @@ class WrongBank(Bank):
             self.store.execute("UPDATE accounts SET balance = 99 WHERE name = 'ada'")
 
 
+class UpgradedBank(Bank):
+    versions = range(2)
+    schema = (*Bank.schema, "ALTER TABLE accounts ADD bonus; UPDATE accounts SET bonus = balance / 10")
+
+
 def transfer(amount):
     update = "UPDATE accounts SET balance = balance + ? WHERE name = ?"
     return json.dumps([[update, amount, "grace"], [update, -amount, "ada"]])
@@ -37,5 +42,5 @@ OPEN = json.dumps([["INSERT INTO accounts VALUES ('ada', 100, NULL), ('grace', 0
 BALANCES = "SELECT balance FROM accounts WHERE name IN ('ada', 'grace') ORDER BY name"
 
 if __name__ == "__main__":
-    is_wrong = sys.argv[1] == "--other-rows" and sys.argv.pop(1)
-    tern.run_service(WrongBank if is_wrong else Bank)
+    variants = {"--other-rows": WrongBank, "--upgraded": UpgradedBank}
+    tern.run_service(variants[sys.argv.pop(1)] if sys.argv[1] in variants else Bank)

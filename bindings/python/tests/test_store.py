@@ -84,3 +84,33 @@ def test_a_member_whose_rows_differ_is_repaired():
         cluster.members[2].await_output("differ")
         client.call(transfer(30))
         assert json.loads(client.query(BALANCES)) == [[70], [30]]
+
+
+def test_a_rolling_upgrade_changes_the_schema_and_keeps_the_keys_and_events_on_disk():
+    padded = json.dumps([["SELECT ?", " " * 2000]])
+    bonuses = "SELECT bonus FROM accounts ORDER BY name"
+    with (
+        running_cluster(BANK, BANK, BANK) as cluster,
+        tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
+    ):
+        client.call(OPEN)
+        client.call(transfer(30), key="first")
+        for number in range(500):
+            client.call(padded, key=str(number))
+        wait_for("the limit", lambda: cluster.leader().tool("set-limit", "max_key_bytes", "8g"))
+        wait_for("the snapshot", lambda: cluster.leader().tool("snapshot"))
+        for member in cluster.members:
+            member.kill()
+            member.command.insert(len(BANK), "--upgraded")
+            member.start()
+            member.await_output(": ready")
+        wait_for("the version", lambda: cluster.leader().tool("raise-service-version", "1"))
+        for member in cluster.members:
+            wait_for("a snapshot", lambda: cluster.leader().tool("snapshot"))
+            member.kill()
+            member.start()
+            member.await_output(": ready")
+            client.call(transfer(30), key="first")
+            assert json.loads(client.query(bonuses)) == [[7], [3]]
+        assert json.loads(client.query(BALANCES)) == [[70], [30]]
+        assert client.event_status().newest.sequence == 502

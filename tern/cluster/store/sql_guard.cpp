@@ -31,7 +31,8 @@ std::uint64_t mix_sql_value(std::uint64_t hash, sqlite3_value* value) {
 
 }  // namespace
 
-SqlGuard::SqlGuard(const SqliteConnection& connection) {
+SqlGuard::SqlGuard(const SqliteConnection& connection, const std::int64_t& growth)
+    : growth_(growth) {
     sqlite().set_authorizer(
         connection.get(),
         [](void* self, int action, const char* subject, const char*, const char* database,
@@ -43,7 +44,9 @@ SqlGuard::SqlGuard(const SqliteConnection& connection) {
         connection.get(), kStepsPerCheck,
         [](void* self) {
             auto& guard = *static_cast<SqlGuard*>(self);
-            return guard.is_counting_ && (guard.steps_left_ -= kStepsPerCheck) < 0 ? 1 : 0;
+            if (!guard.is_counting_) return 0;
+            guard.steps_left_ -= kStepsPerCheck;
+            return guard.is_out_of_steps() || guard.is_out_of_space() ? 1 : 0;
         },
         this);
     sqlite().preupdate_hook(

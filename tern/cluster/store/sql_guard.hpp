@@ -20,7 +20,8 @@ class SqlGuard {
         std::uint64_t rows_hash = 0;
     };
 
-    explicit SqlGuard(const SqliteConnection& connection);
+    /// `growth` counts the bytes by which its files have grown.
+    SqlGuard(const SqliteConnection& connection, const std::int64_t& growth);
     SqlGuard(const SqlGuard&) = delete;
     SqlGuard& operator=(const SqlGuard&) = delete;
 
@@ -34,6 +35,7 @@ class SqlGuard {
     }
     /// Until the next allow_steps(), it allows those of a query, and changed rows cost steps too.
     void be_strict() noexcept {
+        if (!is_strict_) max_growth_ = growth_ + kMaxStrictGrowth;
         steps_left_ = std::min(steps_left_, kMaxSqlStepsPerQuery);
         is_strict_ = true;
     }
@@ -43,15 +45,21 @@ class SqlGuard {
     void start_counting() noexcept { is_counting_ = true; }
     void stop_counting(sqlite3_stmt* statement) noexcept;
     [[nodiscard]] bool is_out_of_steps() const noexcept { return steps_left_ < 0; }
+    [[nodiscard]] bool is_out_of_space() const noexcept {
+        return is_strict_ && growth_ > max_growth_;
+    }
 
   private:
     static constexpr int kStepsPerCheck = 1000;
     static constexpr int kChangedBytesPerStep = 8;
+    static constexpr std::int64_t kMaxStrictGrowth = 512 << 20;
 
     int authorize(int action, const char* subject, const char* database) noexcept;
     void on_row(sqlite3* connection, int action, std::string_view table, std::int64_t old_id,
                 std::int64_t new_id) noexcept;
 
+    const std::int64_t& growth_;
+    std::int64_t max_growth_ = 0;
     Findings findings_;
     bool is_watching_ = false;
     bool is_counting_ = false;

@@ -163,11 +163,12 @@ class SqliteDatabase final : public Database {
     struct Open {
         Open(const SqliteSystem& system, const StorePlace& place)
             : connection(connect_to_store(system.name(), place)),
-              functions(connection, system.name()) {}
+              functions(connection, system.name()),
+              guard(connection, system.growth()) {}
 
         SqliteConnection connection;
         SqlFunctions functions;
-        SqlGuard guard{connection};
+        SqlGuard guard;
         SqliteStatement begin{connection, "BEGIN"};
         SqliteStatement commit{connection, "COMMIT"};
         SqliteStatement roll_back{connection, "ROLLBACK"};
@@ -298,6 +299,11 @@ class SqliteDatabase final : public Database {
                     "the SQL has taken more than {} steps. Add an index, or do the work in parts",
                     mode_ == Mode::query || guard.is_strict() ? kMaxSqlStepsPerQuery
                                                               : kMaxSqlStepsPerEntry),
+                SQLITE_INTERRUPT);
+        }
+        if (guard.is_out_of_space() && (code & 0xFF) != SQLITE_IOERR) {
+            abort_ = error.emplace(
+                "the SQL needs more than 512 MiB of new or temporary space. Do the work in parts",
                 SQLITE_INTERRUPT);
         }
         if (!error) {

@@ -12,6 +12,7 @@ struct SqliteSystem::OpenFile {
     sqlite3_file base;
     SqliteSystem* system;
     WorkingFile* file;  // It is owned, unless it is the database.
+    bool is_journal;
 
     static OpenFile& of(sqlite3_file* base) { return *reinterpret_cast<OpenFile*>(base); }
     [[nodiscard]] bool is_database() const { return file == &system->database(); }
@@ -42,7 +43,10 @@ struct SqliteSystem::OpenFile {
     static int write(sqlite3_file* base, const void* from, int length, sqlite3_int64 offset) {
         const ConstBytes bytes(static_cast<const std::byte*>(from),
                                static_cast<std::size_t>(length));
-        return of(base).attempt([&](WorkingFile& file) { file.write(offset, bytes); });
+        OpenFile& self = of(base);
+        if (!self.is_journal)
+            self.system->growth_ += std::max(offset + length - self.file->size(), 0LL);
+        return self.attempt([&](WorkingFile& file) { file.write(offset, bytes); });
     }
     static int truncate(sqlite3_file* base, sqlite3_int64 size) {
         return of(base).attempt([&](WorkingFile& file) { file.truncate(size); });
@@ -111,7 +115,8 @@ int SqliteSystem::open(sqlite3_file* memory, int flags) noexcept {
     try {
         WorkingFile* const file =
             (flags & SQLITE_OPEN_MAIN_DB) != 0 ? &database() : new WorkingFile(temporary_place_);
-        OpenFile::of(memory) = {{OpenFile::methods()}, this, file};
+        const bool is_journal = (flags & (SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUBJOURNAL)) != 0;
+        OpenFile::of(memory) = {{OpenFile::methods()}, this, file, is_journal};
         return SQLITE_OK;
     } catch (const std::bad_alloc&) {
         return SQLITE_NOMEM;

@@ -28,6 +28,9 @@ class SqliteSystem {
     [[nodiscard]] StorePages& pages() noexcept { return pages_; }
     [[nodiscard]] WorkingFile& database() noexcept { return pages_.file(); }
     void set_time(std::int64_t epoch_ms) noexcept { epoch_ms_ = epoch_ms; }
+    /// It counts the bytes by which the database and the temporary files have grown. Journals do
+    /// not count, so that a large table can be dropped.
+    [[nodiscard]] const std::int64_t& growth() const noexcept { return growth_; }
     /// Why SQLite has been given an I/O error, if it has.
     [[nodiscard]] Failure take_failure() noexcept { return std::exchange(failure_, {}); }
 
@@ -41,6 +44,7 @@ class SqliteSystem {
     StorePages pages_;
     sqlite3_vfs vfs_{};
     std::int64_t epoch_ms_ = 0;
+    std::int64_t growth_ = 0;
     Failure failure_;
 };
 
