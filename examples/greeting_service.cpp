@@ -1,64 +1,35 @@
-// A clustered service: it greets whoever sends a name, and counts the visitors. Every member of the
-// cluster runs it, and all of them count the same, because they see the same log.
+// A clustered service in a process of its own: it greets whoever sends a name, and counts the
+// visitors. Every member runs it, and all of them count the same, because they see the same log.
 //
-//   tern node --service none node.properties &          # on each member
-//   example_greeting_service -Daeron.cluster.dir=...    # beside each node, same settings
-//
-// Shown here: state that follows from messages alone, answers, and a snapshot by hand, as
-// upstream's services write it. tern/cluster/service/state_machine.hpp has less to write.
+//   tern node --data DIR &                   # on each member
+//   example_greeting_service --data DIR      # beside each node
 
 #include <fmt/format.h>
 
-#include <array>
-#include <cstdio>
 #include <memory>
+#include <string>
 
-#include "tern/client/exclusive_publication.hpp"
-#include "tern/client/image.hpp"
-#include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/run_service.hpp"
+#include "tern/cluster/service/state_machine.hpp"
 
 namespace {
 
-using tern::ConstBytes;
-using tern::cluster::ClientSession;
-using tern::cluster::Cluster;
-
-class GreetingService final : public tern::cluster::ClusteredService {
+class GreetingService final : public tern::cluster::StateMachine {
   public:
-    void on_start(Cluster& cluster, tern::client::Image* snapshot) override {
-        cluster_ = &cluster;
-        bool is_loaded = snapshot == nullptr;  // a fresh start has nothing to load
-        while (!is_loaded) {
-            const auto load = [&](ConstBytes message, const tern::client::Header&) {
-                if (message.size() != sizeof(visitors_))
-                    throw tern::Error("the snapshot was not written by this service");
-                visitors_ = tern::load<std::int64_t>(message.data());
-                is_loaded = true;
-            };
-            cluster.idle(snapshot->poll(load, 1));
-        }
-        fmt::print("started with {} visitors\n", visitors_);
-        std::fflush(stdout);
-    }
-
-    void on_session_message(ClientSession* session, std::int64_t /*timestamp*/, ConstBytes name,
-                            const tern::client::Header& /*header*/) override {
-        ++visitors_;
-        if (session == nullptr) return;
-        const std::string greeting =
-            fmt::format("Hello {}, you are visitor {}", tern::as_text(name), visitors_);
-        tern::cluster::answer(*cluster_, *session, tern::as_bytes(greeting));
-    }
-
-    void on_take_snapshot(tern::client::ExclusivePublication& snapshot) override {
-        std::array<std::byte, sizeof(visitors_)> state;
-        tern::store(state.data(), visitors_);
-        while (snapshot.offer(state) < 0) cluster_->idle();
-    }
+    GreetingService() { enable_exactly_once(); }
 
   private:
-    Cluster* cluster_ = nullptr;
+    void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes name) override {
+        answer(sender,
+               fmt::format("Hello {}, you are visitor {}", tern::as_text(name), ++visitors_));
+    }
+    void save(tern::cluster::SnapshotWriter& snapshot) override {
+        snapshot.write(std::to_string(visitors_));
+    }
+    void load(tern::ConstBytes record) override {
+        visitors_ = std::stoll(std::string(tern::as_text(record)));
+    }
+
     std::int64_t visitors_ = 0;
 };
 

@@ -123,14 +123,12 @@ class Examples : public ::testing::Test {
 TEST_F(Examples, service_and_client) {
     const support::MemberFiles member(platform_, scratch_.path());
     const std::vector<std::string> settings = support::as_defines(member.settings());
-    const auto cycle = [&](const std::vector<std::string>& names, const std::string& started,
-                           const std::string& greetings) {
+    const auto cycle = [&](const std::vector<std::string>& names, const std::string& greetings) {
         std::vector<std::string> arguments = {"node", "--service", "none"};
         arguments.insert(arguments.end(), settings.begin(), settings.end());
         auto node = support::start_tern(arguments);
         await_line(*node, "waiting for 1 service container");
         auto service = start("greeting_service", settings);
-        EXPECT_EQ(await_line(*service, "started"), started);
         await_line(*node, "ready");
         std::vector<std::string> client_arguments = {member.aeron_directory(),
                                                      member.ingress_endpoint()};
@@ -143,9 +141,8 @@ TEST_F(Examples, service_and_client) {
         expect_exit(*node, 0);
         EXPECT_EQ(member.error_logs(), "");
     };
-    cycle({"Ada", "Grace"}, "started with 0 visitors",
-          "Hello Ada, you are visitor 1\nHello Grace, you are visitor 2\n");
-    cycle({"Barbara"}, "started with 2 visitors", "Hello Barbara, you are visitor 3\n");
+    cycle({"Ada", "Grace"}, "Hello Ada, you are visitor 1\nHello Grace, you are visitor 2\n");
+    cycle({"Barbara"}, "Hello Barbara, you are visitor 3\n");
 }
 
 constexpr const char* kDeafClient = "TERN_TEST_DEAF_CLIENT";  // AERON_DIR ENDPOINTS COMMANDS

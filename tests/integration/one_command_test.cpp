@@ -214,7 +214,7 @@ TEST_F(OneCommand, AServiceInItsOwnProcessFindsItsNodeByTheDataDirectory) {
     await_log(0, "waiting for 1 service container");
     const Child service = spawn_on(0, {"example_greeting_service", "--data", data(0) + "/"});
     await_health(0);
-    EXPECT_EQ(run({"example_visitors_client", "10.77.0.1:9000", "Ada"}),
+    EXPECT_EQ(run({"example_visitors_caller", "10.77.0.1:9000", "Ada"}),
               "Hello Ada, you are visitor 1\n");
     run({"tern", "cluster-tool", data(0), "shutdown", "--wait"});
     expect_exit(*service, 0);
