@@ -5,6 +5,7 @@
 #include "sim/harness/scheduled_parts.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/cluster_types.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 #include "tern/node/runtime/member_plan.hpp"
 
 namespace tern::sim {
@@ -65,7 +66,10 @@ node::NodeContext NodeActor::make_context(platform::Platform platform) {
     context.is_owner_driven = true;
     // A real scheduler does not sleep while a socket is readable, which the simulator cannot see.
     if (options_.is_scheduled) context.driver.send_to_status_poll_ratio = 1;
-    context.idle = [this] { idle(); };
+    context.idle = [this] {
+        if (run_other_parts_) run_other_parts_();
+        idle();
+    };
     context.finish_turns = [this, life = process()] {
         the_run().world().scheduler().finish_turns(*life);
     };
@@ -102,6 +106,8 @@ void NodeActor::live(platform::Platform platform) {
 void NodeActor::serve(node::ClusteredNode& node) {
     ScheduledParts scheduled(node, process()->platform().clock,
                              [this](const std::string& what) { the_run().violation(what); });
+    std::optional<cluster::ScopedValue<std::function<void()>>> hook;
+    if (options_.is_scheduled) hook.emplace(run_other_parts_, [&] { scheduled.run_others(); });
     std::vector<std::unique_ptr<Turn>> turns;
     for (Agent* agent : options_.is_scheduled ? std::vector<Agent*>{&scheduled} : node.agents()) {
         turns.push_back(std::make_unique<Turn>(*this, node, *agent));

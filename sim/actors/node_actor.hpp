@@ -96,6 +96,7 @@ class NodeActor final : public Actor {
     NodeActorOptions options_;
     std::int64_t may_fail_until_ns_ = INT64_MAX;
     node::ClusteredNode* node_ = nullptr;
+    std::function<void()> run_other_parts_;  // It is set while a scheduled node exists.
     const Agent* module_turn_ = nullptr;
     const Agent* container_turn_ = nullptr;
     const Agent* archive_turn_ = nullptr;

@@ -27,6 +27,10 @@ class ScheduledParts final : public Agent {
     /// Datagrams may have arrived and writes may have ended, so those parts are ready at first.
     int do_work() override {
         const std::int64_t begin_ns = clock_.nano_time();
+        // If the wall clock jumps, a timer that has become due waits for the next tick.
+        const std::int64_t offset_ns = clock_.epoch_ns() - begin_ns;
+        if (offset_ns - std::exchange(clock_offset_ns_, offset_ns) > platform::Ticks::kRetryNs)
+            ticks_.wake_by(begin_ns);
         for (platform::TaskSet bit = 1; const platform::Task& task : graph_.tasks()) {
             if (task.has_descriptors) graph_.mark(bit);
             bit <<= 1U;
@@ -39,23 +43,43 @@ class ScheduledParts final : public Agent {
             if (passed > 0) continue;
             if (must_poll()) return work;
             if (!committed) committed = commit_position();
-            if (const auto now_ns = clock_.nano_time(); ticks_.begin_sleep(now_ns) <= now_ns)
-                continue;
+            const std::int64_t now_ns = clock_.nano_time();
+            if (ticks_.begin_sleep(now_ns) <= now_ns) continue;
+            // A part whose output was blocked is about to try again.
+            if (ticks_.deadline_ns() <= now_ns + platform::Ticks::kRetryNs) break;
             if (const auto loss = find_loss(*committed);
-                !loss.empty() && clock_.nano_time() == begin_ns)
+                !loss.empty() && clock_.nano_time() == begin_ns && !has_new_client())
                 on_lost_(loss);
             break;
         }
         return work;
+    }
+    /// As in the scheduler, a part that waits within its duty cycle runs the others.
+    void run_others() {
+        ticks_.wake_by(clock_.nano_time());
+        ticks_.begin_pass(clock_.nano_time(), false);
+        graph_.mark(graph_.all());
+        graph_.pass(all_tasks, ignore);
+        ticks_.wake_by(clock_.nano_time());
     }
     [[nodiscard]] std::string_view role_name() const override { return "node"; }
 
   private:
     static constexpr int kMaxPasses = 20;
 
+    static platform::TaskSet all_tasks() { return ~platform::TaskSet{0}; }
+    static void ignore(platform::TaskSet /*marked*/) {}
+
     [[nodiscard]] bool must_poll() {
         return node_.module() == nullptr || node_.driver() == nullptr ||
                !node_.module()->is_steady() || needs_.has_any();
+    }
+    /// A member takes up to 10 ms to notice that it must poll for a tool.
+    [[nodiscard]] bool has_new_client() {
+        const platform::Ticks own = std::exchange(ticks_, platform::Ticks());
+        const bool has_any = node::PollingNeeds(node_.driver()->counters(), clock_).has_any();
+        ticks_ = own;
+        return has_any;
     }
     [[nodiscard]] std::int64_t commit_position() const {
         return node_.module()->status().commit_position;
@@ -64,7 +88,8 @@ class ScheduledParts final : public Agent {
     int pass() {
         const bool polls = must_poll();
         if (ticks_.begin_pass(clock_.nano_time(), !polls) || polls) graph_.mark(graph_.all());
-        return graph_.pass([this] { return graph_.all(); }, [](platform::TaskSet) {});
+        const int work = graph_.pass(all_tasks, ignore);
+        return work > 0 || polls || ticks_.is_between() ? work : graph_.flush(all_tasks, ignore);
     }
 
     /// It runs each part as between ticks, and leaves the member's ticks as they were.
@@ -99,6 +124,7 @@ class ScheduledParts final : public Agent {
     platform::Ticks& ticks_ = *clock_.ticks();
     std::function<void(const std::string&)> on_lost_;
     node::PollingNeeds needs_;
+    std::int64_t clock_offset_ns_ = 0;
     std::vector<Agent*> parts_ = node_.agents();
     platform::TaskGraph graph_ = make_graph();
 };

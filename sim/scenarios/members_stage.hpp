@@ -26,6 +26,9 @@
 
 namespace tern::sim {
 
+/// Whether a random scenario runs its members by the scheduler's rules.
+[[nodiscard]] inline bool is_scheduled_seed(const Run& run) { return run.seed() % 7 == 5; }
+
 struct MembersSpec {
     int members = 3;
     int spares = 0;  ///< further hosts, whose nodes wait to be added to the cluster

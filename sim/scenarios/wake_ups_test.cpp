@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "sim/scenarios/kv_reader.hpp"
+#include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
 
 namespace tern::sim::wake_ups {
@@ -26,6 +27,11 @@ TEST(WakeUps, NoneIsLostByCommandsQueriesOrAFailover) {
 
 TEST(WakeUps, NoCommandWaitsForATick) {
     expect_to_depend_on(Fault::commands_wait_for_ticks, serve_and_fail_over);
+}
+
+TEST(WakeUps, NoneIsLostUnderRandomFaults) {
+    for (const char* scenario : {"calls", "events", "members", "membership", "store"})
+        TestRuns{scenario, 9 * kNanosPerSecond}.expect_good(5003);
 }
 
 /// The mean time from a commit at the leader until the follower has that position.

@@ -30,7 +30,7 @@ int PagesAhead::go_on(std::int64_t position) {
         ready_ = std::max(ready_, batch_end_);
         if (ready_ >= wanted) {
             if (ready_ >= end_) mapping_ = nullptr;
-            return 0;
+            return is_endless_ && stride > kPage ? 1 : 0;  // The next look will have work.
         }
         pending_end_ = batch_end_ = wanted;
     }

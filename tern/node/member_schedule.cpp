@@ -58,7 +58,8 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
               .consumers = task_set(kArchiveTask, kModuleTask, kServiceTask),
               .has_descriptors = true,
               .place = place(driver.threads.place("aeron-md-shd", driver.conductor_cpu_affinity),
-                             "[conductor, sender, receiver]")},
+                             "[conductor, sender, receiver]"),
+              .sends = true},
              {.work = std::move(tasks.archive),
               .consumers =
                   planted(Fault::recording_wakes_nobody) ? 0 : task_set(kDriverTask, kModuleTask),

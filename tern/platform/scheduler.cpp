@@ -149,8 +149,12 @@ class Scheduler::Lane final : private Agent {
         }
         if (const TaskSet due = find_due(is_nested) & tasks; due != 0) scheduler_.graph_.mark(due);
         if (is_nested) events_.ticks().wake_by(now_ns_);  // The waiting task has missed this pass.
-        return scheduler_.graph_.pass([&] { return tasks & this->tasks(); },
-                                      [this](TaskSet marked) { scheduler_.ring(marked, this); });
+        const auto own = [&] { return tasks & this->tasks(); };
+        const auto on_marked = [this](TaskSet marked) { scheduler_.ring(marked, this); };
+        const int work = scheduler_.graph_.pass(own, on_marked);
+        const bool is_polling = !scheduler_.options_.may_sleep || must_poll();
+        if (work > 0 || is_polling || events_.ticks().is_between()) return work;
+        return scheduler_.graph_.flush(own, on_marked);
     }
 
     /// Returns the tasks for which a deadline has passed or a descriptor is readable.

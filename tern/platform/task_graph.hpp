@@ -25,13 +25,18 @@ struct Task {
     bool has_descriptors = false;
     /// Its own thread. A task without one never leaves the thread of the scheduler's owner.
     std::optional<ThreadPlace> place{};
+    /// It sends what the others have written, also when their housekeeping reports no work.
+    bool sends = false;
 };
 
 class TaskGraph {
   public:
     /// `order` is that of a pass, in which a task may occur more than once.
     TaskGraph(std::vector<Task> tasks, std::vector<std::size_t> order)
-        : tasks_(std::move(tasks)), order_(std::move(order)) {}
+        : tasks_(std::move(tasks)), order_(std::move(order)) {
+        for (std::size_t i = 0; i < tasks_.size(); ++i)
+            senders_ |= tasks_[i].sends ? TaskSet{1} << i : 0;
+    }
 
     [[nodiscard]] const std::vector<Task>& tasks() const noexcept { return tasks_; }
     [[nodiscard]] TaskSet all() const noexcept { return (TaskSet{1} << tasks_.size()) - 1; }
@@ -57,9 +62,17 @@ class TaskGraph {
         return sum;
     }
 
+    /// Follows a pass without work in which the tasks have done their housekeeping.
+    int flush(const auto& own, const auto& on_marked) {
+        mark(senders_);
+        on_marked(senders_);
+        return pass(own, on_marked);
+    }
+
   private:
     const std::vector<Task> tasks_;
     const std::vector<std::size_t> order_;
+    TaskSet senders_ = 0;
     std::atomic<TaskSet> ready_{0};
     std::atomic<TaskSet> running_{0};
 };

@@ -27,9 +27,9 @@ int Snapshotting::poll(bool is_log_committed) {
 int Snapshotting::append_taken(bool is_log_committed) {
     if (taken_.empty() || !(is_log_committed || is_log_final())) return 0;
     // The services exit only after their checkpoints, and the module right after them.
-    if (core_.awaits_checkpoint() && core_.now_ns() < next_checkpoint_check_ns_ &&
-        !termination_.is_pending())
-        return 0;
+    const bool is_due =
+        core_.now_ns() >= next_checkpoint_check_ns_ && !core_.platform.clock.is_between_ticks();
+    if (core_.awaits_checkpoint() && !is_due && !termination_.is_pending()) return 0;
     next_checkpoint_check_ns_ = core_.now_ns() + kCheckpointCheckIntervalNs;
     int work = 0;
     for (; !taken_.empty() && !has_store_file(StoreFile::pending, taken_.front()); work = 1) {

@@ -132,7 +132,11 @@ bool ModuleLink::cancel_timer(std::int64_t id) {
 }
 
 bool ModuleLink::report(const OutcomeReport& report) {
-    return require_usable(publication_->offer(encode_into(report_, report))) > 0;
+    const ConstBytes message = encode_into(report_, report);
+    std::int64_t result = publication_->offer(message);
+    // Commands wait for this report, and nothing would wake the service for another attempt.
+    if (result == client::kAdminAction) result = publication_->offer(message);
+    return require_usable(result) > 0;
 }
 
 bool ModuleLink::close_session(std::int64_t cluster_session_id) {

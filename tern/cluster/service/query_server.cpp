@@ -172,13 +172,15 @@ int QueryServer::serve_waiting() {
     const EventTable* const events = service_.events ? service_.events() : nullptr;
     const bool has_news =
         events != nullptr && std::exchange(newest_event_, events->newest()) != events->newest();
+    const bool is_tick = !clock_.is_between_ticks();
     int work = 0;
     auto id = waiting_readers_.lower_bound(next_waiting_id_);
     for (std::size_t left = waiting_readers_.size(); left > 0; --left) {
         if (id == waiting_readers_.end()) id = waiting_readers_.begin();
         Reader& reader = readers_.at(*id);
-        while (!reader.held.empty() &&
-               (has_news || now_ns_ - reader.held.front().arrival_ns >= kEventWaitNs)) {
+        while (
+            !reader.held.empty() &&
+            (has_news || (is_tick && now_ns_ - reader.held.front().arrival_ns >= kEventWaitNs))) {
             reader.delayed.push_back(std::move(reader.held.front()));
             reader.held.pop_front();
         }

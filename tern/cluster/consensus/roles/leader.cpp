@@ -31,9 +31,11 @@ int Leader::work() {
     if (core_.state() == ModuleState::terminating && dispatcher_.may_exit(core_.now_ns()))
         work = termination_.work();
     work += core_.update_leader_position();
+    const auto is_paused = [this] { return transfer_.is_handing_over() || changes_.is_pausing(); };
+    if (!is_paused()) return work;
     if (transfer_.is_handing_over()) transfer_.poll();
     if (changes_.is_pausing()) changes_.poll();
-    return work;
+    return is_paused() ? work : work + 1;  // Commands may have been waiting.
 }
 
 /// A suspended cluster still logs verdicts, because responses may be waiting for one.
