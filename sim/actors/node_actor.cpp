@@ -104,7 +104,7 @@ void NodeActor::live(platform::Platform platform) {
 }
 
 void NodeActor::serve(node::ClusteredNode& node) {
-    ScheduledParts scheduled(node, process()->platform().clock,
+    ScheduledParts scheduled(node, process()->platform().clock, options_.checks_deadlines,
                              [this](const std::string& what) { the_run().violation(what); });
     std::optional<cluster::ScopedValue<std::function<void()>>> hook;
     if (options_.is_scheduled) hook.emplace(run_other_parts_, [&] { scheduled.run_others(); });

@@ -29,6 +29,9 @@ struct NodeActorOptions {
     bool has_data_defaults = false;
     /// Its parts share one turn, by the scheduler's rules, and a lost wake-up is a violation.
     bool is_scheduled = false;
+    /// Work that only the passing of time has caused needs a wake-up too. Under faults that is too
+    /// strict, because many timeouts may wait for a tick.
+    bool checks_deadlines = true;
 };
 
 class NodeActor final : public Actor {

@@ -17,22 +17,19 @@ namespace tern::sim {
 
 class ScheduledParts final : public Agent {
   public:
-    ScheduledParts(node::ClusteredNode& node, const platform::Clock& clock,
+    ScheduledParts(node::ClusteredNode& node, const platform::Clock& clock, bool checks_deadlines,
                    std::function<void(const std::string&)> on_lost)
         : node_(node),
           clock_(clock),
           on_lost_(std::move(on_lost)),
-          needs_(node.driver()->counters(), clock) {}
+          needs_(node.driver()->counters(), clock),
+          checks_deadlines_(checks_deadlines) {}
 
     /// Datagrams may have arrived and writes may have ended, so those parts are ready at first.
     int do_work() override {
         const std::int64_t begin_ns = clock_.nano_time();
-        // If the wall clock jumps, a timer that has become due waits for the next tick.
-        const std::int64_t offset_ns = clock_.epoch_ns() - begin_ns;
-        if (offset_ns - std::exchange(clock_offset_ns_, offset_ns) > platform::Ticks::kRetryNs)
-            ticks_.wake_by(begin_ns);
         for (platform::TaskSet bit = 1; const platform::Task& task : graph_.tasks()) {
-            if (task.has_descriptors) graph_.mark(bit);
+            if (task.has_descriptors || !checks_deadlines_) graph_.mark(bit);
             bit <<= 1U;
         }
         int work = 0;
@@ -124,7 +121,7 @@ class ScheduledParts final : public Agent {
     platform::Ticks& ticks_ = *clock_.ticks();
     std::function<void(const std::string&)> on_lost_;
     node::PollingNeeds needs_;
-    std::int64_t clock_offset_ns_ = 0;
+    bool checks_deadlines_;
     std::vector<Agent*> parts_ = node_.agents();
     platform::TaskGraph graph_ = make_graph();
 };

@@ -244,7 +244,7 @@ MembersSpec CallsScenario::draw_spec() {
     }
     MembersSpec spec{
         .clients = 0, .sync_level = 1, .may_fail = MemberTroubles::may_end_members(run_)};
-    spec.is_scheduled = is_scheduled_seed(run_);
+    spec.is_scheduled_for_events = is_scheduled_seed(run_);
     spec.wrap_service = [this, limits](std::int32_t id, const auto& /*kv*/) {
         const auto& node = *stage_.members().at(static_cast<std::size_t>(id)).node;
         auto own = limits;

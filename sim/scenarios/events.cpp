@@ -141,7 +141,7 @@ MembersSpec EventsScenario::make_spec() {
                      {"tern.cluster.retention.snapshots", "1"},
                      {"aeron.archive.segment.file.length", "64k"}},
         .has_data_defaults = true};
-    spec.is_scheduled = is_scheduled_seed(run_);
+    spec.is_scheduled_for_events = is_scheduled_seed(run_);
     spec.wrap_service = [this](std::int32_t id, const auto& /*kv*/) {
         const auto* process = stage_.members().at(static_cast<std::size_t>(id)).node->process();
         const OrderService::Observer observer{

@@ -96,7 +96,7 @@ MembersSpec MembersScenario::draw_spec(int members, int spares, bool has_queries
     if (members != 0) spec.members = members;
     spec.spares = spares;
     spec.has_queries = has_queries;
-    spec.is_scheduled = is_scheduled_seed(run_);
+    spec.is_scheduled_for_events = is_scheduled_seed(run_);
     spec.clients = static_cast<int>(prng.between({2, 3}));
     const std::int64_t heartbeat_ms = prng.between({200, 2'000});
     spec.heartbeat_timeout_ns = heartbeat_ms * kNanosPerMilli;

@@ -76,7 +76,8 @@ void MembersStage::add_member(std::int32_t id, const MembersSpec& spec,
     };
     options.may_fail = spec.may_fail;
     options.has_data_defaults = spec.has_data_defaults;
-    options.is_scheduled = spec.is_scheduled;
+    options.is_scheduled = spec.is_scheduled || spec.is_scheduled_for_events;
+    options.checks_deadlines = spec.is_scheduled;
     options.is_expected = [expected = spec.expected_failure](std::string_view failure) {
         return (expected != nullptr && failure.contains(expected)) ||
                failure.contains("the member must restart") ||

@@ -42,7 +42,8 @@ struct MembersSpec {
     std::function<std::shared_ptr<cluster::ClusteredService>(
         std::int32_t member_id, std::shared_ptr<cluster::ClusteredService> kv)>
         wrap_service{};
-    bool has_data_defaults = false;  ///< as in NodeActorOptions
+    bool has_data_defaults = false;        ///< as in NodeActorOptions
+    bool is_scheduled_for_events = false;  ///< is_scheduled without checks_deadlines
     bool has_queries = false;
     bool is_scheduled = false;               ///< as in NodeActorOptions
     const char* expected_failure = nullptr;  ///< A member may stop with this error.

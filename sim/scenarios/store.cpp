@@ -137,7 +137,7 @@ MembersSpec StoreScenario::make_spec() {
                      {"aeron.archive.segment.file.length", "64k"}},
         .has_data_defaults = true,
         .expected_failure = ".working: Input/output error"};
-    spec.is_scheduled = is_scheduled_seed(run_);
+    spec.is_scheduled_for_events = is_scheduled_seed(run_);
     spec.wrap_service = [this](std::int32_t id, const auto& /*kv*/) {
         const auto& node = *stage_.members().at(static_cast<std::size_t>(id)).node;
         return std::make_shared<BankService>(model_, *node.process());

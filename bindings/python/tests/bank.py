@@ -30,7 +30,10 @@ class WrongBank(Bank):
 
 class UpgradedBank(Bank):
     versions = range(2)
-    schema = (*Bank.schema, "ALTER TABLE accounts ADD bonus; UPDATE accounts SET bonus = balance / 10")
+    schema = (
+        *Bank.schema,
+        "ALTER TABLE accounts ADD bonus; UPDATE accounts SET bonus = balance / 10",
+    )
 
 
 def transfer(amount):
