@@ -17,7 +17,8 @@ class BackgroundWorker {
     virtual void start() = 0;
     /// Call this in every duty cycle. The end of a job wakes the agent's thread if it is parked.
     [[nodiscard]] virtual bool is_busy() noexcept = 0;
-    /// Later jobs get only a small share of a CPU that other threads want. It cannot be undone.
+    /// Call it before the first job. Jobs then get only a small share of a CPU that other threads
+    /// want, and their end wakes nobody.
     virtual void lower_priority() noexcept {}
 };
 

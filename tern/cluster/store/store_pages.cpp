@@ -134,8 +134,9 @@ void StorePages::write(Frozen& frozen, const std::atomic<bool>& must_stop) const
 }
 
 bool StorePages::poll() {
+    if (running_ == Job::none) return false;
     try {
-        if (job_ && job_->is_running()) return true;
+        if (job_->is_running()) return true;
     } catch (const DamagedPage& damage) {
         fail(damage);
     } catch (const AgentTermination&) {
@@ -146,7 +147,6 @@ bool StorePages::poll() {
         throw Error(fmt::format("the store's checkpoint at log position {} has failed: {}",
                                 position, error.what()));
     }
-    if (running_ == Job::none) return false;
     if (std::exchange(running_, Job::none) == Job::freeing) {
         share_cache();
         if (!frozen_.empty()) begin_writing();

@@ -32,8 +32,10 @@ class ThreadWorker final : public BackgroundWorker {
     ThreadWorker& operator=(const ThreadWorker&) = delete;
 
     void start() override {
-        wake_this_thread();
-        ++unread_signals_;
+        if (!has_low_priority_) {
+            wake_this_thread();
+            ++unread_signals_;
+        }
         set(is_busy_);
     }
 
@@ -48,7 +50,7 @@ class ThreadWorker final : public BackgroundWorker {
         return false;
     }
 
-    void lower_priority() noexcept override { must_lower_priority_ = true; }
+    void lower_priority() noexcept override { has_low_priority_ = true; }
 
   private:
     /// A thread with this nice value weighs a tenth of a normal one.
@@ -79,10 +81,10 @@ class ThreadWorker final : public BackgroundWorker {
         unpin_thread();
         while (await_job()) {
             // On Linux, this affects only the calling thread. A failure does no harm.
-            if (must_lower_priority_.exchange(false)) ::setpriority(PRIO_PROCESS, 0, kLowPriority);
+            if (has_low_priority_) ::setpriority(PRIO_PROCESS, 0, kLowPriority);
             job_();
             is_busy_.store(false, std::memory_order_release);
-            ::eventfd_write(signal_.get(), 1);
+            if (!has_low_priority_) ::eventfd_write(signal_.get(), 1);
         }
     }
 
@@ -94,7 +96,7 @@ class ThreadWorker final : public BackgroundWorker {
     std::condition_variable changed_;
     std::atomic<bool> is_busy_{false};
     std::atomic<bool> is_closing_{false};
-    std::atomic<bool> must_lower_priority_{false};
+    bool has_low_priority_ = false;
     std::thread thread_;  // This is last, because the thread uses the other members.
 };
 

@@ -7,13 +7,13 @@ int StoreUpkeep::poll() {
         pause();
         return 0;
     }
-    try {
-        if (!merge_.poll() && replica_.now_ns() >= next_merge_check_ns_) {
-            next_merge_check_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_interval_ns;
-            merge_.request(replica_.files.recording_log());
+    if (replica_.now_ns() >= next_merge_check_ns_) {
+        next_merge_check_ns_ = replica_.now_ns() + replica_.ctx.leader_heartbeat_interval_ns;
+        try {
+            if (!merge_.poll()) merge_.request(replica_.files.recording_log());
+        } catch (const Error& failure) {
+            replica_.errors.event(failure.what());
         }
-    } catch (const Error& failure) {
-        replica_.errors.event(failure.what());
     }
     return scrub_.poll(space_.is_short());
 }

@@ -30,7 +30,7 @@ void BackgroundMerge::request(const RecordingLog& log) {
 }
 
 bool BackgroundMerge::poll() try {
-    is_running_ = job_.is_running();
+    is_running_ = is_running_ && job_.is_running();
     return is_running_;
 } catch (const Error& failure) {
     constexpr std::int64_t kRetryIntervalNs = 10 * kNanosPerSecond;

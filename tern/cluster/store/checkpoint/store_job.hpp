@@ -1,6 +1,6 @@
 #pragma once
 // Runs one long job of a store at a time on another thread, which has a low priority. Its
-// owner polls it at every tick, also between jobs.
+// owner polls it at every tick.
 //
 // Thread safety: the owner's thread.
 
