@@ -29,6 +29,7 @@ function(tern_tidy_target target omitted_checks)
     target_compile_definitions(${target} PRIVATE TERN_WITH_XDP
         TERN_TIDY_CHECKS="${checks}")  # other checks: all again
     target_compile_options(${target} PRIVATE -Wreserved-identifier)  # quicker than clang-tidy's own check
+    target_compile_options(${target} PRIVATE -Wno-error)  # NOLINT cannot suppress the compiler's errors.
     target_compile_options(${target} PRIVATE  # into small functions only, and not for minutes
         "SHELL:-Xclang -analyzer-config -Xclang mode=shallow,max-nodes=5000")
     target_link_libraries(${target} PRIVATE tern_sim tern_tools GTest::gmock rapidcheck)
