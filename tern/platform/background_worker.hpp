@@ -17,9 +17,9 @@ class BackgroundWorker {
     virtual void start() = 0;
     /// Call this in every duty cycle. The end of a job wakes the agent's thread if it is parked.
     [[nodiscard]] virtual bool is_busy() noexcept = 0;
-    /// Call it before the first job. Jobs then get only a small share of a CPU that other threads
-    /// want, and their end wakes nobody.
-    virtual void lower_priority() noexcept {}
+    /// Call it before the first job. The end of a job then wakes no thread, which suits an owner
+    /// that polls only at ticks.
+    virtual void wake_nobody() noexcept {}
 };
 
 /// A job must not throw.

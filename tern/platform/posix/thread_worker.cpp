@@ -1,7 +1,6 @@
 #include "tern/platform/posix/thread_worker.hpp"
 
 #include <sys/eventfd.h>
-#include <sys/resource.h>
 
 #include <atomic>
 #include <condition_variable>
@@ -32,7 +31,7 @@ class ThreadWorker final : public BackgroundWorker {
     ThreadWorker& operator=(const ThreadWorker&) = delete;
 
     void start() override {
-        if (!has_low_priority_) {
+        if (wakes_owner_) {
             wake_this_thread();
             ++unread_signals_;
         }
@@ -50,12 +49,9 @@ class ThreadWorker final : public BackgroundWorker {
         return false;
     }
 
-    void lower_priority() noexcept override { has_low_priority_ = true; }
+    void wake_nobody() noexcept override { wakes_owner_ = false; }
 
   private:
-    /// A thread with this nice value weighs a tenth of a normal one.
-    static constexpr int kLowPriority = 10;
-
     /// An agent can move to another thread, even during a job.
     void wake_this_thread() noexcept {
         WakeSet& owner = WakeSet::of_this_thread();
@@ -80,11 +76,9 @@ class ThreadWorker final : public BackgroundWorker {
         name_thread(name);
         unpin_thread();
         while (await_job()) {
-            // On Linux, this affects only the calling thread. A failure does no harm.
-            if (has_low_priority_) ::setpriority(PRIO_PROCESS, 0, kLowPriority);
             job_();
             is_busy_.store(false, std::memory_order_release);
-            if (!has_low_priority_) ::eventfd_write(signal_.get(), 1);
+            if (wakes_owner_) ::eventfd_write(signal_.get(), 1);
         }
     }
 
@@ -96,7 +90,7 @@ class ThreadWorker final : public BackgroundWorker {
     std::condition_variable changed_;
     std::atomic<bool> is_busy_{false};
     std::atomic<bool> is_closing_{false};
-    bool has_low_priority_ = false;
+    bool wakes_owner_ = true;
     std::thread thread_;  // This is last, because the thread uses the other members.
 };
 

@@ -1,6 +1,5 @@
 #pragma once
-// Runs one long job of a store at a time on another thread, which has a low priority. Its
-// owner polls it at every tick.
+// Runs one long job of a store at a time on another thread. Its owner polls it at every tick.
 //
 // Thread safety: the owner's thread.
 
@@ -29,7 +28,7 @@ class StoreJob {
         must_stop_ = false;
         if (!worker_) {
             worker_ = storage_.make_worker("tern-store", [this] { run(); });
-            if (worker_) worker_->lower_priority();
+            if (worker_) worker_->wake_nobody();
         }
         worker_ ? worker_->start() : run();
     }
