@@ -3,8 +3,9 @@
 A restart is the time from starting a killed follower until it is ready, as the median of five. The
 longest wait is that of 1,000 transactions a second while one snapshot follows the other, and the
 bare quorum runs beside them on the same disk. That starts in the steady state, in which each snapshot
-is followed by the merge of an old one. The same load also runs without snapshots. Then 1 % of the pages change while one member is away,
-and the others delete the log that it lacks. The largest size needs ten times its space on the disk.
+is followed by the merge of an old one. The same load also runs without snapshots. Then 1 % of
+the pages change while one member is away, and the others delete the log that it lacks.
+The largest size needs ten times its space on the disk.
 
 TERN_BENCH_PROGRAMS names a directory with programs to use instead of building them.
 """
