@@ -14,7 +14,7 @@ SCRIPT = "echo 19 >/proc/self/autogroup; exec chrt --idle 0 sh -c {}"
 
 
 class BuildAhead:
-    """One process that goes through a list of builds, from its start until somebody needs one of them."""
+    """One process that goes through a list of builds, in the background."""
 
     def __init__(self, root: pathlib.Path, log: pathlib.Path, builds: Sequence[Build]) -> None:
         self._builds = builds
@@ -41,8 +41,14 @@ class BuildAhead:
             )
         os.close(alive)
 
+    def finish(self) -> None:
+        """Waits for the builds. Whoever needs a failed one repeats it, and reports the error."""
+        if self._building is not None:
+            print(f"   waiting for the builds in {self._log.relative_to(self._root)}", flush=True)
+            self._building.wait()
+        self.close()
+
     def close(self) -> None:
-        """Whoever needs a build goes on with it, and tells what is wrong with it."""
         if self._building is None:
             return
         if self._building.poll() is None:

@@ -51,10 +51,10 @@ def by_suite(
 
 
 def lint(tier: Tier) -> None:
-    tier.stop_building_ahead()
-    tier.step("format", "./dev", "lint", "format")  # This installs the linters, so it runs alone.
-    checks = ["tidy", "arrows", "python", "go"]
-    tier.steps({check: ["./dev", "lint", check] for check in checks}, JOBS)
+    for check in ["format", "arrows", "python", "go"]:
+        tier.step(check, "./dev", "lint", check)
+    tier.finish_building_ahead()
+    tier.step("tidy", "./dev", "lint", "tidy")
 
 
 def unit(tier: Tier) -> None:
@@ -167,7 +167,7 @@ def sim(tier: Tier) -> None:
 
 
 def release(tier: Tier) -> None:
-    tier.stop_building_ahead()
+    tier.finish_building_ahead()
     tier.build("release", "tern")
     seeds = ["--first-seed", "1", "--seeds", "2", "--minutes", "0.2"]
     tier.step("every scenario in the release build", "build/release/bin/tern", "sim", *seeds)
@@ -212,8 +212,8 @@ def quick(tier: Tier) -> None:
         tier.step("arrows", "./dev", "lint", "arrows")
 
 
-TIERS = [sim, integration, bindings, clients, install, interop, unit, release, lint]
-# The release build comes first, because an interruption of its link would waste a minute.
+TIERS = [sim, integration, bindings, clients, install, interop, unit, lint, release]
+# The release build comes first, so that tests use the CPU that its link leaves idle.
 LATE_WORK = {
     "release": ["build", "release", "tern"],
     "lint": ["lint", "tidy"],

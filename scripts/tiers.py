@@ -23,8 +23,8 @@ JOBS = os.cpu_count() or 1
 WAITING_JOBS = 2 * JOBS
 LOGS = ROOT / "build" / "tests"
 
-# A cluster goes on sending to the ephemeral port of a client that has died. If another test's client
-# gets that port and has the same session id, it follows the wrong cluster.
+# A cluster goes on sending to the ephemeral port of a client that has died. If another test's Java
+# client gets that port and has the same session id, it follows the wrong cluster.
 CLUSTER_PROGRAMS = {"fault_tests", "integration_tests", "interop_tests"}
 
 # The exit code of a step that this machine does not permit.
@@ -43,11 +43,11 @@ REPETITIONS = {
         "*IsTheSameForTheSameSeed*:SevenMembers.LiveThroughAllFaults:*/CloseAtEveryStep.*/2"
         ":*/EveryDamage.*_emptied:*/EveryDamage.*_garbage:*/EveryDamage.*_sector_zeroed"
         ":*/EveryDamage.*_cut_short:*/EveryWrite.*1:*/EveryWrite.*2:*/EveryWrite.*3"
-        ":Seeds/Regressions.*"
+        ":*Regressions.*"
     ),
     "fault_tests": (
         "ClusterRetention.UsesNoMoreResources*:*/ClusterSoak.*/any:ArchiveUnderLoad.*AMillion*"
-        ":ShutdownCyclesOnTheMachine.InProcess:ClusterBenchmarks.Snapshot*:ClusterBenchmarks.Join*"
+        ":ShutdownCyclesOnTheMachine.InProcess:ClusterBenchmarks.*"
         ":ClusterPartition.*its_only_follower*:ClusterBackupOnTheMachine.*background_snapshot"
     ),
     "cost_tests": "PagesCost.AHugePageKeeps*",  # The kernel may have no huge page to give.
@@ -103,8 +103,8 @@ class Tier:
         """From here on, what the last tiers need gets the CPU time that tests leave unused."""
         self._ahead.start()
 
-    def stop_building_ahead(self) -> None:
-        self._ahead.close()
+    def finish_building_ahead(self) -> None:
+        self._ahead.finish()
 
     def run(self, *programs: Program, jobs: int = JOBS) -> None:
         self.counts.add(run_programs(programs, jobs, LOGS))

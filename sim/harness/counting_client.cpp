@@ -17,6 +17,7 @@ driver::DriverContext driver_context(const CountingClientOptions& options) {
     driver::DriverContext context;
     context.aeron_directory = options.aeron_directory;
     context.security = options.security;
+    context.receiver_wildcard_port_range = options.egress_ports;
     context.threading_mode = driver::ThreadingMode::invoker;
     context.term_buffer_length = 64 * 1024;
     context.ipc_term_buffer_length = 64 * 1024;

@@ -24,6 +24,7 @@ struct CountingClientOptions {
     std::string ingress_endpoint;  ///< of the node
     std::string egress_endpoint;   ///< usually with port 0
     driver::SecurityOptions security{};
+    driver::WildcardPortRange egress_ports{};
 };
 
 class CountingClient final : public Agent {

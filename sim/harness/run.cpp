@@ -17,6 +17,8 @@ Run::~Run() = default;
 virtual_world::World& Run::make_world(FaultSet possible) {
     faults_ = FaultOptions::draw(options_.seed, possible);
     note_option(faults_.to_string());
+    faults_.world.disk.has_direct_writes = options_.seed % 7 >= 5;
+    if (faults_.world.disk.has_direct_writes) note_option("direct writes");
     world_ = std::make_unique<virtual_world::World>(options_.seed, faults_.world);
     if (options_.trace && options_.is_tracing_events) trace_timeline();
     on_world();

@@ -154,6 +154,7 @@ ArchiveActorOptions ArchiveScenario::draw_archive(virtual_world::Host& host) {
     auto& archive = options.archive;
     archive.file_sync_level = static_cast<int>(prng.between({0, 2}));
     archive.catalog_file_sync_level = static_cast<int>(prng.between({archive.file_sync_level, 2}));
+    archive.direct_writes = true;
     const auto checksum = static_cast<archive::Checksum>(prng.between({0, 2}));
     archive.record_checksum = checksum;
     archive.replay_checksum = prng.chance(800'000) ? checksum : archive::Checksum::none;

@@ -42,6 +42,7 @@ constexpr auto kFaultSearches = std::to_array<FaultSearch>({
     {Fault::cut_snapshot_awaited, "membership", 3},
     {Fault::dead_client_unnoticed, "streams", 2},
     {Fault::dead_receiver_never_forgotten, "intruder", 1},
+    {Fault::direct_write_not_awaited, "archive", 12, 60},
     {Fault::ending_stream_keeps_untethered, "channels", 8},
     {Fault::extension_leaves_hole, "replication", 1},
     {Fault::extension_unnoticed, "persistent", 36},

@@ -144,6 +144,8 @@ void RecordingSession::start_write(ConstBytes frames) {
     const bool is_followed = recorded_.use_count() > 2;
     if (spec_.writes_directly && !is_followed && writer_.start_direct()) {
         write_->direct_since_ns = platform_.clock.nano_time();
+        if (planted(Fault::direct_write_not_awaited))
+            spec_.position_counter->set(writer_.position() + std::ssize(frames));
     } else {
         worker_->start();
     }

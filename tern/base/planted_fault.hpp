@@ -106,6 +106,7 @@
     X(purge_takes_one_segment_more, "archive", "a purge deletes the segment that is to be first")  \
     /* Archive: what outlives a crash, and a full disk. */                                         \
     X(position_told_before_sync, "archive", "the recorded position is told before the sync")       \
+    X(direct_write_not_awaited, "archive", "a direct write in progress is acknowledged")           \
     X(background_write_not_awaited, "archive", "a write in progress is acknowledged")              \
     X(recovered_end_not_synced, "archive", "a recovered recording ends where no sync has been")    \
     X(stale_tail_left, "archive", "what a truncation cut off is left for an extension to meet")    \
@@ -300,6 +301,9 @@
     X(relay_hides_gap, "cluster", "a relay that has lost its recording starts again")              \
     X(restored_sessions_stay_open, "cluster", "a restored cluster keeps the old one's sessions")   \
     X(recording_wakes_nobody, "cluster", "the archive's work does not make the module ready")      \
+    X(housekeeping_not_sent, "cluster", "a member sleeps before its driver has sent everything")   \
+    X(egress_stream_id_shared, "cluster", "a client takes the messages of its port's last owner")  \
+    X(conductor_fills_logs, "driver", "all streams wait while a new log buffer is filled")         \
     X(late_reply_slows_heartbeats, "driver", "lost data waits for a slow heartbeat")               \
     X(commands_wait_for_ticks, "cluster", "a follower applies its log only at a tick")             \
     X(heartbeat_sets_no_deadline, "cluster", "a leader sleeps past its next heartbeat")            \
@@ -323,6 +327,7 @@
     X(receiver_not_admitted, "driver", "a stream is sent to a peer that is not admitted")          \
     X(image_owner_unchecked, "driver", "an image takes data from any admitted peer")               \
     X(revoked_link_kept, "driver", "a link outlives its peer's revocation")                        \
+    X(revoked_peer_resumed, "driver", "a revoked peer resumes an earlier handshake")               \
     X(read_round_reused, "cluster", "a confirmation of an earlier round of reads counts")          \
     X(late_query_joins_round, "cluster", "a query joins a round that has already begun")           \
     X(learner_confirms_read, "cluster", "a learner counts towards the quorum of a read")           \

@@ -38,6 +38,7 @@ DriverConductor::DriverConductor(const DriverServices& services, AgentProxies ag
       images_(services, agents_, linker_, loss_report),
       waiting_commands_(services.names, services.errors.as_handler()),
       waiting_re_resolutions_(services.names, services.errors.as_handler()),
+      waiting_images_(services.names, services.errors.as_handler()),
       duty_cycle_(services.system_counters[SystemCounter::conductor_max_cycle_time],
                   services.system_counters[SystemCounter::conductor_cycle_time_threshold_exceeded],
                   context_.conductor_cycle_threshold_ns, clock_.nano_time()),
@@ -85,7 +86,8 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     ipc_.on_time_event(now_ns_, log_subscriptions_);
     work += services_.names.do_work(now_ns_);
     if (services_.security != nullptr) services_.security->poll(now_ns_);
-    int changes = waiting_commands_.do_work();
+    int changes = waiting_commands_.do_work(services_.logs.is_filling());
+    changes += waiting_images_.do_work(services_.logs.is_filling());
     work += waiting_re_resolutions_.do_work();
     changes += read_commands();
     work += agents_.sender_commands.flush();
@@ -101,11 +103,15 @@ int DriverConductor::work_at(std::int64_t now_ns) {
     work += images_.track_rebuild(now_ns_);
     work += network_.update_publisher_limits();
     work += ipc_.update_publisher_limits();
-    services_.logs.poll();
+    if (services_.logs.poll() > 0) {
+        clock_.wake_by(now_ns);
+        ++work;
+    }
     return work;
 }
 
 void DriverConductor::on_close() {
+    services_.logs.cancel_filling();
     images_.close();
     network_.close();
     ipc_.close();
@@ -197,7 +203,7 @@ int DriverConductor::read_commands() {
 int DriverConductor::handle_requests() {
     const std::size_t limit = 1 + (network_.size() + images_.size()) / kStreamsPerCommand;
     int work = 0;
-    for (std::size_t i = 0; i < limit; ++i) {
+    for (std::size_t i = 0; i < limit && !waiting_images_.is_full(); ++i) {
         const int handled = requests_.handle_next(*this);
         if (handled == 0) break;
         work += handled;
@@ -222,6 +228,8 @@ void DriverConductor::execute(std::int32_t type_id, ConstBytes record) {
     try {
         dispatch(static_cast<wire::CommandId>(type_id), record);
     } catch (const NameNotYetKnown&) {
+        throw;
+    } catch (const LogNotYetFilled&) {
         throw;
     } catch (const std::exception& error) {
         on_command_failed(error);
@@ -398,11 +406,8 @@ void DriverConductor::on_terminate(const wire::TerminateDriver& command) {
 // --- Requests of sender and receiver ---------------------------------------------------------
 
 void DriverConductor::on_create_image(const CreateImageRequest& request) {
-    try {
-        images_.create(request, now_ns_);
-    } catch (const std::exception& error) {
-        services_.errors.record(error);
-    }
+    waiting_images_.run(WaitingWork::kNoOwner,
+                        [this, request] { images_.create(request, now_ns_); });
 }
 
 void DriverConductor::on_publication_error(const PublicationErrorNotice& notice) {

@@ -121,6 +121,7 @@ class DriverConductor final : public Agent, private RequestHandler {
     ImageStreams images_;
     WaitingWork waiting_commands_;
     WaitingWork waiting_re_resolutions_;
+    WaitingWork waiting_images_;
     std::int64_t name_check_ns_ = INT64_MIN;
     DutyCycleTracker duty_cycle_;
 

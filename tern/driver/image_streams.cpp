@@ -38,6 +38,11 @@ FeedbackDelay feedback_delay(const Subscription& first, const UdpChannel& channe
     return FeedbackDelay::fixed(delay_ns, std::max(delay_ns, kMinNakDelayNs) * ratio);
 }
 
+/// The oldest subscription decides.
+bool is_sparse(const std::vector<Subscription*>& matches) {
+    return (*std::ranges::min_element(matches, {}, &Subscription::registration_id))->params.sparse;
+}
+
 }  // namespace
 
 void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns) {
@@ -58,9 +63,13 @@ void ImageStreams::create(const CreateImageRequest& request, std::int64_t now_ns
         }
         const auto peer = matches.empty() ? std::nullopt : admit(*matches.front(), request);
         if (!peer) return cancel_init(*endpoint, request.setup);
+        if (!is_sparse(matches) && !matches.front()->params.lean)
+            services_.logs.await_filling(request.setup.term_length);
         stream->endpoint = endpoint;
         endpoint->images.push_back(stream.get());
         build(*stream, request, matches, *peer, now_ns);
+    } catch (const LogNotYetFilled&) {
+        throw;
     } catch (...) {
         cancel_init(*endpoint, request.setup);
         free(*stream);
@@ -170,7 +179,6 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
     const UdpChannel& channel = stream.endpoint->endpoint->channel();
     const Subscription& first = *matches.front();
     const bool group = is_group(first, channel, setup);
-    const auto oldest = std::ranges::min_element(matches, {}, &Subscription::registration_id);
 
     stream.stream = Stream{.correlation_id = services_.to_driver.next_correlation_id(),
                            .session_id = setup.session_id,
@@ -181,7 +189,7 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
                            .subscribers = {}};
     stream.channel = first.channel;
     LogFile file = services_.logs.create_image(
-        log_parameters(stream, setup, first, (*oldest)->params.sparse, group), first.params.lean);
+        log_parameters(stream, setup, first, is_sparse(matches), group), first.params.lean);
     stream.mapping = std::move(file.mapping);
     stream.pages = file.pages;
     stream.stream.log_path = stream.mapping->path();

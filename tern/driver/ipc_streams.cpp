@@ -80,6 +80,7 @@ IpcStream& IpcStreams::find_or_create(const wire::AddPublication& command,
             fmt::format("existing publication has clashing sessionId={} for streamId={} channel={}",
                         *params.session_id, command.stream_id, command.channel));
     }
+    if (!params.sparse) services_.logs.await_filling(params.term_length);
     auto created = create(command, params, is_exclusive, now_ns);
     const PublishedPosition published{created->publication.log()};
     streams_.emplace_back(std::move(created), published);

@@ -3,7 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/driver/error_recorder.hpp"
 #include "tern/driver/error_report.hpp"
 
@@ -18,8 +20,8 @@ constexpr std::int64_t kToldStep = std::int64_t{64} << 10;
 /// Up to this many lean logs get long windows, and pages ahead of their streams.
 constexpr std::size_t kFewLogs = 20;
 
-/// Freeing a full log of this length takes about a millisecond.
-constexpr std::int64_t kSlowToFreeLength = std::int64_t{4} << 20;
+/// Filling or freeing a log of this length takes about a millisecond.
+constexpr std::int64_t kLargeLogLength = std::int64_t{4} << 20;
 
 std::int64_t told(std::int64_t usable) {
     return std::max<std::int64_t>(usable, 0) / kToldStep * kToldStep;
@@ -51,6 +53,39 @@ std::int32_t LogStore::lean_window(std::int32_t wanted) const noexcept {
     return lean_logs_.size() <= kFewLogs ? wanted : std::min(wanted, kShortWindow);
 }
 
+void LogStore::await_filling(std::int32_t term_length) {
+    const std::int64_t length = logbuffer::log_file_length(term_length, context_.file_page_size);
+    if (length < kLargeLogLength || planted(Fault::conductor_fills_logs)) return;
+    if (!filler_) {
+        check_owner();
+        check_space(length);
+        filler_ = std::make_unique<LogFiller>(storage_,
+                                              context_.aeron_directory + "/next.logbuffer", length);
+        promises_.emplace(filler_->path(), length);
+        promised_ += length;
+    }
+    if (!is_filled_ || filler_->length() != length) throw LogNotYetFilled();
+}
+
+std::unique_ptr<platform::Mapping> LogStore::take_filled(const std::string& path,
+                                                         std::int64_t length) {
+    if (!is_filled_ || filler_->length() != length) return nullptr;
+    return end_filling()->take(path);
+}
+
+std::unique_ptr<LogFiller> LogStore::end_filling() {
+    forget_promise(filler_->path());
+    is_filled_ = false;
+    return std::move(filler_);
+}
+
+int LogStore::poll() {
+    pages_.poll();
+    if (!filler_ || filler_->is_busy()) return 0;
+    if (std::exchange(is_filled_, true)) end_filling();  // The work no longer wants this log.
+    return 1;
+}
+
 LogFile LogStore::create_publication(const logbuffer::LogParameters& parameters, bool is_lean) {
     return create("publications", parameters, is_lean, context_.lean_directory_length);
 }
@@ -77,6 +112,7 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
                        ? storage_.create_linked_memory(path, length)
                        : nullptr;
     const std::int64_t taken = mapping ? 0 : length;
+    if (!is_sparse) mapping = take_filled(path, length);
     if (!mapping) {
         check_space(length);
         mapping =
@@ -177,13 +213,14 @@ void LogStore::free(std::unique_ptr<platform::Mapping> mapping) {
         lean_length_ -= lean.mapped();
     } else {
         ordinary_length_ -= mapping->size();
-        if (mapping->size() >= kSlowToFreeLength) pages_.retire(mapping->memory());
+        if (mapping->size() >= kLargeLogLength) pages_.retire(mapping->memory());
     }
-    if (const auto promise = promises_.find(mapping->path()); promise != promises_.end()) {
-        promised_ -= promise->second;
-        promises_.erase(promise);
-    }
+    forget_promise(mapping->path());
     if (!try_delete(*mapping)) undeleted_.push_back(std::move(mapping));
+}
+
+void LogStore::forget_promise(const std::string& path) {
+    if (const auto promise = promises_.extract(path)) promised_ -= promise.mapped();
 }
 
 void LogStore::retry_deletions() {

@@ -20,6 +20,7 @@
 
 #include "tern/driver/context.hpp"
 #include "tern/driver/lean_pages.hpp"
+#include "tern/driver/log_filler.hpp"
 #include "tern/driver/pages_ahead.hpp"
 #include "tern/logbuffer/log_buffers.hpp"
 #include "tern/memory/system_counters.hpp"
@@ -48,6 +49,15 @@ class LogStore {
              const platform::Mapping& cnc, const memory::SystemCounters& counters,
              ErrorRecorder& errors);
 
+    /// Call it before any other step of creating a log that is neither sparse nor lean. For a large
+    /// one, it throws LogNotYetFilled until another thread has allocated the memory.
+    void await_filling(std::int32_t term_length);
+    [[nodiscard]] bool is_filling() const noexcept { return filler_ && !is_filled_; }
+    /// Waits for that thread, and deletes its file.
+    void cancel_filling() {
+        if (filler_) end_filling();
+    }
+
     /// <directory>/publications/<registration_id>.logbuffer, initialised. Throws Error with code
     /// STORAGE_SPACE when there is no room, Error when another driver has taken over the directory;
     /// then no file is left behind.
@@ -64,8 +74,9 @@ class LogStore {
     void free(std::unique_ptr<platform::Mapping> mapping);
     /// Once per timer tick.
     void retry_deletions();
-    /// Once per duty cycle.
-    void poll() { pages_.poll(); }
+    /// Once per duty cycle, after the work that waits for a log has had its turn. Returns work
+    /// done.
+    int poll();
     /// Once per timer tick. This driver's own logs do not count, so that no client can cause it.
     void check_crowded_out();
     /// Any thread.
@@ -75,6 +86,10 @@ class LogStore {
     [[nodiscard]] LogFile create(std::string_view directory,
                                  const logbuffer::LogParameters& parameters, bool is_lean,
                                  std::int64_t lean_allowance);
+    [[nodiscard]] std::unique_ptr<platform::Mapping> take_filled(const std::string& path,
+                                                                 std::int64_t length);
+    std::unique_ptr<LogFiller> end_filling();
+    void forget_promise(const std::string& path);
     void check_owner() const;
     void check_space(std::int64_t length);
     void review_promises();
@@ -84,6 +99,8 @@ class LogStore {
     platform::Storage& storage_;
     const platform::Clock& clock_;
     PageWorker pages_{storage_};
+    std::unique_ptr<LogFiller> filler_;
+    bool is_filled_ = false;
     const platform::Mapping& cnc_;
     memory::Counter bytes_mapped_;
     memory::Counter free_fails_;

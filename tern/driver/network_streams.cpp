@@ -119,6 +119,8 @@ NetworkStream& NetworkStreams::find_or_create(const wire::AddPublication& comman
     if (endpoint != nullptr && !is_exclusive) {
         if (NetworkStream* const existing = find_reusable(request, *endpoint)) return *existing;
     }
+    const bool is_lean = params.lean && !request.channel.has_group_semantics();
+    if (!params.sparse && !is_lean) services_.logs.await_filling(params.term_length);
     request.session_id = choose_session(request, endpoint);
     if (endpoint == nullptr) {
         endpoint = &endpoints_.open(request.channel, command.correlation_id);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/base/assert.hpp"
+#include "tern/driver/log_filler.hpp"
 
 namespace tern::driver {
 
@@ -12,10 +13,11 @@ void WaitingWork::run(std::int64_t owner, Attempt attempt) {
     if (is_behind(work, waiting_.end()) || !is_done(work)) waiting_.push_back(std::move(work));
 }
 
-int WaitingWork::do_work() {
+int WaitingWork::do_work(bool is_filling_log) {
     const std::size_t count = waiting_.size();
     for (auto work = waiting_.begin(); work != waiting_.end();) {
-        work = is_behind(*work, work) || !is_done(*work) ? work + 1 : waiting_.erase(work);
+        const bool waits = (work->awaits_log && is_filling_log) || is_behind(*work, work);
+        work = waits || !is_done(*work) ? work + 1 : waiting_.erase(work);
     }
     return static_cast<int>(count - waiting_.size());
 }
@@ -35,6 +37,9 @@ bool WaitingWork::is_done(Work& work) {
         work.attempt();
     } catch (const NameNotYetKnown&) {
         is_done = false;
+    } catch (const LogNotYetFilled&) {
+        is_done = false;
+        work.awaits_log = true;
     } catch (const std::exception& error) {
         on_failure_(error);
     }

@@ -1,9 +1,10 @@
 #pragma once
-// Work of the conductor that may have to wait for a host's name, while others go on (DRV-3.3).
+// Work of the conductor that may have to wait for a host's name or a log buffer's memory, while
+// others go on (DRV-3.3, DRV-12.7).
 //
-// An attempt that throws NameNotYetKnown has done nothing yet, and is made again when the name is
-// known. What its owner wants meanwhile waits behind it, in order. An attempt that throws anything
-// else has failed, and is not made again.
+// An attempt that throws NameNotYetKnown or LogNotYetFilled has done nothing yet, and is made again
+// when that has changed. What its owner wants meanwhile waits behind it, in order. An attempt that
+// throws anything else has failed, and is not made again.
 //
 // Thread safety: the conductor's thread only.
 
@@ -33,13 +34,14 @@ class WaitingWork {
     /// Does it now, if it can be; not while is_full().
     void run(std::int64_t owner, Attempt attempt);
     /// Once per duty cycle: does what need not wait any longer, and says how much.
-    int do_work();
+    int do_work(bool is_filling_log = false);
 
   private:
     struct Work {
         std::int64_t owner;
         Attempt attempt;
         NameQuestions questions;
+        bool awaits_log = false;
     };
     [[nodiscard]] bool is_behind(const Work& work, std::vector<Work>::const_iterator end) const;
     [[nodiscard]] bool is_done(Work& work);

@@ -59,7 +59,7 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
               .has_descriptors = true,
               .place = place(driver.threads.place("aeron-md-shd", driver.conductor_cpu_affinity),
                              "[conductor, sender, receiver]"),
-              .sends = true},
+              .sends = !planted(Fault::housekeeping_not_sent)},
              {.work = std::move(tasks.archive),
               .consumers =
                   planted(Fault::recording_wakes_nobody) ? 0 : task_set(kDriverTask, kModuleTask),

@@ -127,6 +127,7 @@ class AsyncClusterClient::Impl {
     bool is_polling_ = false;                  // a listener may be on the stack
 
     client::AsyncResource<client::Subscription> egress_;
+    std::int32_t egress_stream_id_ = 0;
     std::shared_ptr<client::Image> egress_image_;  // of the leader, once connected
     bool prefers_others_ = false;  // to the members in `unanswered_`, for the next question
     IngressMembers members_;       // while connecting

@@ -5,9 +5,11 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/label_commit.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/base/version.hpp"
 #include "tern/cluster/client/async_cluster_client_impl.hpp"
 #include "tern/cluster/client/caller_notice.hpp"
+#include "tern/cluster/client/egress_stream_id.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -31,6 +33,17 @@ std::string egress_channel(const std::string& channel) {
     auto uri = wire::ChannelUri::parse(channel);
     if (uri.is_udp()) uri.put_bool(wire::uri_key::kRejoin, false);
     return uri.to_string();
+}
+
+/// The system may give this client the port of a dead one, to which another cluster still sends,
+/// possibly with the same session id. A stream id of its own keeps those messages out.
+std::int32_t choose_egress_stream_id(const ClusterClientContext& context, std::int64_t time_ns) {
+    const auto uri = wire::ChannelUri::parse(context.egress_channel);
+    const bool has_any_port = uri.get_or(wire::uri_key::kEndpoint, "").ends_with(":0");
+    if (!has_any_port || context.egress_stream_id != kEgressStreamId ||
+        planted(Fault::egress_stream_id_shared))
+        return context.egress_stream_id;
+    return own_egress_stream_id(time_ns);
 }
 
 }  // namespace
@@ -64,8 +77,9 @@ int AsyncClusterClient::Impl::do_connect_step() {
 
 int AsyncClusterClient::Impl::create_egress_subscription() {
     if (egress_.is_idle()) {
+        egress_stream_id_ = choose_egress_stream_id(context_, deadline_ns_);
         egress_.begin(aeron_, aeron_.async_add_subscription(egress_channel(context_.egress_channel),
-                                                            context_.egress_stream_id));
+                                                            egress_stream_id_));
         return 1;
     }
     if (egress_.poll() == nullptr) return 0;
@@ -168,7 +182,7 @@ void AsyncClusterClient::Impl::prepare_connect_request() {
         "name={} version={} commit={}", context_.client_name, kCompatibleVersion, label_commit());
     correlation_id_ = aeron_.next_correlation_id();
     encode(msg::SessionConnectRequest{.correlation_id = correlation_id_,
-                                      .response_stream_id = context_.egress_stream_id,
+                                      .response_stream_id = egress_stream_id_,
                                       .version = kClientProtocolVersion,
                                       .response_channel = response_channel_,
                                       .encoded_credentials = credentials,

@@ -87,7 +87,9 @@ int ModuleCore::update_leader_position() {
     const auto quorum =
         planted(Fault::commit_without_quorum) ? *append : std::min(quorum_position(now), *append);
     const bool has_advanced = quorum > commit_position();
-    const bool is_heartbeat_due = now >= next_commit_message_ns_;
+    const bool is_heartbeat_due =
+        now >= next_commit_message_ns_ ||
+        next_commit_message_ns_ < heartbeat_advanced_ns_ + ctx.leader_heartbeat_interval_ns;
     if (has_advanced || is_heartbeat_due) advance_commit_position(quorum);
     has_unsent_commit_ = has_unsent_commit_ || has_advanced;
     // Unless somebody waits for the followers to apply the log, one message a tick is enough.

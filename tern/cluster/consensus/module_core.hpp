@@ -122,6 +122,9 @@ class ModuleCore : public ReplicaState {
     int update_leader_position();
     /// Leader: makes the next update send the commit position, even if it has not changed.
     void repeat_commit_position() { next_commit_message_ns_ = INT64_MIN; }
+    /// Makes the role's heartbeat due, so that it shares a wake-up with the status query.
+    void advance_heartbeat() { heartbeat_advanced_ns_ = now_ns(); }
+    [[nodiscard]] std::int64_t heartbeat_advanced_ns() const { return heartbeat_advanced_ns_; }
     /// Leader: for a while, it sends each new commit position at once.
     void on_read_at_follower();
     /// Leader: the end of what it has appended, whether or not that is recorded yet.
@@ -148,6 +151,7 @@ class ModuleCore : public ReplicaState {
   private:
     std::optional<ElectionCause> election_cause_;
     std::int64_t next_commit_message_ns_ = INT64_MIN;
+    std::int64_t heartbeat_advanced_ns_ = INT64_MIN;
     std::int64_t readers_end_ns_ = INT64_MIN;
     bool has_unsent_commit_ = false;
 };

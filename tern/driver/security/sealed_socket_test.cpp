@@ -245,6 +245,13 @@ TEST_F(SealedSockets, DoNotResumeOnceACertificateHasExpired) {
     expect_refusal(brief, "has expired");
 }
 
+TEST_F(SealedSockets, DoNotResumeWithARevokedPeer) {
+    connect();
+    edit_peers(beta_, "peer alpha", "peer alpha revoked");
+    alpha_.reopen();
+    expect_refusal(alpha_, "is revoked");
+}
+
 TEST_F(SealedSockets, ConnectWithAPeerThatCannotResume) {
     // Such a responder sends a cookie without an id, as it does when the request has no room.
     world_.network.drop = [&](const SentDatagram& datagram) {

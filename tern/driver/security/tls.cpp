@@ -8,6 +8,7 @@
 #include <algorithm>
 
 #include "tern/base/error.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/driver/security/certificates.hpp"
 
 namespace tern::driver {
@@ -219,7 +220,9 @@ int TlsSession::on_find_secret(SSL* ssl, const unsigned char* identity, std::siz
 
 SSL_SESSION* TlsSession::resume(const ResumptionId& id) noexcept {
     secret_ = resumptions_.find(is_initiator_, id, epoch_s_);
-    if (!secret_ || check_listed(secret_->peer_name, peers_) != X509_V_OK) return nullptr;
+    if (!secret_ || (check_listed(secret_->peer_name, peers_) != X509_V_OK &&
+                     !planted(Fault::revoked_peer_resumed)))
+        return nullptr;
     openssl::Owned<SSL_SESSION, SSL_SESSION_free> session(SSL_SESSION_new());
     const SSL_CIPHER* const suite = SSL_CIPHER_find(ssl_.get(), kResumptionSuite.data());
     const bool is_usable =

@@ -516,11 +516,11 @@ bool lacks_inodes(const fs::path& directory, const struct statvfs& info) {
 
 std::int64_t PosixStorage::free_space(const std::string& path) {
     // The nearest ancestor that exists tells for a path that does not yet.
-    fs::path place = absolute(path);
+    fs::path place = path;
     struct statvfs info {};
     while (::statvfs(place.c_str(), &info) != 0) {
-        if (errno != ENOENT || place == place.parent_path()) fail("free space of", path, errno);
-        place = place.parent_path();
+        if (errno != ENOENT || place == "/") fail("free space of", path, errno);
+        place = fs::path(absolute(place)).parent_path();
     }
     if (lacks_inodes(place, info)) return 0;
     constexpr auto kMax = static_cast<std::uint64_t>(std::numeric_limits<std::int64_t>::max());

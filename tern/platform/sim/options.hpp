@@ -78,6 +78,7 @@ struct DiskOptions {
     std::uint32_t stall_ppm = 0;              ///< a read, write or sync takes stall_ns more
     Range stall_ns{10'000'000, 500'000'000};  ///< min >= 0
     CrashOptions crash;
+    bool has_direct_writes = false;  ///< whether File::make_appender() returns one
 };
 
 /// How agents get their turns, each as if on a thread of its own.

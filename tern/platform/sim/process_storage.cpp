@@ -8,6 +8,7 @@
 
 #include "tern/base/assert.hpp"
 #include "tern/platform/posix/storage.hpp"
+#include "tern/platform/sim/scheduled_appender.hpp"
 #include "tern/platform/sim/scheduled_worker.hpp"
 
 namespace tern::platform::sim {
@@ -85,6 +86,9 @@ class SimFile final : public File {
     }
     void sync(bool with_metadata) override {
         if (!storage_.is_cut_off()) storage_.disk().sync(path_, *inode_, with_metadata);
+    }
+    std::unique_ptr<DirectAppender> make_appender(bool with_metadata) override {
+        return storage_.make_appender(*this, with_metadata);
     }
     FileProtection protection() override {  // all processes of a host run as one user
         return {.is_regular = true, .is_own = true, .mode = 0600};
@@ -235,6 +239,11 @@ std::string ProcessStorage::absolute(const std::string& path) { return Disk::nor
 std::unique_ptr<BackgroundWorker> ProcessStorage::make_worker(const std::string& /*name*/,
                                                               const BackgroundJob& job) {
     return std::make_unique<ScheduledWorker>(process_, scheduler_, job);
+}
+
+std::unique_ptr<DirectAppender> ProcessStorage::make_appender(File& file, bool with_metadata) {
+    if (!disk_.options().has_direct_writes) return nullptr;
+    return std::make_unique<ScheduledAppender>(process_, scheduler_, file, with_metadata);
 }
 
 }  // namespace tern::platform::sim

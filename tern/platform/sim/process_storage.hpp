@@ -42,6 +42,7 @@ class ProcessStorage final : public Storage {
     [[nodiscard]] std::string absolute(const std::string& path) override;
     [[nodiscard]] std::unique_ptr<BackgroundWorker> make_worker(const std::string& name,
                                                                 const BackgroundJob& job) override;
+    [[nodiscard]] std::unique_ptr<DirectAppender> make_appender(File& file, bool with_metadata);
 
     /// Whoever comes here may find that others were running meanwhile.
     [[nodiscard]] Disk& disk() noexcept {

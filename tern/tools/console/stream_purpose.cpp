@@ -1,5 +1,6 @@
 #include "tern/tools/console/stream_purpose.hpp"
 
+#include "tern/cluster/client/egress_stream_id.hpp"
 #include "tern/cluster/cluster_types.hpp"
 
 namespace tern::tools::console {
@@ -49,7 +50,8 @@ std::string_view StreamPurposes::of(std::int32_t stream_id, std::string_view cha
     // The alias comes first, because a service's archive responses share stream 101 with ingress.
     const std::string_view aliased = has_member_ ? purpose_by_alias(channel) : "";
     if (!aliased.empty()) return aliased;
-    const auto found = by_stream_id_.find(stream_id);
+    const auto found = by_stream_id_.find(
+        cluster::is_own_egress_stream_id(stream_id) ? cluster::kEgressStreamId : stream_id);
     return found == by_stream_id_.end() ? "" : found->second;
 }
 

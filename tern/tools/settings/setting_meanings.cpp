@@ -802,7 +802,8 @@ constexpr SettingMeaning kClients[] = {
      "Lists the members' ingress endpoints for a cluster client, in the form "
      "0=HOST:PORT,1=HOST:PORT."},
     {"aeron.cluster.egress.stream.id",
-     "Sets the stream id of responses from the cluster to a client."},
+     "Sets the stream id of responses from the cluster to a client. With the default, a client on "
+     "port 0 chooses one of its own."},
     {"aeron.cluster.message.timeout",
      "Sets how long a cluster client waits to connect, or to reach a new leader. A sealed client "
      "gives a new leader 25 s more."},

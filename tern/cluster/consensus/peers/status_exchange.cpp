@@ -76,6 +76,9 @@ void StatusExchange::on_query(const StatusQuery& query, ClusterIdentity stamp) {
     const auto* member = find_member(core_.members, query.member_id);
     if (member == nullptr || member->id == core_.ctx.member_id) return;
     core_.standing.on_query(member->id, stamp);
+    // Idle members fall into step, because a wake-up costs more than a message.
+    if (is_quiet() && next_query_ns_ < core_.now_ns() + query_interval_ns() / 2)
+        next_query_ns_ = std::min(next_query_ns_, core_.now_ns());
     if (query.is_looking != 0) core_.log_extent.refresh();
     if (query.failed_fetch_position >= 0 && core_.role() == Role::leader &&
         stamp == core_.standing.state().identity) {
@@ -213,6 +216,12 @@ bool StatusExchange::is_looking() const {
     return core_.is_electing() || core_.state() == ModuleState::init;
 }
 
+/// Whether this member sleeps between heartbeats.
+bool StatusExchange::is_quiet() const {
+    const platform::Ticks* const ticks = core_.platform.clock.ticks();
+    return ticks != nullptr && !is_looking() && !ticks->is_active(core_.now_ns());
+}
+
 StatusQuery StatusExchange::query() const {
     return {.nonce = nonce_,
             .sent_ns = core_.now_ns(),
@@ -243,6 +252,7 @@ int StatusExchange::poll() {
     const bool is_due = std::exchange(announced_abandonment_, abandoned) != abandoned ||
                         core_.now_ns() >= next_query_ns_;
     if (is_due) next_query_ns_ = core_.now_ns() + query_interval_ns();
+    if (is_due && is_quiet()) core_.advance_heartbeat();
     core_.platform.clock.wake_by(next_query_ns_);
     if (std::exchange(has_news_, false) || is_due) {
         core_.log_extent.poll();

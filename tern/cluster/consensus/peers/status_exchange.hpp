@@ -46,6 +46,7 @@ class StatusExchange {
     [[nodiscard]] std::uint8_t traits_for(const StatusQuery& query) const;
     [[nodiscard]] StatusQuery query() const;
     [[nodiscard]] bool is_looking() const;
+    [[nodiscard]] bool is_quiet() const;
     [[nodiscard]] std::int64_t query_interval_ns() const;
 
     ModuleCore& core_;

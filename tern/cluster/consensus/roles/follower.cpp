@@ -71,6 +71,7 @@ int Follower::report(rules::Term term, rules::Position position, std::uint8_t fl
     const auto now_ns = core_.now_ns();
     const auto configuration = core_.standing.configuration().id;
     const bool is_due = now_ns - reported_ns_ >= core_.ctx.leader_heartbeat_interval_ns ||
+                        reported_ns_ < core_.heartbeat_advanced_ns() ||
                         configuration != reported_configuration_;
     if (position <= reported_position_ && flags == reported_flags_ && !is_due) {
         core_.platform.clock.wake_by(reported_ns_ + core_.ctx.leader_heartbeat_interval_ns);
