@@ -17,9 +17,11 @@ import re
 import signal
 import subprocess
 import sys
+import threading
 import time
+from collections import Counter
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack
+from contextlib import ExitStack, closing
 from pathlib import Path
 from statistics import median
 
@@ -34,6 +36,35 @@ TIMEOUT_S = 900
 FETCHED = r"copied the store .*: (\d+) KiB fetched"
 
 
+class PeakMemory:
+    """The largest member's memory. The kernel keeps no peak without files, so that is sampled."""
+
+    INTERVAL_S = 0.05
+
+    def __init__(self, members: list[subprocess.Popen[bytes]]) -> None:
+        self.with_files_kib = 0
+        self.own_kib = 0
+        self._members = members
+        self._stop = threading.Event()
+        self._thread = threading.Thread(target=self._watch)
+        self._thread.start()
+
+    def close(self) -> None:
+        self._stop.set()
+        self._thread.join()
+
+    def _watch(self) -> None:
+        while not self._stop.wait(self.INTERVAL_S):
+            for member in self._members:
+                try:
+                    status = Path(f"/proc/{member.pid}/status").read_text()
+                except OSError:  # It is being restarted.
+                    continue
+                kib = Counter({k: int(v) for k, v in re.findall(r"(\w+):\s*(\d+) kB", status)})
+                self.with_files_kib = max(self.with_files_kib, kib["VmHWM"])
+                self.own_kib = max(self.own_kib, kib["RssAnon"] + kib["RssShmem"])
+
+
 class Bank:
     """Three running members, which `stack` stops. Member 0 leads."""
 
@@ -41,7 +72,7 @@ class Bank:
         self._accounts = str(megabytes * 1_000_000 // BYTES_PER_ACCOUNT)
         self._members = Members(stack, parent, TIMEOUT_S)
         self._members.start_tern([MEMBER, "wide-member", self._accounts])
-        self._peak_memory_kib = 0
+        self.memory = stack.enter_context(closing(PeakMemory(self._members.processes)))
         self.transact(0.001)
         self.snapshot()
         self._await_merge()
@@ -91,13 +122,6 @@ class Bank:
         self._await_line(2, ": ready")
         return to_member * 1024, self._run_backup(positions[-1]) * 1024
 
-    def peak_memory_mib(self) -> float:
-        for member in self._members.processes:
-            status = Path(f"/proc/{member.pid}/status").read_text()
-            peak_kib = int(re.findall(r"VmHWM:\s*(\d+)", status)[0])
-            self._peak_memory_kib = max(self._peak_memory_kib, peak_kib)
-        return self._peak_memory_kib / 1024
-
     def _make_first_lead(self) -> bool:
         try:
             self._tool("transfer-leadership", "0")
@@ -130,7 +154,6 @@ class Bank:
         return self._members.await_line(str(i), self._members.processes[i], pattern)
 
     def _kill(self, i: int) -> None:
-        self.peak_memory_mib()
         self._members.processes[i].kill()
         self._members.processes[i].wait()
 
@@ -184,7 +207,8 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
             "longest wait without snapshots, ms": usual_wait,
             "copied to a returning member, %": 100 * to_member / bank.length,
             "copied to a backup, %": 100 * to_backup / bank.length,
-            "peak resident memory, MiB": bank.peak_memory_mib(),
+            "peak resident memory, MiB": bank.memory.with_files_kib / 1024,
+            "the same without mapped files, MiB": bank.memory.own_kib / 1024,
         }
 
 

@@ -113,6 +113,10 @@ def bindings(tier: Tier) -> None:
     subprocess.run(["./dev", "bindings"], cwd=ROOT, check=True)
     tier.build("debug", "tern", "example_visitors_member", "example_visitors_client")
     tier.build_ahead()
+    program_in_c = "build/debug/bin/store_in_c"
+    compile_c = "cc -std=c99 -Wall -Wextra -Werror -I. tests/languages/store_test.c -o"
+    link = "-Lbuild/debug/lib -ltern -Wl,-rpath,build/debug/lib"
+    tier.step("store in C", "sh", "-c", f"{compile_c} {program_in_c} {link} && {program_in_c}")
     rust_member = "build/debug/cargo/debug/examples/visitors"
     with tier.step_beside("python lint", "bindings/python/check", "lint"):
         tier.step("rust lint", "bindings/rust/check", "lint")

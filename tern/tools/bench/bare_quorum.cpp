@@ -7,6 +7,7 @@
 #include <atomic>
 #include <exception>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 #include <vector>
 
@@ -21,6 +22,7 @@
 #include "tern/node/client_driver.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/wake_set.hpp"
+#include "tern/tools/bench/bare_call_work.hpp"
 #include "tern/tools/bench/bare_syncs.hpp"
 
 namespace tern::tools::bench {
@@ -60,6 +62,9 @@ class QuorumSocket {
     }
 
     [[nodiscard]] int descriptor() { return socket_.native_handle(); }
+    [[nodiscard]] ConstBytes bytes_of(const Message& latest) const {
+        return ConstBytes(buffer_).first(latest.length);
+    }
     [[nodiscard]] bool has_message() const { return socket_.available() > 0; }
 
     void send(const Endpoint& to, std::int64_t count, std::size_t length = sizeof(std::int64_t)) {
@@ -104,8 +109,9 @@ class QuorumSocket {
 class BareMember {
   public:
     BareMember(std::size_t id, const std::vector<std::string>& endpoints,
-               const BenchDirectory& directory, platform::Platform platform)
+               const BenchDirectory& directory, platform::Platform platform, bool works_like_calls)
         : socket_(endpoints.at(id)), file_(create_bare_file(directory, id, platform)) {
+        if (works_like_calls) calls_.emplace();
         for (const auto& each : endpoints) endpoints_.push_back(QuorumSocket::parse(each));
         thread_ = platform.storage.make_worker("bare-member", [id, this] {
             try {
@@ -133,13 +139,12 @@ class BareMember {
   private:
     void run(bool is_leader) {
         const auto& upstream = is_leader ? endpoints_.back() : endpoints_.front();
-        const std::vector<std::byte> block(kMaxBareWrite, std::byte{2});
+        std::vector<std::byte> block(kMaxBareWrite, std::byte{2});
         std::int64_t received = 0;
         std::int64_t synced = 0;
         std::int64_t replicated = is_leader ? 0 : INT64_MAX;
         std::int64_t reported = 0;
         std::size_t length = kBareLogHeaders;
-        std::size_t offset = 0;
         const auto report = [&] {
             const auto count = std::min(synced, replicated);
             if (reported == count) return;
@@ -162,23 +167,35 @@ class BareMember {
                     for (std::size_t id = 1; is_leader && id < kBareMembers; ++id) {
                         socket_.send(endpoints_.at(id), received, message.length);
                     }
+                    if (calls_) calls_->take(socket_.bytes_of(message), length, block);
                 }
                 report();
             } while (socket_.has_message());
             if (received <= synced) continue;
             const auto bytes = ConstBytes(block).first(
                 std::min(static_cast<std::size_t>(received - synced) * length, block.size()));
-            file_->write_at(static_cast<std::int64_t>(offset), bytes);
-            file_->sync(false);
-            offset = (offset + bytes.size()) % (kBareFileLength - kMaxBareWrite);
+            append(bytes);
             synced = received;
             report();
         }
     }
 
+    /// A real log never returns to its start. It is deleted much later, which is left out here.
+    void append(ConstBytes bytes) {
+        const std::size_t segment = offset_ / kBareFileLength;
+        if (calls_ && (offset_ + bytes.size()) / kBareFileLength != segment)
+            file_->truncate(static_cast<std::int64_t>((segment + 2) * kBareFileLength));
+        file_->write_at(static_cast<std::int64_t>(offset_), bytes);
+        file_->sync(false);
+        offset_ += bytes.size();
+        if (!calls_) offset_ %= kBareFileLength - kMaxBareWrite;
+    }
+
     QuorumSocket socket_;
     std::vector<QuorumSocket::Endpoint> endpoints_;
+    std::size_t offset_ = 0;
     std::unique_ptr<platform::File> file_;
+    std::optional<BareCallWork> calls_;
     std::exception_ptr error_;
     std::atomic<bool> has_failed_ = false;
     std::atomic<bool> is_stopping_ = false;
@@ -198,7 +215,8 @@ class BareQuorum final : public LoadClient {
           leader_(QuorumSocket::parse(endpoints.front())) {
         for (std::size_t id = 0; id < kBareMembers; ++id) {
             if (hosts.empty()) {
-                members_.push_back(start_bare_member(id, endpoints, directory, platform));
+                members_.push_back(
+                    start_bare_member(id, endpoints, directory, platform, load.works_like_calls));
             } else {
                 const std::int64_t member = hosts[id]->ask({"bare-member", id, endpoints});
                 remote_members_.emplace_back(hosts[id].get(), member);
@@ -309,8 +327,8 @@ std::unique_ptr<LoadClient> start_bare_quorum(const BenchDirectory& directory,
 std::shared_ptr<BareMember> start_bare_member(std::size_t id,
                                               const std::vector<std::string>& endpoints,
                                               const BenchDirectory& directory,
-                                              platform::Platform platform) {
-    return std::make_shared<BareMember>(id, endpoints, directory, platform);
+                                              platform::Platform platform, bool works_like_calls) {
+    return std::make_shared<BareMember>(id, endpoints, directory, platform, works_like_calls);
 }
 
 }  // namespace tern::tools::bench

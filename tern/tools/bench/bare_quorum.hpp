@@ -19,6 +19,8 @@ struct BareLoad {
     bool is_batching = false;
     /// Another thread exchanges the heartbeats and status messages of these with a local leader.
     int idle_sessions = 0;
+    /// Local members do BareCallWork, and write their log to new disk blocks.
+    bool works_like_calls = false;
 };
 
 /// Starts the members and returns their client, whose destructor stops them.
@@ -32,6 +34,6 @@ class BareMember;
 /// followers and the client.
 [[nodiscard]] std::shared_ptr<BareMember> start_bare_member(
     std::size_t id, const std::vector<std::string>& endpoints, const BenchDirectory& directory,
-    platform::Platform platform);
+    platform::Platform platform, bool works_like_calls = false);
 
 }  // namespace tern::tools::bench

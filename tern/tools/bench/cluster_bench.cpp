@@ -301,10 +301,22 @@ void measure_bare_quorum(const ClusterBenchOptions& options, const platform::Pla
         figures.large_per_second.push_back(
             batching->messages_per_second(1024, options.duration_ns()));
         constexpr std::size_t kCallLength = 64;  // with the call's header and alignment
-        batching->set_bytes_in_flight(cluster::CallOptions().max_calls *
-                                      std::int64_t{kCallLength + LoadClient::kEchoOverhead});
+        const std::int64_t bytes_of_calls = cluster::CallOptions().max_calls *
+                                            std::int64_t{kCallLength + LoadClient::kEchoOverhead};
+        batching->set_bytes_in_flight(bytes_of_calls);
         figures.like_calls_per_second.push_back(
             batching->messages_per_second(kCallLength, options.duration_ns()));
+        if (options.hosts.empty()) {
+            const BenchDirectory other(options.local_directory(), platform);
+            const auto working = start_bare_quorum(other, platform, {},
+                                                   {.is_batching = true, .works_like_calls = true});
+            working->set_bytes_in_flight(bytes_of_calls);
+            figures.small_with_work_per_second.push_back(
+                working->messages_per_second(kCallLength, options.duration_ns()));
+            working->set_bytes_in_flight(options.bytes_in_flight);
+            figures.large_with_work_per_second.push_back(
+                working->messages_per_second(1024, options.duration_ns()));
+        }
     }
     const auto client = start_bare_quorum(directory, platform, options.hosts);
     LoadRound load(

@@ -40,6 +40,8 @@ struct ClusterFigures {
     std::vector<double> rate_p99_us;
     std::vector<double> small_per_second;
     std::vector<double> like_calls_per_second;
+    std::vector<double> small_with_work_per_second;
+    std::vector<double> large_with_work_per_second;
     std::vector<double> small_cpu_us;
     std::vector<double> large_per_second;
     std::vector<double> large_cpu_us;
