@@ -23,6 +23,7 @@ BARE = ["thread", "direct"]
 LOADS = {"one call at a time": 0, "1,000 calls/s": 1_000, "10,000 calls/s": 10_000}
 IDLE = "idle with a timer: CPU, %"
 READY_TIMEOUT_S = 30
+SETTLING_S = 6  # The members take this long to close the last client's streams.
 
 Rounds = dict[str, dict[str, list[float]]]  # by figure and system
 
@@ -68,7 +69,7 @@ def measure(arguments: argparse.Namespace, system: str, rounds: Rounds) -> None:
                 rounds[f"{load}: {name}, µs"][system].append(json.loads(output)[f"{name}_us"])
             if system in TERN and rate == 0:
                 cluster.run("timer")
-                time.sleep(0.5)  # The client's streams close.
+                time.sleep(SETTLING_S)
                 with cluster.cpu_share(rounds[IDLE][system]):
                     time.sleep(arguments.seconds)
 

@@ -61,7 +61,7 @@ class StoreScenario {
     Nemesis nemesis_{run_};
     MembersStage stage_{run_, make_spec()};
     MemberTroubles troubles_{run_, stage_};
-    /// Only this member's checkpoints are damaged, and then no other member loses its data.
+    /// Only this member's checkpoints are damaged. The one before it never loses its data.
     std::int32_t rotting_id_ = troubles_.has_accidents() || run_.seed() % 3 == 0
                                    ? -1
                                    : static_cast<std::int32_t>(run_.prng().between({0, 2}));
@@ -186,7 +186,8 @@ void StoreScenario::disturb() {
     auto& member = stage_.members()[static_cast<std::size_t>(run_.prng().between({0, 2}))];
     if (!backup_->is_running()) backup_->start();
     const auto choice = run_.prng().between({0, 8});
-    if (choice == 0 && !troubles_.has_accidents() && rotting_id_ == -1 && stage_.can_spare(member))
+    const bool is_only_intact_one = (member.id + 1) % 3 == rotting_id_;
+    if (choice == 0 && !troubles_.has_accidents() && !is_only_intact_one && stage_.can_spare(member))
         stage_.wipe(member);
     if (choice == 1) member.node->kill();
     if (choice == 2) {

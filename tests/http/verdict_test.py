@@ -20,8 +20,6 @@ from http_rig import PATIENCE, Caller, Server, until
 MEMBERS = "localhost:9000,localhost:9100,localhost:9200"
 APPOINTED = "-Daeron.cluster.appointed.leader.id=0"
 PATIENT = "-Dtern.cluster.suspicion.timeout=0"
-# A stalled leader steps down after this long. The default leaves one second to read five reports.
-STAYING = f"-Daeron.cluster.leader.heartbeat.timeout={2 * PATIENCE:.0f}s"
 
 
 def report(words: str) -> Any:
@@ -164,7 +162,7 @@ class VerdictTest(unittest.TestCase):
             self.expect("stopping")
 
     def test_all_reports_name_a_stalled_commit(self) -> None:
-        members = self.cluster(3, f"{APPOINTED} {PATIENT} {STAYING}")
+        members = self.cluster(3, f"{APPOINTED} {PATIENT}")
         self.api.call()
         with (
             self.dropping("udp dport 9100-9299 udp length > 1000"),

@@ -59,6 +59,32 @@ void start_from_messages(OfflineHost& host, const std::vector<std::string>& mess
         1234);
 }
 
+TEST(OfflineHost, BeginsATermAlthoughItsChangeOfVersionThrows) {
+    struct Service final : StateMachine {
+        [[nodiscard]] std::optional<ServiceVersions> implemented_versions() const override {
+            return ServiceVersions{0, 1};
+        }
+        void on_service_version_change(std::int32_t /*previous*/) override { throw Error("no"); }
+        void on_new_leadership_term_event(std::int64_t term, std::int64_t, std::int64_t,
+                                          std::int64_t, std::int32_t, std::int32_t, TimeUnit,
+                                          std::int32_t) override {
+            terms.push_back(term);
+        }
+        void on_message(ClientSession* /*sender*/, ConstBytes /*message*/) override {}
+        void save(SnapshotWriter& /*snapshot*/) override {}
+        void load(ConstBytes /*record*/) override {}
+
+        std::vector<std::int64_t> terms;
+    };
+    const auto service = std::make_shared<Service>();
+    OfflineHost host(service, {});
+    host.start();
+    host.begin_term({96, 1000}, {.leadership_term_id = 0});
+    EXPECT_THROW(host.begin_term({192, 1001}, {.leadership_term_id = 1, .app_version = 1 << 16}),
+                 Error);
+    EXPECT_THAT(service->terms, ::testing::ElementsAre(0, 1));
+}
+
 TEST(OfflineHost, ReportsEverythingThatAFollowerSends) {
     using enum ServiceOutput::Kind;
     std::vector<ServiceOutput> outputs;
