@@ -187,7 +187,8 @@ void StoreScenario::disturb() {
     if (!backup_->is_running()) backup_->start();
     const auto choice = run_.prng().between({0, 8});
     const bool is_only_intact_one = (member.id + 1) % 3 == rotting_id_;
-    if (choice == 0 && !troubles_.has_accidents() && !is_only_intact_one && stage_.can_spare(member))
+    if (choice == 0 && !troubles_.has_accidents() && !is_only_intact_one &&
+        stage_.can_spare(member))
         stage_.wipe(member);
     if (choice == 1) member.node->kill();
     if (choice == 2) {

@@ -73,9 +73,17 @@ StorePlace ServiceContainer::Impl::store_place() const {
             .service_id = context_.service_id};
 }
 
+/// Clients wait for the syncs of a snapshot's recordings, which a large checkpoint would slow down.
+bool ServiceContainer::Impl::is_in_snapshot_pause() const {
+    constexpr std::int64_t kLongestPauseNs = 300 * kNanosPerMilli;
+    return log_position_ == snapshot_position_ && !requests_.termination_position &&
+           platform_.clock.nano_time() - snapshot_started_ns_ < kLongestPauseNs;
+}
+
 bool ServiceContainer::Impl::is_store_busy() {
     try {
-        if (!interfaces_.poll_store || !interfaces_.poll_store()) return false;
+        if (!interfaces_.poll_store || !(is_in_snapshot_pause() || interfaces_.poll_store()))
+            return false;
         platform_.clock.note_activity();  // Only a tick shows that its job has ended.
         return true;
     } catch (const AgentTermination&) {

@@ -166,6 +166,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     /// Idles once, and returns the time that counts as waited.
     std::int64_t timed_idle();
     int flush_responses();
+    [[nodiscard]] bool is_in_snapshot_pause() const;
     bool is_store_busy();
 
     // service_reads.cpp
@@ -300,6 +301,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int32_t member_id_ = -1;
     Role role_ = Role::follower;
     std::int64_t log_position_ = kNullPosition;
+    std::optional<std::int64_t> snapshot_position_;  // of the latest one that it has begun
     std::int64_t cluster_time_ = 0;
     std::int64_t leadership_term_id_ = kNullValue;
     TimeUnit time_unit_ = TimeUnit::milliseconds;

@@ -321,6 +321,7 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
         return client::ControlledAction::continue_;
     }
     snapshot_started_ns_ = platform_.clock.nano_time();
+    snapshot_position_ = action.log_position;
     taker_ = std::make_unique<ServiceSnapshotTaker>(
         SnapshotEnvironment{context_, *aeron_, platform_,
                             [this](const std::exception& error) { report(error); }},

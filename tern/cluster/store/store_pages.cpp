@@ -101,7 +101,9 @@ void StorePages::begin_checkpoint(std::int64_t position, std::uint64_t id) {
     pages.swap_pages(file_);
     pages.grow(file_.size());
     share_cache();
-    if (running_ == Job::none) begin_writing();
+    if (running_ != Job::none) return;
+    running_ = Job::waiting;
+    if (pages.memory_length() <= kPagesPerSync * WorkingFile::kPageLength) begin_writing();
 }
 
 void StorePages::share_cache() noexcept {
@@ -135,6 +137,7 @@ void StorePages::write(Frozen& frozen, const std::atomic<bool>& must_stop) const
 
 bool StorePages::poll() {
     if (running_ == Job::none) return false;
+    if (running_ == Job::waiting) begin_writing();
     try {
         if (job_->is_running()) return true;
     } catch (const DamagedPage& damage) {

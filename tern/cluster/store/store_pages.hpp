@@ -31,7 +31,7 @@ class StorePages {
     [[nodiscard]] bool needs_checkpoint() const noexcept;
     /// One checkpoint may wait for another, so that a snapshot need not wait for a long one.
     [[nodiscard]] bool can_begin_checkpoint() const noexcept { return frozen_.size() < 2; }
-    /// Call it between transactions. Throws StorageError.
+    /// Call it between transactions. A large checkpoint waits for poll(). Throws StorageError.
     void begin_checkpoint(std::int64_t position, std::uint64_t id);
     /// Returns true while a checkpoint is in progress. It throws Error if that has failed. The next
     /// checkpoint then includes its pages.
@@ -42,7 +42,7 @@ class StorePages {
         std::shared_ptr<WorkingFile> pages;
         Checkpoint checkpoint;
     };
-    enum class Job : std::uint8_t { none, writing, freeing };
+    enum class Job : std::uint8_t { none, waiting, writing, freeing };
 
     void read_from(const PageHash& root);
     [[nodiscard]] std::int64_t max_tree_length() const noexcept;
