@@ -125,7 +125,16 @@ void Snapshotting::begin() {
 bool Snapshotting::poll_taker() {
     bool has_ended = true;
     attempt([&] {
-        has_ended = taker_->poll();
+        try {
+            has_ended = taker_->poll();
+        } catch (const AgentTermination&) {
+            throw;
+        } catch (const Error& failure) {
+            // A follower that catches up can fill its disk before it reaches a snapshot. With
+            // retention, it frees space again (CON-28.2), so that is not fatal.
+            if (core_.ctx.retained_snapshots > 0) throw Error(failure.what());
+            throw;
+        }
         if (has_ended) keep();
     });
     if (has_ended) taker_.reset();
