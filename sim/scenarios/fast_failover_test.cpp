@@ -55,6 +55,7 @@ TEST(FastFailover, AFollowerProbesTheLeaderWhenAnotherHasLostIt) {
         trio.lose(*trio.leader, true);
         run.await("the first follower to notice", kTimeoutNs, [&] { return noticed() > 0; });
         run.world().network().heal();
+        run.world().scheduler().options().preempt_ppm = 0;  // The pauses would count as its delay.
         run.await("the second to notice too", 40 * kNanosPerMilli, [&] { return noticed() == 2; });
         for (auto& client : trio.clients()) client->set_quiet(false);
         trio.serve_again("by the new leader");
