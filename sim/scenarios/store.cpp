@@ -61,7 +61,7 @@ class StoreScenario {
     Nemesis nemesis_{run_};
     MembersStage stage_{run_, make_spec()};
     MemberTroubles troubles_{run_, stage_};
-    /// Only this member's checkpoints are damaged. The one before it never loses its data.
+    /// Only this member's checkpoints are damaged. The member before it is never wiped.
     std::int32_t rotting_id_ = troubles_.has_accidents() || run_.seed() % 3 == 0
                                    ? -1
                                    : static_cast<std::int32_t>(run_.prng().between({0, 2}));

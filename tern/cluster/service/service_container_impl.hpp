@@ -301,7 +301,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int32_t member_id_ = -1;
     Role role_ = Role::follower;
     std::int64_t log_position_ = kNullPosition;
-    std::optional<std::int64_t> snapshot_position_;  // of the latest one that it has begun
+    // The log position at which this service last began a snapshot.
+    std::optional<std::int64_t> snapshot_position_;
     std::int64_t cluster_time_ = 0;
     std::int64_t leadership_term_id_ = kNullValue;
     TimeUnit time_unit_ = TimeUnit::milliseconds;
