@@ -84,6 +84,30 @@ TEST(FullDisks, MakeTheClusterRefuseCommandsUntilThereIsRoom) {
     });
 }
 
+/// The disk fills up between the service's recording and the consensus module's.
+TEST(FullDisks, FailASnapshotWithoutStoppingItsMember) {
+    expect_to_depend_on(Fault::full_disk_at_snapshot_fatal, [](sim::Run& run) {
+        BusyTrio trio(run, {{"aeron.archive.low.storage.space.threshold", "256k"},
+                            {"tern.cluster.retention.snapshots", "1"}});
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        auto& member = *trio.second;
+        auto& disk = member.host->disk();
+        const auto capacity = disk.options().capacity;
+        const auto lives = member.node->lives();
+        disk.on_change([&disk](const std::string& path) {
+            if (path.ends_with("/1-0.rec"))
+                disk.options().capacity = disk.used_space("/") + 200'000;
+        });
+        trio.request(*trio.leader, cluster::ControlToggle::snapshot);
+        run.await("the snapshot to fail", kStoryPatienceNs,
+                  [&] { return has_line(member.node->findings(), "failed to take snapshot: "); });
+        disk.on_change({});
+        disk.options().capacity = capacity;
+        trio.end();
+        if (member.node->lives() != lives) run.violation("the member has restarted");
+    });
+}
+
 TEST(FullDisks, AreClearedAtAStartOrElseAwaited) {
     expect_to_work(
         [](sim::Run& run) {

@@ -95,6 +95,16 @@ TEST(AFitLeader, IsNotDeposedByAClientThatCannotReachIt) {
     });
 }
 
+TEST(AnAppointedLeader, StaysWhileItsCommitsStall) {
+    expect_to_depend_on(Fault::appointed_leader_steps_down, [](sim::Run& run) {
+        Trio trio(run, {.settings = {{"aeron.cluster.appointed.leader.id", "0"}}});
+        for (auto* follower : {trio.first, trio.second})
+            follower->node->stall_archive(2 * kNanosPerSecond);
+        expect_no_election(trio, 3 * kNanosPerSecond);
+        trio.end();
+    });
+}
+
 template <LastingFault kFault>
 void fail_over_silently(sim::Run& run) {
     Trio trio(run, with_default_timeouts({.clients = 4}));

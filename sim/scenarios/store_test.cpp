@@ -71,6 +71,49 @@ TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
     });
 }
 
+/// The first snapshot has a large checkpoint, and its merge is still running at the second.
+void leave_the_disk_to_snapshots(sim::Run& run) {
+    struct Pictures final : cluster::StoredStateMachine {
+        Pictures()
+            : StoredStateMachine({"CREATE TABLE pictures AS SELECT randomblob(1000000) AS data"}) {}
+        void on_message(cluster::ClientSession* /*sender*/, ConstBytes /*message*/) override {}
+    };
+    auto& world = run.make_world({FaultKind::delay});
+    MembersStage stage(run,
+                       {.members = 1, .clients = 0, .sync_level = 1, .wrap_service = [](auto...) {
+                            return std::make_shared<Pictures>();
+                        }});
+    auto& member = stage.members().front();
+    stage.await_all_active();
+    int merged_pages = 0;
+    int writes_in_pause = 0;
+    member.host->disk().options().stall_ppm = 0;
+    member.host->disk().on_change([&](const std::string& path) {
+        const bool is_merge = path.ends_with("base.pages");
+        if (is_merge) ++merged_pages;
+        if ((is_merge || path.ends_with(".open")) &&
+            member.node->node()->module()->status().state == cluster::ModuleState::snapshot)
+            ++writes_in_pause;
+        if (is_merge || path.ends_with(".rec")) world.scheduler().delay(10 * kNanosPerMilli);
+    });
+    for (const int pages : {20, 240}) {
+        run.await("the request", kStoryPatienceNs,
+                  [&] { return stage.request(member, cluster::ControlToggle::snapshot); });
+        run.await("the merge", kStoryPatienceNs, [&] { return merged_pages >= pages; });
+    }
+    member.host->disk().on_change({});
+    if (writes_in_pause > 1)
+        run.violation(fmt::format("clients waited for {} writes of pages", writes_in_pause));
+}
+
+TEST(Stores, BeginALargeCheckpointOnlyWhenClientsNoLongerWait) {
+    expect_to_depend_on(Fault::checkpoint_during_snapshot, leave_the_disk_to_snapshots);
+}
+
+TEST(Stores, HoldAMergeWhileClientsWaitForASnapshot) {
+    expect_to_depend_on(Fault::merge_during_snapshot, leave_the_disk_to_snapshots);
+}
+
 #ifdef TERN_PLANTED_FAULTS
 class PlantedInStores : public ::testing::TestWithParam<Fault> {};
 

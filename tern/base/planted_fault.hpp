@@ -290,6 +290,10 @@
     X(checkpoint_pages_unchecked, "cluster", "a damaged page of a checkpoint is used")             \
     X(merge_ignores_old_snapshots, "cluster", "a merge destroys pages that are still needed")      \
     X(merge_not_synced, "cluster", "a pack is deleted before its pages are durable")               \
+    X(merge_during_snapshot, "cluster", "a merge competes with the syncs of a snapshot")           \
+    X(checkpoint_during_snapshot, "cluster", "a large checkpoint begins while clients wait")       \
+    X(appointed_leader_steps_down, "cluster", "a stall deposes the only possible leader")          \
+    X(full_disk_at_snapshot_fatal, "cluster", "a member exits although it can free space")         \
     X(stored_keys_forgotten, "cluster", "keys that were moved to the store are not found")         \
     X(stored_events_deleted, "cluster", "events in the store are deleted too early")               \
     X(joining_member_outrun, "cluster", "the log that a joining member needs is deleted")          \

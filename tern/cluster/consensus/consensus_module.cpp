@@ -359,6 +359,8 @@ int ConsensusModule::Impl::run() {
     has_open_log_.store(is_open, std::memory_order_relaxed);
     work += readers_.poll();
     work += begin_election();
+    if (core_.state() == ModuleState::snapshot)
+        stores_.yield_to_snapshot(core_.snapshot_action().begin_ns);
     if (work > 0) core_.platform.clock.note_activity();
     return work + heartbeat_work;
 }

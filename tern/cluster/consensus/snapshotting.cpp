@@ -132,7 +132,8 @@ bool Snapshotting::poll_taker() {
         } catch (const Error& failure) {
             // A follower that catches up can fill its disk before it reaches a snapshot. With
             // retention, it frees space again (CON-28.2), so that is not fatal.
-            if (core_.ctx.retained_snapshots > 0) throw Error(failure.what());
+            if (core_.ctx.retained_snapshots > 0 && !planted(Fault::full_disk_at_snapshot_fatal))
+                throw Error(failure.what());
             throw;
         }
         if (has_ended) keep();

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/logbuffer/position.hpp"
@@ -76,6 +77,7 @@ StorePlace ServiceContainer::Impl::store_place() const {
 /// Clients wait for the syncs of a snapshot's recordings, which a large checkpoint would slow down.
 bool ServiceContainer::Impl::is_in_snapshot_pause() const {
     constexpr std::int64_t kLongestPauseNs = 300 * kNanosPerMilli;
+    if (planted(Fault::checkpoint_during_snapshot)) return false;
     return log_position_ == snapshot_position_ && !requests_.termination_position &&
            platform_.clock.nano_time() - snapshot_started_ns_ < kLongestPauseNs;
 }

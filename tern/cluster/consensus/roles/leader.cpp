@@ -183,7 +183,8 @@ void Leader::check_quorum(std::int64_t now_ns) {
                                               core_.voters());
     const bool needs_quorum = core_.may_apply() || core_.commit_position() < log_position;
     if (core_.is_single_member() || !needs_quorum || core_.is_in_snapshot_grace()) return;
-    const bool can_be_replaced = core_.ctx.appointed_leader_id == -1;
+    const bool can_be_replaced =
+        core_.ctx.appointed_leader_id == -1 || planted(Fault::appointed_leader_steps_down);
     if (!core_.has_quorum()) {
         if (!planted(Fault::lone_leader_stays)) core_.enter_election("inactive follower quorum");
     } else if (is_stalled && core_.commit_position() < log_position && can_be_replaced) {

@@ -26,6 +26,9 @@ class StoreUpkeep {
 
     /// Returns the work done. Throws DamagedData.
     int poll();
+    /// Clients wait for the syncs of a snapshot's recordings, which a merge would slow down. Call
+    /// this in every duty cycle while the member takes the snapshot that began at this time.
+    void yield_to_snapshot(std::int64_t begin_ns);
     /// The next poll() resumes.
     void pause();
 

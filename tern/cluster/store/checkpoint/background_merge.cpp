@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "tern/base/duration.hpp"
-#include "tern/cluster/store/checkpoint/pack_merge.hpp"
 
 namespace tern::cluster {
 
@@ -21,16 +20,21 @@ void BackgroundMerge::request(const RecordingLog& log) {
     if (is_running_ || platform_.clock.nano_time() < retry_ns_) return;
     const std::int64_t keep_from = oldest_snapshot_position(log);
     if (keep_from == kNullPosition || std::exchange(keep_from_, keep_from) == keep_from) return;
-    auto directories = StoreDirectory::all(platform_.storage, cluster_directory_);
-    if (directories.empty()) return;
-    is_running_ = true;
-    job_.start([directories, keep_from, reserve = reserve_](const std::atomic<bool>& must_stop) {
-        for (const auto& each : directories) merge_packs(each, keep_from, reserve, must_stop);
+    for (const auto& each : StoreDirectory::all(platform_.storage, cluster_directory_))
+        merges_.emplace_back(each, keep_from, reserve_);
+    start_job();
+}
+
+void BackgroundMerge::start_job() {
+    is_running_ = !merges_.empty();
+    if (!is_running_) return;
+    job_.start([this](const std::atomic<bool>& must_pause) {
+        while (!merges_.empty() && merges_.front().run(must_pause)) merges_.pop_front();
     });
 }
 
 bool BackgroundMerge::poll() try {
-    is_running_ = is_running_ && job_.is_running();
+    if (is_running_ && !job_.is_running()) start_job();
     return is_running_;
 } catch (const Error& failure) {
     constexpr std::int64_t kRetryIntervalNs = 10 * kNanosPerSecond;
@@ -42,6 +46,7 @@ bool BackgroundMerge::poll() try {
 
 void BackgroundMerge::stop() noexcept {
     job_.stop();
+    merges_.clear();
     if (std::exchange(is_running_, false)) keep_from_.reset();
 }
 

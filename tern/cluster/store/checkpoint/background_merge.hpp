@@ -5,10 +5,12 @@
 // Thread safety: the owner's thread.
 
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <string>
 
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/store/checkpoint/pack_merge.hpp"
 #include "tern/cluster/store/checkpoint/store_job.hpp"
 #include "tern/platform/platform.hpp"
 
@@ -30,16 +32,21 @@ class BackgroundMerge {
     void request(const RecordingLog& log);
     /// Returns true while a merge runs. If one has failed, it throws Error and tries again later.
     [[nodiscard]] bool poll();
-    /// The next request() resumes it.
+    /// Makes the merge wait for the next poll(). It does not block.
+    void hold() noexcept { job_.interrupt(); }
+    /// The next request() begins it again.
     void stop() noexcept;
 
   private:
+    void start_job();
+
     platform::Platform platform_;
     std::string cluster_directory_;
     std::int64_t reserve_;
     std::optional<std::int64_t> keep_from_;  // The latest merge keeps this position.
     std::int64_t retry_ns_ = INT64_MIN;
     bool is_running_ = false;
+    std::deque<PackMerge> merges_;  // The job owns these while it runs.
     StoreJob job_{platform_.storage};
 };
 

@@ -35,6 +35,10 @@ Checkpoint write_checkpoint(const StoreDirectory& directory, const Checkpoint& e
     return next;
 }
 
+void merge_packs(const StoreDirectory& directory, std::int64_t keep_from, std::int64_t reserve) {
+    EXPECT_TRUE(PackMerge(directory, keep_from, reserve).run(false));
+}
+
 bool has_pages(const StoreDirectory& directory, const Checkpoint& checkpoint,
                const PageWords& words) try {
     PagePool pool(directory);
@@ -67,7 +71,7 @@ bool survives_power_cuts(std::uint64_t seed) {
         try {
             if (random() % 3 == 0 && latest.position > 0) {
                 keep_from = std::max(keep_from, latest.position - std::int64_t(random() % 3));
-                merge_packs(directory, keep_from, 0, false);
+                merge_packs(directory, keep_from, 0);
             } else {
                 // The few numbers lie on both sides of the tree's boundaries, and words recur.
                 PageWords changes;
@@ -149,7 +153,7 @@ class StoreCopies : public ::testing::Test {
         return sent;
     }
     void damage(const StoreDirectory& directory, std::uint32_t number) {
-        merge_packs(directory, latest_.position, 0, false);
+        merge_packs(directory, latest_.position, 0);
         storage_.open(directory.base_path(), platform::Access::read_write)
             ->write_at(offset_of_slot(TreePlace::address_of_page(number)), page_of(0));
     }
@@ -189,10 +193,30 @@ TEST_F(StoreCopies, TakeTheSpaceOfOneStateOnceTheyAreMerged) {
         for (auto& [number, word] : words_) ++word;
         latest_ = write_checkpoint(source_, latest_, words_);
     }
-    EXPECT_THROW(merge_packs(source_, latest_.position, INT64_MAX, false), Error);
-    merge_packs(source_, latest_.position, 0, false);
+    EXPECT_THROW(merge_packs(source_, latest_.position, INT64_MAX), Error);
+    merge_packs(source_, latest_.position, 0);
     EXPECT_TRUE(source_.list(StoreFile::pack).empty());
     EXPECT_LT(storage_.file_size(source_.base_path()), 2020 * 4096);
+    EXPECT_TRUE(has_pages(source_, latest_, words_));
+}
+
+TEST_F(StoreCopies, AMergeContinuesWhereItWasPaused) {
+    std::atomic<bool> must_pause = false;
+    int writes = 0;
+    host_.disk().on_change([&](const std::string& path) {
+        if (path == source_.base_path() && ++writes % 500 == 0) must_pause = true;
+    });
+    PackMerge merge(source_, latest_.position, 0);
+    const std::pair first(latest_, words_);
+    int pauses = 0;
+    for (; !merge.run(must_pause) && pauses < 10; must_pause = false) {
+        words_[++pauses] = 7;
+        latest_ = write_checkpoint(source_, latest_, {{pauses, 7}});
+    }
+    host_.disk().on_change({});
+    EXPECT_EQ(pauses, 4);
+    EXPECT_FALSE(source_.at(StoreFile::pack, first.first.position));
+    EXPECT_TRUE(has_pages(source_, first.first, first.second));
     EXPECT_TRUE(has_pages(source_, latest_, words_));
 }
 

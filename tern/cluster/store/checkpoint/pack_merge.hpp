@@ -1,23 +1,64 @@
 #pragma once
 // Frees the space of a store's old checkpoints (STO-6).
+//
+// A merge removes the checkpoints before a position. It then moves the pages that the others need
+// from the packs up to that position into the base file, and deletes those packs. It never destroys
+// a page that a checkpoint needs, so it may be abandoned at any point. Nobody may copy a checkpoint
+// into the directory until it is complete or abandoned.
+//
+// Thread safety: one thread at a time.
 
 #include <atomic>
 #include <cstdint>
+#include <deque>
+#include <exception>
+#include <memory>
+#include <optional>
+#include <vector>
 
-#include "tern/cluster/store/checkpoint/store_directory.hpp"
+#include "tern/cluster/store/checkpoint/page_pool.hpp"
 
 namespace tern::cluster {
 
-/// Removes the checkpoints before `keep_from`. It then moves the pages that the others need from
-/// the packs up to that position into the base file, and deletes those packs. It never destroys a
-/// page that a checkpoint needs, so it may be interrupted at any point. Nobody may be copying a
-/// checkpoint into the directory meanwhile.
-///
-/// It keeps a pack whose pages would leave less than `reserve` bytes of the disk free.
-///
-/// It blocks until it is done, or until `must_stop` is set. It throws the first Error that has kept
-/// a pack, after it has tried the others.
-void merge_packs(const StoreDirectory& directory, std::int64_t keep_from, std::int64_t reserve,
-                 const std::atomic<bool>& must_stop);
+class PackMerge {
+  public:
+    /// It keeps a pack whose pages would leave less than `reserve` bytes of the disk free.
+    PackMerge(const StoreDirectory& directory, std::int64_t keep_from, std::int64_t reserve)
+        : pool_(directory), keep_from_(keep_from), reserve_(reserve) {}
+    PackMerge(const PackMerge&) = delete;
+    PackMerge& operator=(const PackMerge&) = delete;
+
+    /// Blocks until the merge is complete, and returns true. If `must_pause` is set earlier, it
+    /// returns false, and the next call continues. It throws the first Error that has kept a pack,
+    /// after it has tried the others.
+    [[nodiscard]] bool run(const std::atomic<bool>& must_pause);
+
+  private:
+    struct Source {
+        std::unique_ptr<platform::File> file;
+        PackIndex index;
+        std::size_t run = 0;
+        std::uint32_t page = 0;  // within the run
+        bool is_needed = false;
+        bool is_deleted = false;
+    };
+
+    void begin();
+    [[nodiscard]] bool step(const Checkpoint& pack);
+    [[nodiscard]] bool open(const Checkpoint& pack);
+    void check_space(const PackIndex& index) const;
+    [[nodiscard]] bool move_to_base(PageAddress address, const StorePage& page);
+
+    PagePool pool_;
+    std::int64_t keep_from_;
+    std::int64_t reserve_;
+    bool has_begun_ = false;
+    std::vector<CheckpointReader> checkpoints_;
+    std::deque<Checkpoint> packs_;
+    std::optional<Source> source_;  // the first of those packs
+    std::unique_ptr<platform::File> base_;
+    std::uint32_t written_ = 0;
+    std::exception_ptr failure_;
+};
 
 }  // namespace tern::cluster

@@ -38,6 +38,8 @@ class StoreJob {
         if (failure_) std::rethrow_exception(std::exchange(failure_, nullptr));
         return false;
     }
+    /// Asks the job to stop, without waiting.
+    void interrupt() noexcept { must_stop_ = true; }
     /// Asks the job to stop, and waits for that.
     void stop() noexcept {
         must_stop_ = true;
