@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "sim/actors/hooked_service.hpp"
 #include "sim/scenarios/members_story.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/archive/frame_layout.hpp"
@@ -182,6 +183,35 @@ TEST(MembersDamage, InTheLogIsRepaired) { expect_to_work(damage_the_log_of_a_kil
 
 TEST(MembersDamage, InTheSnapshotsOfAMajorityIsRepaired) {
     expect_to_depend_on(Fault::damaged_snapshot_costs_vote, damage_two_snapshots);
+}
+
+/// One member has failed to take the snapshot, and another loses its disk.
+TEST(MembersDamage, InTheOnlyCopyOfASnapshotIsSurvived) {
+    expect_to_depend_on(Fault::peers_last_snapshot_deleted, [](sim::Run& run) {
+        std::int32_t failing_id = -1;
+        Trio trio(run, {.settings = {{"tern.cluster.retention.snapshots", "1"},
+                                     {"aeron.archive.segment.file.length", "64k"}},
+                        .wrap_service = [&](std::int32_t id, const auto& kv) {
+                            return std::make_shared<HookedService>(
+                                kv,
+                                HookedService::Hooks{.before_snapshot = [&, id](cluster::Cluster&) {
+                                    if (id == failing_id) throw Error("cannot save");
+                                }});
+                        }});
+        trio.snapshot(run);
+        const auto end = trio.checks().history().end_position() + (256 << 10);
+        run.await("a longer log", kStoryPatienceNs,
+                  [&] { return trio.checks().history().end_position() >= end; });
+        failing_id = trio.second->id;
+        trio.snapshot(run);
+        trio.pass(2 * kNanosPerSecond);
+        trio.end_all(run);
+        failing_id = -1;
+        FirstSegment snapshot(*trio.leader, trio.leader->node->log_recording_id() + 3);
+        snapshot.flip_bit_of(run, snapshot.frames().front());
+        trio.wipe(*trio.first);
+        trio.end();
+    });
 }
 
 TEST(MembersDamage, InTheLeadersLogDoesNotReachAFollower) {

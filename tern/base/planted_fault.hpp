@@ -290,6 +290,7 @@
     X(checkpoint_pages_unchecked, "cluster", "a damaged page of a checkpoint is used")             \
     X(merge_ignores_old_snapshots, "cluster", "a merge destroys pages that are still needed")      \
     X(merge_not_synced, "cluster", "a pack is deleted before its pages are durable")               \
+    X(peers_last_snapshot_deleted, "cluster", "the only snapshot that a peer has is deleted")      \
     X(merge_during_snapshot, "cluster", "a merge competes with the syncs of a snapshot")           \
     X(checkpoint_during_snapshot, "cluster", "a large checkpoint begins while clients wait")       \
     X(appointed_leader_steps_down, "cluster", "a stall deposes the only possible leader")          \

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/condition/peer_condition.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -60,7 +61,8 @@ void Retention::begin_round() {
         positions, {.count = static_cast<std::size_t>(replica_.ctx.retained_snapshots),
                     .verified_position = verified,
                     .slowest_peer_position = slowest_peer_position(),
-                    .has_room = space_.is_known() && !planted(Fault::joining_member_outrun)});
+                    .has_room = space_.is_known() && !planted(Fault::joining_member_outrun),
+                    .shared_position = shared_snapshot_position()});
     if (is_short)
         keep_from = std::max(keep_from, next_to_keep(positions, deleted_up_to_, verified));
     if (!keep_from || *keep_from <= deleted_up_to_ || !may_purge()) return;
@@ -85,6 +87,22 @@ std::int64_t Retention::slowest_peer_position() const {
         slowest = std::min(slowest, peer.status->testimony.log.position.value());
     }
     return slowest;
+}
+
+/// If this member's newest snapshot turns out to be damaged, a peer that lacks it cannot help. The
+/// member then needs an earlier one, and the log that follows it.
+std::int64_t Retention::shared_snapshot_position() const {
+    const auto fresh_ns = replica_.now_ns() - replica_.ctx.leader_heartbeat_timeout_ns;
+    std::int64_t shared = INT64_MAX;
+    if (planted(Fault::peers_last_snapshot_deleted)) return shared;
+    for (const auto& peer : standing_.peers().all()) {
+        if (!peer.status || peer.status->asked_ns < fresh_ns ||
+            !condition_of(*peer.status).may(rules::Permission::supply))
+            continue;
+        const auto& snapshot = peer.status->snapshot;
+        shared = std::min(shared, snapshot.empty() ? kNullPosition : snapshot.front().log_position);
+    }
+    return shared;
 }
 
 /// A member that runs Aeron cannot install a snapshot, and needs the whole log if it loses its own.

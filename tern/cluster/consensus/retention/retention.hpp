@@ -41,6 +41,7 @@ class Retention {
   private:
     void begin_round();
     [[nodiscard]] std::int64_t slowest_peer_position() const;
+    [[nodiscard]] std::int64_t shared_snapshot_position() const;
     [[nodiscard]] bool may_purge() const;
     void report_state(const std::vector<std::int64_t>& positions);
 

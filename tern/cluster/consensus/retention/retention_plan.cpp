@@ -19,8 +19,10 @@ std::optional<std::int64_t> oldest_to_keep(std::span<const std::int64_t> positio
                                            const RetentionNeeds& needs) {
     for (auto kept = needs.count; kept <= positions.size(); ++kept) {
         const auto position = positions[kept - 1];
+        const bool may_keep_more = kept < 2 * needs.count;
         const bool is_awaited =
-            needs.slowest_peer_position < position && (needs.has_room || kept < 2 * needs.count);
+            (needs.slowest_peer_position < position && (needs.has_room || may_keep_more)) ||
+            (needs.shared_position < position && may_keep_more);
         if (position <= needs.verified_position && !is_awaited) return position;
     }
     return std::nullopt;

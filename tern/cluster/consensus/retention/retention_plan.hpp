@@ -21,10 +21,12 @@ struct RetentionNeeds {
     std::int64_t slowest_peer_position = INT64_MAX;
     /// The disk is known to have room, so any number may be kept for a member that is behind.
     bool has_room = false;
+    /// Every peer has a snapshot at or after this position.
+    std::int64_t shared_position = INT64_MAX;
 };
 
 /// The position of the oldest snapshot to keep. Up to twice as many are kept for a member that is
-/// behind. Empty while nothing may be deleted.
+/// behind, or that has failed to take the later ones. Empty while nothing may be deleted.
 [[nodiscard]] std::optional<std::int64_t> oldest_to_keep(std::span<const std::int64_t> positions,
                                                          const RetentionNeeds& needs);
 

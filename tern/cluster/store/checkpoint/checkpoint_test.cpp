@@ -208,13 +208,13 @@ TEST_F(StoreCopies, AMergeContinuesWhereItWasPaused) {
     });
     PackMerge merge(source_, latest_.position, 0);
     const std::pair first(latest_, words_);
-    int pauses = 0;
+    std::uint32_t pauses = 0;
     for (; !merge.run(must_pause) && pauses < 10; must_pause = false) {
         words_[++pauses] = 7;
         latest_ = write_checkpoint(source_, latest_, {{pauses, 7}});
     }
     host_.disk().on_change({});
-    EXPECT_EQ(pauses, 4);
+    EXPECT_EQ(pauses, 4U);
     EXPECT_FALSE(source_.at(StoreFile::pack, first.first.position));
     EXPECT_TRUE(has_pages(source_, first.first, first.second));
     EXPECT_TRUE(has_pages(source_, latest_, words_));
