@@ -16,6 +16,7 @@ class MemberAccidents {
     /// Chooses the member.
     MemberAccidents(Run& run, MembersStage& stage);
 
+    [[nodiscard]] std::int32_t victim_id() const noexcept { return victim_.id; }
     void step();
     /// Waits until the member has repaired itself. Only foreign directories need an operator.
     void await_repair();

@@ -29,6 +29,9 @@ class MemberTroubles {
     void finish();
     /// With accidents, no other member may lose its disk.
     [[nodiscard]] bool has_accidents() const noexcept { return accidents_.has_value(); }
+    [[nodiscard]] bool has_accidents(std::int32_t member_id) const noexcept {
+        return accidents_ && accidents_->victim_id() == member_id;
+    }
     /// Whether every member is in office, and the same commands have failed on all of them.
     [[nodiscard]] bool are_all_sound() const;
 

@@ -41,6 +41,9 @@ class StoreScenario {
     void read_events(cluster::ExactlyOnceClient& client);
     void disturb();
     void disturb_checkpoints(MembersStage::Member& member);
+    [[nodiscard]] bool has_intact_copy(MembersStage::Member& member, std::int64_t position);
+    [[nodiscard]] bool begin_damage(const MembersStage::Member& member, std::int64_t position);
+    void rot(MembersStage::Member& member);
     void cut_power();
     [[nodiscard]] std::int64_t check_restore(virtual_world::Host& host);
     void await_restore(virtual_world::Host& host, std::int64_t least_position);
@@ -61,10 +64,10 @@ class StoreScenario {
     Nemesis nemesis_{run_};
     MembersStage stage_{run_, make_spec()};
     MemberTroubles troubles_{run_, stage_};
-    /// Only this member's checkpoints are damaged. The member before it is never wiped.
-    std::int32_t rotting_id_ = troubles_.has_accidents() || run_.seed() % 3 == 0
-                                   ? -1
-                                   : static_cast<std::int32_t>(run_.prng().between({0, 2}));
+    bool has_rot_ = run_.seed() % 3 != 0;
+    /// By member: the log position at which its store was last damaged or lost.
+    std::map<std::int32_t, std::int64_t> damage_positions_;
+    std::int64_t rotten_position_ = 0;  // of the newest pages that may have been damaged
     virtual_world::Host& backup_host_ = world_.add_host("backup");
     std::optional<BackupActor> backup_;
     std::deque<CallingActor> callers_;
@@ -78,7 +81,7 @@ StoreScenario::StoreScenario(Run& run)
         nemesis_.add_actor(*member.node, kProcessFaults);
         endpoints += fmt::format("{}{}={}", member.id == 0 ? "" : ",", member.id,
                                  member.node->layout().ingress_endpoint);
-        if (member.id == rotting_id_) member.node->set("tern.cluster.scrub.interval", "3s");
+        if (has_rot_) member.node->set("tern.cluster.scrub.interval", "3s");
         watch_disk(*member.host, *member.node);
     }
     add_backup();
@@ -181,14 +184,48 @@ void StoreScenario::read_events(cluster::ExactlyOnceClient& client) {
     for (const auto& event : events) model_.on_event(event);
 }
 
+/// After damage, only a later snapshot shows that the member has all its pages again.
+bool StoreScenario::has_intact_copy(MembersStage::Member& member, std::int64_t position) try {
+    if (troubles_.has_accidents(member.id)) return false;
+    if (const auto damage = damage_positions_.find(member.id); damage != damage_positions_.end())
+        position = std::max(position, damage->second + 1);
+    return position == 0 || check_restore(*member.host) >= position;
+} catch (const Error&) {
+    return false;
+}
+
+/// Returns false if the member may have the last intact copy of a page up to this position.
+bool StoreScenario::begin_damage(const MembersStage::Member& member, std::int64_t position) {
+    const auto has_copy = [&](auto& other) {
+        return &other != &member && has_intact_copy(other, position);
+    };
+    if (std::ranges::none_of(stage_.members(), has_copy)) return false;
+    damage_positions_[member.id] = model_.position();
+    rotten_position_ = position;
+    return true;
+}
+
+void StoreScenario::rot(MembersStage::Member& member) {
+    using enum cluster::StoreFile;
+    const cluster::StoreDirectory directory(member.host->start("tool").platform().storage,
+                                            member.node->layout().cluster_directory(), 0);
+    std::int64_t newest = rotten_position_;
+    for (const auto kind : {checkpoint, pack, open_pack}) {
+        for (const auto& file : directory.list(kind)) newest = std::max(newest, file.position);
+    }
+    if (!begin_damage(member, newest)) return;
+    const auto count = static_cast<int>(run_.prng().between({1, 20}));
+    for (const auto& bit : member.host->disk().rot("/store/", count))
+        run_.tell(fmt::format("member {}: {} rots at {}", member.id, bit.path, bit.offset));
+}
+
 void StoreScenario::disturb() {
     stage_.start_all();
     auto& member = stage_.members()[static_cast<std::size_t>(run_.prng().between({0, 2}))];
     if (!backup_->is_running()) backup_->start();
     const auto choice = run_.prng().between({0, 8});
-    const bool is_only_intact_one = (member.id + 1) % 3 == rotting_id_;
-    if (choice == 0 && !troubles_.has_accidents() && !is_only_intact_one &&
-        stage_.can_spare(member))
+    if (choice == 0 && !troubles_.has_accidents() && stage_.can_spare(member) &&
+        begin_damage(member, rotten_position_))
         stage_.wipe(member);
     if (choice == 1) member.node->kill();
     if (choice == 2) {
@@ -205,10 +242,8 @@ void StoreScenario::disturb_checkpoints(MembersStage::Member& member) {
     using virtual_world::DiskOperation;
     auto& prng = run_.prng();
     const auto choice = prng.between({0, 5});
-    if (choice < 2 && rotting_id_ != -1) {
-        auto& disk = stage_.members()[static_cast<std::size_t>(rotting_id_)].host->disk();
-        for (const auto& bit : disk.rot("/store/", static_cast<int>(prng.between({1, 20}))))
-            run_.tell(fmt::format("member {}: {} rots at {}", rotting_id_, bit.path, bit.offset));
+    if (choice < 2 && has_rot_) {
+        rot(member);
     } else if (choice == 2) {
         member.host->disk().fail_next(
             prng.between({0, 1}) == 0 ? DiskOperation::write : DiskOperation::sync, "/store/0/",
