@@ -35,11 +35,12 @@ def git(root: pathlib.Path, *arguments: str) -> str:
 
 def digest(root: pathlib.Path, pathspec: str) -> str:
     """Covers the working tree. Markdown files count only if the pathspec itself names them."""
-    selection = [pathspec] if pathspec.endswith(".md") else [pathspec, ":!*.md"]
-    listed = git(root, "ls-files", "-z", "-co", "--exclude-standard", "--", *selection)
+    # With an excluding pathspec, Git 2.39 lists no tracked file for a path that has a slash.
+    listed = git(root, "ls-files", "-z", "-co", "--exclude-standard", "--", pathspec)
     total = hashlib.sha256()
     for name in sorted(set(listed.split("\0"))):
-        if (path := root / name).is_file():
+        is_wanted = pathspec.endswith(".md") or not name.endswith(".md")
+        if is_wanted and (path := root / name).is_file():
             total.update(f"{name}\0{os.access(path, os.X_OK)}\0".encode())
             total.update(hashlib.sha256(path.read_bytes()).digest())
     return total.hexdigest()[:16]

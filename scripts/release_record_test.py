@@ -28,7 +28,8 @@ class RecordTest(unittest.TestCase):
         (self.root / name).write_text(text)
 
     def record(self) -> Record:
-        return Record(self.root, self.root / "record.json", {"soak": ["src"]})
+        parts = {"soak": ["src"], "file": ["src/main.cpp"], "directory": ["src/deep"]}
+        return Record(self.root, self.root / "record.json", parts)
 
     def state(self) -> str:
         return self.record().status("soak")[0]
@@ -59,6 +60,17 @@ class RecordTest(unittest.TestCase):
         self.assertEqual(self.state(), "passed")
         (self.root / "src/main.cpp").unlink()
         self.assertEqual(self.state(), "stale")
+
+    def test_a_change_below_the_top_directory_makes_a_part_stale(self) -> None:
+        (self.root / "src/deep").mkdir()
+        for part, name in [("file", "src/main.cpp"), ("directory", "src/deep/main.cpp")]:
+            self.write(name, "1")
+            git(self.root, "add", name)
+            record = self.record()
+            record.begin(part)
+            record.complete(part)
+            self.write(name, "2")
+            self.assertEqual(record.status(part)[0], "stale")
 
     def test_a_run_resumes_after_an_interruption_or_a_failure(self) -> None:
         self.assertEqual(self.check("interrupt"), ["first"])
