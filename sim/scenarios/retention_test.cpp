@@ -58,6 +58,18 @@ TEST(Retention, BoundsTheFilesAndLetsAnAbsentMemberReturn) {
     });
 }
 
+TEST(Retention, KeepsNoMoreThanItsSettingWhileEveryMemberHasTheSnapshots) {
+    expect_to_work([](sim::Run& run) {
+        Trio trio(run, keeping("2", "0"));
+        for (int i = 0; i < 3; ++i) trio.snapshot(run);
+        run.await("the first snapshot to be deleted", kStoryPatienceNs, [&] {
+            return std::ranges::none_of(trio.members(),
+                                        [](auto& member) { return has_segments(member, 1); });
+        });
+        trio.end();
+    });
+}
+
 TEST(Retention, LeavesNothingOfADeletionThatWasInterruptedBeforeALongAbsence) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run, keeping("2"));

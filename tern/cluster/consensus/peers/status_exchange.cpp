@@ -106,7 +106,8 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto condition = core_.conditions.own();
     const bool is_wanted =
         query.is_looking != 0 || core_.conditions.of(member.id).has(rules::flaw::kDiverged) ||
-        core_.ctx.is_snapshot_on_follower || core_.delegated_position() != kNullPosition;
+        core_.ctx.is_snapshot_on_follower || core_.delegated_position() != kNullPosition ||
+        core_.ctx.retained_snapshots > 0;
     // A snapshot may hold the effects of an exception that only this member has had.
     const auto failure = core_.reports.vote().first_failure();
     // A damaged snapshot may be a member's only source, and the archive verifies what it sends.
