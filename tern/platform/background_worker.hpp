@@ -20,6 +20,9 @@ class BackgroundWorker {
     /// Call it before the first job. The end of a job then wakes no thread, which suits an owner
     /// that polls only at ticks.
     virtual void wake_nobody() noexcept {}
+    /// Call it before the first job. Jobs then get about a tenth of a CPU that another thread
+    /// wants.
+    virtual void lower_priority() noexcept {}
 };
 
 /// A job must not throw.

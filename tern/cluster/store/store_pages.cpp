@@ -29,7 +29,7 @@ StorePages::StorePages(const StorePlace& place)
     pool_.emplace(StoreDirectory(*place.storage, place.cluster_directory, place.service_id));
     if (place.is_read_only) return;
     pool_->directory().create();
-    job_.emplace(*place.storage);
+    job_.emplace(*place.storage, StoreJob::Priority::normal);
 }
 
 void StorePages::load(std::int64_t position, std::uint64_t id) {

@@ -1,12 +1,14 @@
 #include "tern/platform/posix/thread_worker.hpp"
 
 #include <sys/eventfd.h>
+#include <unistd.h>
 
 #include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <system_error>
 #include <thread>
+#include <tuple>
 #include <utility>
 
 #include "tern/platform/posix/file_descriptor.hpp"
@@ -50,6 +52,7 @@ class ThreadWorker final : public BackgroundWorker {
     }
 
     void wake_nobody() noexcept override { wakes_owner_ = false; }
+    void lower_priority() noexcept override { added_niceness_ = 10; }
 
   private:
     /// An agent can move to another thread, even during a job.
@@ -76,6 +79,8 @@ class ThreadWorker final : public BackgroundWorker {
         name_thread(name);
         unpin_thread();
         while (await_job()) {
+            // On Linux, this affects only the calling thread. A failure does no harm.
+            if (added_niceness_ != 0) std::ignore = ::nice(std::exchange(added_niceness_, 0));
             job_();
             is_busy_.store(false, std::memory_order_release);
             if (wakes_owner_) ::eventfd_write(signal_.get(), 1);
@@ -91,6 +96,7 @@ class ThreadWorker final : public BackgroundWorker {
     std::atomic<bool> is_busy_{false};
     std::atomic<bool> is_closing_{false};
     bool wakes_owner_ = true;
+    int added_niceness_ = 0;
     std::thread thread_;  // This is last, because the thread uses the other members.
 };
 

@@ -15,7 +15,7 @@ StoreScrub::StoreScrub(ReplicaState& replica, const LogExtent& extent, PageExcha
     : replica_(replica),
       extent_(extent),
       pages_(pages),
-      reading_(replica.platform.storage),
+      reading_(replica.platform.storage, StoreJob::Priority::low),
       next_pass_ns_(replica.now_ns() +
                     std::min(Scrubber::kFirstPassAfterNs, replica.ctx.scrub_interval_ns)) {}
 

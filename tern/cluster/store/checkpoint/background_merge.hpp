@@ -47,7 +47,7 @@ class BackgroundMerge {
     std::int64_t retry_ns_ = INT64_MIN;
     bool is_running_ = false;
     std::deque<PackMerge> merges_;  // The job owns these while it runs.
-    StoreJob job_{platform_.storage};
+    StoreJob job_{platform_.storage, StoreJob::Priority::low};
 };
 
 }  // namespace tern::cluster

@@ -28,7 +28,8 @@ void CheckpointCopy::plan(const Visit& visit) {
 void CheckpointCopy::plan_children(const Visit& visit, const StorePage& node) {
     if (visit.place.level == 0) return;
     StorePage trusted;
-    if (!pool_.find({visit.place.address, visit.trusted_hash}, trusted)) trusted = {};
+    if (!pool_.find({visit.place.address, visit.trusted_hash}, trusted, target_.position - 1))
+        trusted = {};
     for (std::uint32_t index = 0; index < visit.place.child_count(); ++index)
         plan({visit.place.child(index), child_hash(node, index), child_hash(trusted, index)});
 }
@@ -38,7 +39,7 @@ int CheckpointCopy::advance(int count) {
     for (StorePage page; done < count && !to_visit_.empty() && missing_.size() < kMaxMissing;
          ++done) {
         const Visit visit = to_visit_.begin()->second;
-        if (pool_.find({visit.place.address, visit.hash}, page)) {
+        if (pool_.find({visit.place.address, visit.hash}, page, target_.position)) {
             read_bytes_ += std::ssize(page);
             plan_children(visit, page);
         } else {

@@ -35,7 +35,7 @@ void PackMerge::begin() {
     }
     directory.sync();
     for (const Checkpoint& checkpoint : directory.list(StoreFile::checkpoint))
-        checkpoints_.emplace_back(pool_, checkpoint.root);
+        checkpoints_.emplace_back(pool_, checkpoint);
     if (planted(Fault::merge_ignores_old_snapshots) && checkpoints_.size() > 1)
         checkpoints_.erase(checkpoints_.begin());
     for (const Checkpoint& pack : directory.list(StoreFile::pack)) {
@@ -102,15 +102,24 @@ void PackMerge::check_space(const PackIndex& index) const {
         throw Error(directory.path() + " has too little free space for a merge");
 }
 
+/// The hash that each checkpoint has at this address. A node that they share is read only once.
+std::vector<PageHash> PackMerge::needed_hashes(PageAddress address) {
+    const PageAddress parent = TreePlace::parent_of(address);
+    std::vector<PageHash> hashes;
+    for (std::optional<PageHash> previous; CheckpointReader & each : checkpoints_) {
+        const PageHash node = each.hash_at(parent);
+        const bool is_shared = std::exchange(previous, node) == node;
+        hashes.push_back(is_shared ? hashes.back() : each.hash_at(address));
+    }
+    return hashes;
+}
+
 /// Returns false if the page is needed, and so is the one that has its place.
 bool PackMerge::move_to_base(PageAddress address, const StorePage& page) {
-    const auto users = [&](const PageHash& hash) -> std::ptrdiff_t {
-        if (hash == kZeroPageHash) return 0;
-        return std::ranges::count(checkpoints_, hash,
-                                  [&](CheckpointReader& each) { return each.hash_at(address); });
+    const auto users = [needed = needed_hashes(address)](const PageHash& hash) -> std::ptrdiff_t {
+        return hash == kZeroPageHash ? 0 : std::ranges::count(needed, hash);
     };
-    const PageHash hash = hash_page(page);
-    const std::ptrdiff_t count = users(hash);
+    const std::ptrdiff_t count = users(hash_page(page));
     if (count == 0) return true;
     if (count < std::ssize(checkpoints_)) {
         StorePage present{};

@@ -47,6 +47,7 @@ class PackMerge {
     [[nodiscard]] bool step(const Checkpoint& pack);
     [[nodiscard]] bool open(const Checkpoint& pack);
     void check_space(const PackIndex& index) const;
+    [[nodiscard]] std::vector<PageHash> needed_hashes(PageAddress address);
     [[nodiscard]] bool move_to_base(PageAddress address, const StorePage& page);
 
     PagePool pool_;

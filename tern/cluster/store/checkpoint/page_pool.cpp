@@ -54,20 +54,21 @@ platform::File* PagePool::open(Pack& pack) {
     return pack.file.get();
 }
 
-bool PagePool::find(const PageReference& wanted, StorePage& into) {
+bool PagePool::find(const PageReference& wanted, StorePage& into, std::int64_t position) {
     if (wanted.hash == kZeroPageHash) {
         into.fill(std::byte{});
         return true;
     }
     if (is_stale_) refresh();
-    if (search(wanted, into)) return true;
+    if (search(wanted, into, position)) return true;
     if (!is_stale_) return false;
     refresh();
-    return search(wanted, into);
+    return search(wanted, into, INT64_MAX);
 }
 
-/// A merge writes a page to the base file before it deletes the pack, so that file comes last.
-bool PagePool::search(const PageReference& wanted, StorePage& into) {
+/// A merge writes a page to the base file before it deletes the pack, so a search cannot miss the
+/// page if that file comes last.
+bool PagePool::search(const PageReference& wanted, StorePage& into, std::int64_t position) {
     const auto has_page = [&](platform::File* file, std::uint32_t slot) {
         try {
             if (file != nullptr && file->read_at(offset_of_slot(slot), into) == into.size())
@@ -79,15 +80,19 @@ bool PagePool::search(const PageReference& wanted, StorePage& into) {
         is_stale_ = is_stale_ || file != base_.get() || file == nullptr;  // It has been merged.
         return false;
     };
-    for (Pack& pack : packs_) {
+    const auto is_in = [&](Pack& pack) {
         const auto slot = pack.index ? pack.index->slot_of(wanted.address) : std::nullopt;
-        if (slot && has_page(open(pack), *slot)) return true;
-    }
-    return base_ && has_page(base_.get(), wanted.address);
+        return slot && has_page(open(pack), *slot);
+    };
+    const auto earlier = std::ranges::find_if(
+        packs_, [&](const Pack& pack) { return pack.name.position <= position; });
+    return std::any_of(earlier, packs_.end(), is_in) ||
+           (base_ && has_page(base_.get(), wanted.address)) ||
+           std::any_of(packs_.begin(), earlier, is_in);
 }
 
-void PagePool::read(const PageReference& wanted, StorePage& into) {
-    if (find(wanted, into)) return;
+void PagePool::read(const PageReference& wanted, StorePage& into, std::int64_t position) {
+    if (find(wanted, into, position)) return;
     is_stale_ = true;
     if (!find(wanted, into)) throw DamagedPage(directory_, wanted.address);
 }
@@ -113,7 +118,7 @@ const StorePage& CheckpointReader::node(TreePlace place, const PageHash& hash) {
     auto& cached = level[place.address / TreePlace::span(place.level) % level.size()];
     if (!cached || cached->hash != hash) {
         auto fresh = cached ? std::move(cached) : std::make_unique<Node>();
-        pool_->read({place.address, fresh->hash = hash}, fresh->page);
+        pool_->read({place.address, fresh->hash = hash}, fresh->page, position_);
         cached = std::move(fresh);
     }
     return cached->page;
@@ -136,7 +141,7 @@ PageHash CheckpointReader::hash_at(PageAddress address) {
 
 void CheckpointReader::read(std::uint32_t number, StorePage& into) {
     const PageAddress address = TreePlace::address_of_page(number);
-    pool_->read({address, hash_at(address)}, into);
+    pool_->read({address, hash_at(address)}, into, position_);
 }
 
 }  // namespace tern::cluster

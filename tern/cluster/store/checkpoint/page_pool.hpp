@@ -26,9 +26,11 @@ class PagePool {
     [[nodiscard]] const StoreDirectory& directory() const { return directory_; }
     /// Looks for the packs that were added or removed since the first find().
     void refresh();
-    [[nodiscard]] bool find(const PageReference& wanted, StorePage& into);
+    /// It tries the packs after `position` last, because they probably have later versions.
+    [[nodiscard]] bool find(const PageReference& wanted, StorePage& into,
+                            std::int64_t position = INT64_MAX);
     /// Like find(), but it refreshes before it gives up. Throws DamagedPage.
-    void read(const PageReference& wanted, StorePage& into);
+    void read(const PageReference& wanted, StorePage& into, std::int64_t position = INT64_MAX);
     /// The packs whose index is damaged.
     [[nodiscard]] std::vector<Checkpoint> unreadable_packs() const;
 
@@ -42,7 +44,7 @@ class PagePool {
         bool was_closed = false;  ///< Another pack may have taken its name since.
     };
 
-    [[nodiscard]] bool search(const PageReference& wanted, StorePage& into);
+    [[nodiscard]] bool search(const PageReference& wanted, StorePage& into, std::int64_t position);
     [[nodiscard]] platform::File* open(Pack& pack);
 
     StoreDirectory directory_;
@@ -56,6 +58,11 @@ class CheckpointReader {
   public:
     /// It keeps up to a third more than `cached_leaves` nodes of the tree in memory.
     CheckpointReader(PagePool& pool, const PageHash& root, std::size_t cached_leaves = 1);
+    /// This is faster for a checkpoint that is not the latest.
+    CheckpointReader(PagePool& pool, const Checkpoint& checkpoint)
+        : CheckpointReader(pool, checkpoint.root) {
+        position_ = checkpoint.position;
+    }
 
     [[nodiscard]] const PageHash& root() const { return root_; }
     /// Continues with another checkpoint, and keeps the nodes that the two have in common.
@@ -76,6 +83,7 @@ class CheckpointReader {
 
     PagePool* pool_;
     PageHash root_;
+    std::int64_t position_ = INT64_MAX;
     std::array<std::vector<std::unique_ptr<Node>>, TreePlace::kRootLevel> cache_;  // by level
 };
 

@@ -33,6 +33,15 @@ struct TreePlace {
         return found;
     }
 
+    /// The root is its own parent.
+    [[nodiscard]] static constexpr PageAddress parent_of(PageAddress other) {
+        PageAddress parent = 0;
+        for (TreePlace place; place.address != other;
+             place = place.child(place.index_towards(other)))
+            parent = place.address;
+        return parent;
+    }
+
     [[nodiscard]] constexpr PageAddress end() const { return address + span(level); }
     [[nodiscard]] constexpr bool covers(PageAddress other) const {
         return other >= address && other < end();

@@ -17,7 +17,10 @@ class StoreJob {
   public:
     using Body = std::function<void(const std::atomic<bool>& must_stop)>;
 
-    explicit StoreJob(platform::Storage& storage) : storage_(storage) {}
+    enum class Priority : bool { low, normal };
+
+    StoreJob(platform::Storage& storage, Priority priority)
+        : storage_(storage), priority_(priority) {}
     ~StoreJob() { stop(); }
     StoreJob(const StoreJob&) = delete;
     StoreJob& operator=(const StoreJob&) = delete;
@@ -29,6 +32,7 @@ class StoreJob {
         if (!worker_) {
             worker_ = storage_.make_worker("tern-store", [this] { run(); });
             if (worker_) worker_->wake_nobody();
+            if (worker_ && priority_ == Priority::low) worker_->lower_priority();
         }
         worker_ ? worker_->start() : run();
     }
@@ -57,6 +61,7 @@ class StoreJob {
     }
 
     platform::Storage& storage_;
+    Priority priority_;
     Body body_;
     std::exception_ptr failure_;
     std::atomic<bool> must_stop_ = false;
