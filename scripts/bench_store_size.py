@@ -3,15 +3,19 @@
 A restart is the time from starting a killed follower until it is ready, as the median of five. The
 longest wait is that of 1,000 transactions a second while one snapshot follows the other, and the
 bare quorum runs beside them on the same disk. That starts in the steady state, in which each snapshot
-is followed by the merge of an old one. The same load also runs without snapshots. Then 1 % of
+is followed by the merge of an old one. The same load also runs without snapshots, and with the stores
+locked in the kernel's file cache. Each wait is that of the median round. Then 1 % of
 the pages change while one member is away, and the others delete the log that it lacks.
-The largest size needs ten times its space on the disk.
+The largest size needs ten times its space on the disk. Locking it needs root, and four times its
+size in memory, and is otherwise left out.
 
 TERN_BENCH_PROGRAMS names a directory with programs to use instead of building them.
 """
 
 import argparse
+import ctypes
 import json
+import mmap
 import os
 import re
 import signal
@@ -20,8 +24,9 @@ import sys
 import threading
 import time
 from collections import Counter
+from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from statistics import median
 
@@ -33,6 +38,8 @@ BYTES_PER_ACCOUNT = 1024
 PAGE_LENGTH = 4096
 RETAINED_SNAPSHOTS = 3
 TIMEOUT_S = 900
+MCL_CURRENT = 1
+CACHED_FIGURES = ["cached: wait during snapshots, ms", "cached: the bare quorum's, ms"]
 FETCHED = r"copied the store .*: (\d+) KiB fetched"
 
 
@@ -122,6 +129,18 @@ class Bank:
         self._await_line(2, ": ready")
         return to_member * 1024, self._run_backup(positions[-1]) * 1024
 
+    @contextmanager
+    def cached(self) -> Iterator[bool]:
+        """Locks the stores in the file cache, and yields whether it could."""
+        libc = ctypes.CDLL(None)
+        with ExitStack() as stack:
+            for i in range(3):
+                file = stack.enter_context((self._store(i) / "base.pages").open("rb"))
+                stack.enter_context(mmap.mmap(file.fileno(), 0, prot=mmap.PROT_READ))
+            stack.callback(libc.munlockall)
+            memory = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE")
+            yield memory > 4 * self.length and libc.mlockall(MCL_CURRENT) == 0
+
     def _make_first_lead(self) -> bool:
         try:
             self._tool("transfer-leadership", "0")
@@ -185,6 +204,15 @@ def longest_waits(bank: Bank, parent: Path, seconds: int, with_snapshots: bool) 
         return [load.result() for load in loads]
 
 
+def median_waits(bank: Bank, arguments: argparse.Namespace, with_snapshots: bool) -> list[float]:
+    """The rounds are ordered by how much longer Tern's wait is than the bare quorum's."""
+    rounds = [
+        longest_waits(bank, arguments.dir, arguments.seconds, with_snapshots)
+        for _ in range(arguments.rounds)
+    ]
+    return sorted(rounds, key=lambda waits: waits[0] - waits[1])[len(rounds) // 2]
+
+
 def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
     def report(step: str) -> None:
         print(f"{megabytes} MB: {step}", file=sys.stderr)
@@ -193,8 +221,10 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
         report("filling the store")
         bank = Bank(stack, arguments.dir, megabytes)
         report("taking snapshots under load")
-        own_wait, bare_wait = longest_waits(bank, arguments.dir, arguments.seconds, True)
-        usual_wait, _ = longest_waits(bank, arguments.dir, arguments.seconds, False)
+        own_wait, bare_wait = median_waits(bank, arguments, True)
+        usual_wait, _ = median_waits(bank, arguments, False)
+        with bank.cached() as is_cached:
+            cached_waits = median_waits(bank, arguments, True) if is_cached else []
         report("restarting a follower")
         restart = median(bank.restart_ms() for _ in range(5))
         report("copying to a backup and a member")
@@ -205,6 +235,7 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
             "longest wait during snapshots, ms": own_wait,
             "the bare quorum's beside it, ms": bare_wait,
             "longest wait without snapshots, ms": usual_wait,
+            **dict(zip(CACHED_FIGURES, cached_waits, strict=False)),
             "copied to a returning member, %": 100 * to_member / bank.length,
             "copied to a backup, %": 100 * to_backup / bank.length,
             "peak resident memory, MiB": bank.memory.with_files_kib / 1024,
@@ -221,10 +252,12 @@ def main() -> None:
         "--megabytes", type=int, nargs="+", default=[50, 5000], help="sizes (default: 50 5000)"
     )
     parser.add_argument("--seconds", type=int, default=20, help="time under load (default: 20)")
+    parser.add_argument("--rounds", type=int, default=3, help="loads of each kind (default: 3)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     arguments = parser.parse_args()
-    if min(*arguments.megabytes, arguments.seconds) < 1 or not arguments.dir.is_dir():
-        parser.error("--megabytes and --seconds must be positive, and --dir a directory")
+    least = min(*arguments.megabytes, arguments.seconds, arguments.rounds)
+    if least < 1 or not arguments.dir.is_dir():
+        parser.error("--megabytes, --seconds and --rounds must be positive, and --dir a directory")
     if "TERN_BENCH_PROGRAMS" not in os.environ:
         build = ["./dev", "build", "release", TERN.name, MEMBER.name, BARE.name]
         subprocess.run(build, cwd=ROOT, check=True, stdout=sys.stderr)
@@ -234,7 +267,8 @@ def main() -> None:
         return
     print(f"{'Figure':<36}{''.join(f'{size:>12}' for size in results)}")
     for name in next(iter(results.values())):
-        print(f"{name:<36}{''.join(f'{each[name]:>12.1f}' for each in results.values())}")
+        cells = [f"{each[name]:.1f}" if name in each else "-" for each in results.values()]
+        print(f"{name:<36}{''.join(f'{cell:>12}' for cell in cells)}")
 
 
 if __name__ == "__main__":
