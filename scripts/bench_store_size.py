@@ -6,6 +6,8 @@ bare quorum runs beside them on the same disk. That starts in the steady state, 
 is followed by the merge of an old one. The same load also runs without snapshots, and with the stores
 locked in the kernel's file cache. Each wait is that of the median round. Then 1 % of
 the pages change while one member is away, and the others delete the log that it lacks.
+Last, keyed calls emit events of 200 bytes, one for each 2 KB of the size, while their consumer is away.
+All members are then killed and restarted, and must still have every event and a sample of the keys.
 The largest size needs ten times its space on the disk. Locking it needs root, and four times its
 size in memory, and is otherwise left out.
 
@@ -38,6 +40,7 @@ BYTES_PER_ACCOUNT = 1024
 PAGE_LENGTH = 4096
 RETAINED_SNAPSHOTS = 3
 TIMEOUT_S = 900
+CALLS_PER_MEGABYTE = 500
 MCL_CURRENT = 1
 CACHED_FIGURES = ["cached: wait during snapshots, ms", "cached: the bare quorum's, ms"]
 FETCHED = r"copied the store .*: (\d+) KiB fetched"
@@ -213,6 +216,29 @@ def median_waits(bank: Bank, arguments: argparse.Namespace, with_snapshots: bool
     return sorted(rounds, key=lambda waits: waits[0] - waits[1])[len(rounds) // 2]
 
 
+def measure_backlog(parent: Path, megabytes: int) -> dict[str, float]:
+    print(f"{megabytes} MB: keeping keys and events", file=sys.stderr)
+    calls = megabytes * CALLS_PER_MEGABYTE
+    with ExitStack() as stack:
+        members = Members(stack, parent, TIMEOUT_S)
+        members.start_tern([MEMBER, "events-member", "0"])
+        memory = stack.enter_context(closing(PeakMemory(members.processes)))
+        client = [members.addresses, str(calls)]
+        call_rate = float(output_of(MEMBER, "produce", *client, timeout=TIMEOUT_S))
+        for process in members.processes:
+            process.kill()
+            process.wait()
+        for i in range(3):
+            members.restart(i)
+        event_rate = float(output_of(MEMBER, "consume", *client, timeout=TIMEOUT_S))
+        return {
+            "backlog: keys and events": calls,
+            "backlog: keyed calls/s": call_rate,
+            "backlog: events read/s": event_rate,
+            "backlog: peak memory, MiB": memory.with_files_kib / 1024,
+        }
+
+
 def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
     def report(step: str) -> None:
         print(f"{megabytes} MB: {step}", file=sys.stderr)
@@ -261,7 +287,10 @@ def main() -> None:
     if "TERN_BENCH_PROGRAMS" not in os.environ:
         build = ["./dev", "build", "release", TERN.name, MEMBER.name, BARE.name]
         subprocess.run(build, cwd=ROOT, check=True, stdout=sys.stderr)
-    results = {f"{size} MB": measure(arguments, size) for size in arguments.megabytes}
+    results = {
+        f"{size} MB": measure(arguments, size) | measure_backlog(arguments.dir, size)
+        for size in arguments.megabytes
+    }
     if arguments.json:
         print(json.dumps(results))
         return

@@ -5,6 +5,9 @@
 //   store_member client MEMBERS ACCOUNTS SECONDS
 //   store_member paced MEMBERS ACCOUNTS SECONDS   1,000 transactions a second
 //   store_member pad MEMBERS MIB              lengthens the log, and changes no row
+//   store_member events-member 0 OPTIONS...   keeps each call's key and event for a day
+//   store_member produce MEMBERS CALLS        makes keyed calls while the consumer is away
+//   store_member consume MEMBERS CALLS        checks that their keys and events are all there
 //   store_member alone ACCOUNTS SECONDS       the same statements on SQLite alone, in memory
 
 #include <fmt/format.h>
@@ -79,6 +82,20 @@ class Bank final : public tern::cluster::StoredStateMachine {
     }
 };
 
+class Payments final : public tern::cluster::StoredStateMachine {
+  public:
+    Payments() : StoredStateMachine({"CREATE TABLE payments(key)"}) {
+        enable_events({.max_bytes = std::size_t{64} << 30, .consumers = {"payouts"}});
+        enable_exactly_once({.key_timeout_ns = 86'400 * tern::kNanosPerSecond,
+                             .max_key_bytes = std::size_t{32} << 30});
+    }
+
+    void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes message) override {
+        emit(message);
+        answer(sender, "ok");
+    }
+};
+
 double seconds_since(Clock::time_point begin) {
     return std::chrono::duration<double>(Clock::now() - begin).count();
 }
@@ -128,6 +145,47 @@ void pad_log(const char* members, std::int64_t mebibytes) {
         while (left > 0 && caller.client().call_async(padding)) --left;
         caller.poll(Caller::kLongestSleep);
     }
+}
+
+/// Like a UUID, a key has 32 digits and a random order.
+std::string key_of(std::int64_t number) {
+    const auto mixed = static_cast<std::uint64_t>(number) * 0x9E37'79B9'7F4A'7C15;
+    return fmt::format("{:016x}{:016x}", mixed, number);
+}
+
+std::string payment(std::int64_t number) { return fmt::format("{:<200}", number); }
+
+/// Makes every `stride`th of the calls. It prints their rate.
+void produce(Caller& caller, std::int64_t calls, std::int64_t stride = 1) {
+    const auto begin = Clock::now();
+    for (std::int64_t next = 0; next < calls || caller.client().pending() > 0;) {
+        while (next < calls &&
+               caller.client().call_async(tern::as_bytes(payment(next)), {.key = key_of(next)}))
+            next += stride;
+        caller.poll(Caller::kLongestSleep);
+    }
+    if (stride == 1) fmt::print("{}\n", static_cast<double>(calls) / seconds_since(begin));
+}
+
+/// A repeated call whose key was lost would add an event. It prints the rate of the events.
+void consume(Caller& caller, std::int64_t calls) {
+    produce(caller, calls, 97);
+    const auto begin = Clock::now();
+    std::int64_t next = 0;
+    double seconds = 0;
+    std::optional<tern::cluster::EventCursor> cursor;
+    for (bool has_more = true; has_more;) {
+        seconds = seconds_since(begin);
+        const auto events = caller.client().read_events(cursor);
+        has_more = !events.empty();
+        for (const auto& event : events) {
+            cursor = event.cursor;
+            if (event.data.size() == sizeof(Transaction)) continue;  // It has opened a session.
+            if (event.data != payment(next++)) throw tern::Error("an event is wrong or repeated");
+        }
+    }
+    if (next != calls) throw tern::Error(fmt::format("only {} events are left", next));
+    fmt::print("{}\n", static_cast<double>(calls) / seconds);
 }
 
 /// Transactions and echo calls take turns for the latency.
@@ -208,7 +266,16 @@ int main(int argc, char** argv) try {
         return tern::node::run_member(
             [=] { return std::make_shared<tpcb::Bank>(accounts, filler); }, argc - 2, argv + 2);
     }
-    if (role == "alone") {
+    if (role == "events-member") {
+        argv[2] = argv[0];
+        return tern::node::run_member([] { return std::make_shared<tpcb::Payments>(); }, argc - 2,
+                                      argv + 2);
+    }
+    if (role == "produce" || role == "consume") {
+        tpcb::Caller caller(argv[2], 1);
+        const std::int64_t calls = std::stoll(argv[3]);
+        role == "produce" ? tpcb::produce(caller, calls) : tpcb::consume(caller, calls);
+    } else if (role == "alone") {
         tpcb::run_alone(std::stoll(argv[2]), std::stod(argv[3]));
     } else if (role == "client" && argc == 5) {
         tpcb::run_client(argv[2], std::stoll(argv[3]), std::stod(argv[4]));
