@@ -5,7 +5,8 @@ longest wait is that of 1,000 transactions a second while one snapshot follows t
 bare quorum runs beside them on the same disk. That starts in the steady state, in which each snapshot
 is followed by the merge of an old one. The same load also runs without snapshots, and with the stores
 locked in the kernel's file cache. Each wait is that of the median round. Then 1 % of
-the pages change while one member is away, and the others delete the log that it lacks.
+the pages change while one member is away, and the others delete the log that it lacks. The memory
+also covers a catch-up and a replay of 250 MiB of log.
 Last, keyed calls emit events of 200 bytes, one for each 2 KB of the size, while their consumer is away.
 All members are then killed and restarted, and must still have every event and a sample of the keys.
 The largest size needs ten times its space on the disk. Locking it needs root, and four times its
@@ -116,6 +117,16 @@ class Bank:
         self._members.restart(2)
         self._await_line(2, ": ready")
         return (time.monotonic() - begin) * 1000
+
+    def replay(self) -> None:
+        """A follower catches up with more log than a log buffer holds, and then replays it."""
+        self._kill(2)
+        output_of(MEMBER, "pad", self._members.addresses, "250", timeout=TIMEOUT_S)
+        for is_last in [False, True]:
+            self._members.restart(2)
+            self._await_line(2, ": ready")
+            if not is_last:
+                self._kill(2)
 
     def copied_bytes(self) -> tuple[int, int]:
         """Returns what a returning member and a backup fetch after 1 % of the pages have changed."""
@@ -255,6 +266,8 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
         restart = median(bank.restart_ms() for _ in range(5))
         report("copying to a backup and a member")
         to_member, to_backup = bank.copied_bytes()
+        report("replaying a long log")
+        bank.replay()
         return {
             "size of the store, MB": bank.length / 1e6,
             "restart after kill -9, ms": restart,

@@ -52,7 +52,7 @@ std::string replay_publication_channel(const ArchiveContext& context,
     channel.put_int(
         key::kLinger,
         replay_channel.get_duration_ns(key::kLinger).value_or(context.replay_linger_timeout_ns));
-    for (const auto name : {key::kEndOfStream, key::kSparse, key::kPeers}) {
+    for (const auto name : {key::kEndOfStream, key::kSparse, key::kPeers, key::kLean}) {
         if (const auto value = replay_channel.get(name)) channel.put(name, *value);
     }
     if (response_image) channel.put_int(key::kResponseCorrelationId, *response_image);

@@ -1,6 +1,7 @@
 #include "tern/driver/ipc_publication.hpp"
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/logbuffer/log_unblocker.hpp"
@@ -51,9 +52,9 @@ int IpcPublication::update_publisher_limit(const WorkingPositions& subscribers) 
         planted(Fault::ipc_ignores_slowest_subscriber) ? subscribers.max : subscribers.min;
     const std::int64_t limit = slowest + params_.window_length;
     if (limit <= trip_limit_) {
-        if (subscribers.min < clean_position_ + kCleaningStep) return 0;
-        clean_towards(subscribers.min);
-        return 1;
+        const std::int64_t cleaned = clean_position_;
+        if (subscribers.min >= cleaned + kCleaningStep) clean_towards(subscribers.min);
+        return clean_position_ > cleaned ? 1 : 0;
     }
     clean_towards(subscribers.min);
     publisher_limit_.set(limit);
@@ -170,6 +171,11 @@ void IpcPublication::clean_towards(std::int64_t position) {
     position &=
         ~std::int64_t{logbuffer::kFrameAlignment - 1};  // another process may have written it
     if (position <= clean_position_) return;
+    if (file_.lean.is_releasing()) {
+        const std::int64_t end = file_.lean.piece_start(std::min(position, producer_position()));
+        if (end > clean_position_) file_.lean.release(std::exchange(clean_position_, end), end);
+        return;
+    }
     const std::int32_t offset = logbuffer::term_offset_of(clean_position_, file_.log.term_length());
     const auto length = static_cast<std::int32_t>(
         std::min<std::int64_t>(position - clean_position_, file_.log.term_length() - offset));

@@ -3,8 +3,10 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <nlohmann/json.hpp>
 
+#include "tern/node/embedded_client.hpp"
 #include "tests/support/counter_hosts.hpp"
 #include "tests/support/small_disk.hpp"
 
@@ -72,6 +74,31 @@ TEST_F(SqlCluster, CopiesRepairsAndRestoresItsPages) {
     run_on(1, {"tern", "restore", path("old/data"), data(1)});
     for (const int host : {0, 1, 2}) start_sql(host);
     EXPECT_EQ(total(), "n\n8000\n");
+}
+
+TEST_F(SqlCluster, KeepsLittleOfAReplayedLogInMemory) {
+    for (const int host : {0, 1, 2}) start_sql(host);
+    await_health(2);
+    tool(leader(), {"transfer-leadership", "0"});
+    stop(2);
+    const auto client = node::exactly_once_client({.ingress_endpoints = kMembers});
+    const std::string request = "DROP TABLE IF EXISTS t --" + std::string(60'000, ' ');
+    for (int i = 0; i < 2500; ++i) client->call(request);
+    const auto expect_little_memory = [&](int host) {
+        const auto pid = std::stoll(tool(host, {"pid"}));
+        std::ifstream status(fmt::format("/proc/{}/status", pid));
+        std::int64_t peak_kib = INT64_MAX;
+        for (std::string word; status >> word;) {
+            if (word == "VmHWM:") status >> peak_kib;
+        }
+        EXPECT_LT(peak_kib, 120 << 10) << "on member " << host;
+    };
+    for (const int replaying : {0, 2}) {  // Member 2 catches up first, and then has the log itself.
+        start_sql(2);
+        await_health(2);
+        expect_little_memory(replaying);
+        stop(2);
+    }
 }
 
 TEST_F(SqlCluster, MembersThatAreAllDamagedRepairEachOther) {
