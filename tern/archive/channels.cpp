@@ -55,6 +55,11 @@ std::string replay_publication_channel(const ArchiveContext& context,
     for (const auto name : {key::kEndOfStream, key::kSparse, key::kPeers, key::kLean}) {
         if (const auto value = replay_channel.get(name)) channel.put(name, *value);
     }
+    // A replay fills its whole window, which then stays in memory until it is sent.
+    constexpr std::int32_t kLeanWindow = 4 << 20;
+    if (channel.is_udp() && channel.get_bool(key::kLean).value_or(false) &&
+        recording.term_buffer_length > 2 * kLeanWindow)
+        channel.put_int(key::kPublicationWindow, kLeanWindow);
     if (response_image) channel.put_int(key::kResponseCorrelationId, *response_image);
     return channel.to_string();
 }

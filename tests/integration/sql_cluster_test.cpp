@@ -81,7 +81,9 @@ TEST_F(SqlCluster, KeepsLittleOfAReplayedLogInMemory) {
     await_health(2);
     tool(leader(), {"transfer-leadership", "0"});
     stop(2);
-    const auto client = node::exactly_once_client({.ingress_endpoints = kMembers});
+    cluster::ClusterClientContext context;
+    context.ingress_endpoints = kMembers;
+    const auto client = node::exactly_once_client(context);
     const std::string request = "DROP TABLE IF EXISTS t --" + std::string(60'000, ' ');
     for (int i = 0; i < 2500; ++i) client->call(request);
     const auto expect_little_memory = [&](int host) {
