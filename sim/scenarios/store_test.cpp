@@ -79,10 +79,10 @@ void leave_the_disk_to_snapshots(sim::Run& run) {
         void on_message(cluster::ClientSession* /*sender*/, ConstBytes /*message*/) override {}
     };
     auto& world = run.make_world({FaultKind::delay});
-    MembersStage stage(run,
-                       {.members = 1, .clients = 0, .sync_level = 1, .wrap_service = [](auto...) {
-                            return std::make_shared<Pictures>();
-                        }});
+    MembersStage stage(
+        run, {.members = 1, .clients = 0, .sync_level = 1, .wrap_service = [](const auto&...) {
+                  return std::make_shared<Pictures>();
+              }});
     auto& member = stage.members().front();
     stage.await_all_active();
     int merged_pages = 0;
