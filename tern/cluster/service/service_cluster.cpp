@@ -71,7 +71,8 @@ StorePlace ServiceContainer::Impl::store_place() const {
                                         fmt::format("store-{}.working", context_.service_id)),
             .cache_length = context_.store_cache_length,
             .cluster_directory = context_.cluster_directory,
-            .service_id = context_.service_id};
+            .service_id = context_.service_id,
+            .clock = &platform_.clock};
 }
 
 /// Clients wait for the syncs of a snapshot's recordings, which a large checkpoint would slow down.

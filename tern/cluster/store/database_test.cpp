@@ -210,6 +210,33 @@ TEST_F(StoreDatabase, OnlyReadsOutsideAnEntryAndLimitsAQuery) {
     EXPECT_EQ(count(), 1);
 }
 
+TEST_F(StoreDatabase, LimitsTheTimeOfAQueryButNotOfACommand) {
+    struct SlowMachine final : platform::Clock {
+        std::int64_t nano_time() const noexcept override { return now_ns += 1'000'000'000; }
+        std::int64_t epoch_ns() const noexcept override { return 0; }
+        mutable std::int64_t now_ns = 0;
+    } clock;
+    place_.clock = &clock;
+    db_ = make_database(place_);
+    fill(20'000);
+    const auto expect_timeout = [&](FunctionRef<void()> query) {
+        const std::int64_t before_ns = clock.now_ns;
+        db_->read({}, [&] {
+            EXPECT_THAT(query, ThrowsMessage<SqlError>(HasSubstr("more than 5 s")));
+            EXPECT_THROW(db_->execute("SELECT 1"), SqlError);
+        });
+        EXPECT_LT(clock.now_ns - before_ns, 10'000'000'000);
+        db_->read({}, [&] { EXPECT_NO_THROW(db_->execute("SELECT 1")); });
+        EXPECT_EQ(write("UPDATE t SET a = a + 1").changes, 20'000);
+    };
+    expect_timeout([&] { count(); });  // This reads all pages in one step.
+    expect_timeout([&] { db_->execute(std::string(kCountTo) + "SELECT max(i) FROM n", 100'000); });
+    expect_timeout([&] {
+        for (int i = 0; i < 10'000; ++i) db_->execute("SELECT 1");
+    });
+    db_.reset();
+}
+
 TEST_F(StoreDatabase, EndsAnEndlessCommand) {
     fill(1);
     EXPECT_THAT(

@@ -32,7 +32,7 @@ std::uint64_t mix_sql_value(std::uint64_t hash, sqlite3_value* value) {
 }  // namespace
 
 SqlGuard::SqlGuard(const SqliteConnection& connection, const std::int64_t& growth)
-    : growth_(growth) {
+    : connection_(connection.get()), growth_(growth) {
     sqlite().set_authorizer(
         connection.get(),
         [](void* self, int action, const char* subject, const char*, const char* database,
@@ -46,7 +46,9 @@ SqlGuard::SqlGuard(const SqliteConnection& connection, const std::int64_t& growt
             auto& guard = *static_cast<SqlGuard*>(self);
             if (!guard.is_counting_) return 0;
             guard.steps_left_ -= kStepsPerCheck;
-            return guard.is_out_of_steps() || guard.is_out_of_space() ? 1 : 0;
+            guard.timer_.add_steps(kStepsPerCheck);
+            return guard.is_out_of_steps() || guard.is_out_of_space() || guard.is_out_of_time() ? 1
+                                                                                                : 0;
         },
         this);
     sqlite().preupdate_hook(
@@ -71,7 +73,17 @@ SqlGuard::Findings SqlGuard::end() noexcept {
 /// The counter is reset, because it decides when SQLite next calls the progress handler.
 void SqlGuard::stop_counting(sqlite3_stmt* statement) noexcept {
     is_counting_ = false;
-    steps_left_ -= sqlite().stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1) % kStepsPerCheck;
+    const int steps =
+        sqlite().stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1) % kStepsPerCheck;
+    steps_left_ -= steps;
+    timer_.add_steps(steps);
+}
+
+/// SQLite does not call the progress handler within a step, but it does notice an interrupt there.
+void SqlGuard::on_page_read() noexcept {
+    if (!is_counting_) return;
+    timer_.add_steps(QueryTimer::kStepsPerPageRead);
+    if (is_out_of_time()) sqlite().interrupt(connection_);
 }
 
 int SqlGuard::authorize(int action, const char* subject, const char* database) noexcept {

@@ -1,11 +1,13 @@
 #pragma once
 // Watches the statements of a service through SQLite's hooks. It refuses what could make members
-// differ, counts steps, and hashes the changed rows (STO-2, STO-3). Thread safety: none.
+// differ, counts steps and time, and hashes the changed rows (STO-2, STO-3).
+// Thread safety: none.
 
 #include <algorithm>
 #include <cstdint>
 #include <string_view>
 
+#include "tern/cluster/store/query_timer.hpp"
 #include "tern/cluster/store/sqlite_connection.hpp"
 
 namespace tern::cluster {
@@ -29,8 +31,10 @@ class SqlGuard {
     void begin() noexcept;
     Findings end() noexcept;
 
-    void allow_steps(std::int64_t count) noexcept {
+    /// Only a query may have a clock, because the outcome of a log entry must not depend on time.
+    void allow_steps(std::int64_t count, const platform::Clock* clock) noexcept {
         steps_left_ = count;
+        timer_ = QueryTimer(clock);
         is_strict_ = false;
     }
     /// Until the next allow_steps(), it allows those of a query, and changed rows cost steps too.
@@ -44,6 +48,8 @@ class SqlGuard {
     /// read the schema depends on when the member started.
     void start_counting() noexcept { is_counting_ = true; }
     void stop_counting(sqlite3_stmt* statement) noexcept;
+    void on_page_read() noexcept;
+    [[nodiscard]] bool is_out_of_time() const noexcept { return timer_.has_expired(); }
     [[nodiscard]] bool is_out_of_steps() const noexcept { return steps_left_ < 0; }
     [[nodiscard]] bool is_out_of_space() const noexcept {
         return is_strict_ && growth_ > max_growth_;
@@ -58,6 +64,7 @@ class SqlGuard {
     void on_row(sqlite3* connection, int action, std::string_view table, std::int64_t old_id,
                 std::int64_t new_id) noexcept;
 
+    sqlite3* connection_;
     const std::int64_t& growth_;
     std::int64_t max_growth_ = 0;
     Findings findings_;
@@ -65,6 +72,7 @@ class SqlGuard {
     bool is_counting_ = false;
     bool is_strict_ = false;
     std::int64_t steps_left_ = 0;
+    QueryTimer timer_;
 };
 
 }  // namespace tern::cluster

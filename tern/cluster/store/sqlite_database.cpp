@@ -62,7 +62,11 @@ void refuse_own_names(std::string_view sql) {
 
 class SqliteDatabase final : public Database {
   public:
-    explicit SqliteDatabase(const StorePlace& place) : place_(place), system_(own_share(place)) {}
+    explicit SqliteDatabase(const StorePlace& place) : place_(place), system_(own_share(place)) {
+        system_.on_read([this] {
+            if (open_) open_->guard.on_page_read();
+        });
+    }
 
     SqlResult execute_with(std::string_view sql,
                            std::span<const SqlParameter> parameters) override {
@@ -244,7 +248,7 @@ class SqliteDatabase final : public Database {
         if (!open_) open_.emplace(system_, place_);
         if (mode_ != Mode::idle) system_.set_time(moment.epoch_ms);
         open_->functions.seed(static_cast<std::uint64_t>(moment.log_position));
-        open_->guard.allow_steps(steps);
+        open_->guard.allow_steps(steps, mode_ == Mode::query ? place_.clock : nullptr);
         sqlite().set_last_insert_rowid(open_->connection.get(), 0);
         abort_.reset();
         rows_hash_ = 0;
@@ -304,6 +308,12 @@ class SqliteDatabase final : public Database {
         if (guard.is_out_of_space() && (code & 0xFF) != SQLITE_IOERR) {
             abort_ = error.emplace(
                 "the SQL needs more than 512 MiB of new or temporary space. Do the work in parts",
+                SQLITE_INTERRUPT);
+        }
+        if (guard.is_out_of_time() && (code & 0xFF) != SQLITE_IOERR) {
+            abort_ = error.emplace(
+                fmt::format("the query has taken more than {} s. Add an index, or read in parts",
+                            QueryTimer::kMaxSeconds),
                 SQLITE_INTERRUPT);
         }
         if (!error) {

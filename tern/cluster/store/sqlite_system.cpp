@@ -35,6 +35,7 @@ struct SqliteSystem::OpenFile {
         return SQLITE_OK;
     }
     static int read(sqlite3_file* base, void* into, int length, sqlite3_int64 offset) {
+        if (const auto& handler = of(base).system->on_read_) handler();
         const Bytes bytes(static_cast<std::byte*>(into), static_cast<std::size_t>(length));
         const int status = of(base).attempt([&](WorkingFile& file) { file.read(offset, bytes); });
         const bool is_short = offset + length > of(base).file->size();

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <exception>
+#include <functional>
 #include <string>
 #include <utility>
 
@@ -28,6 +29,8 @@ class SqliteSystem {
     [[nodiscard]] StorePages& pages() noexcept { return pages_; }
     [[nodiscard]] WorkingFile& database() noexcept { return pages_.file(); }
     void set_time(std::int64_t epoch_ms) noexcept { epoch_ms_ = epoch_ms; }
+    /// The handler runs before each read from any file, and must not throw.
+    void on_read(std::function<void()> handler) { on_read_ = std::move(handler); }
     /// It counts the bytes by which the database and the temporary files have grown. Journals do
     /// not count, so that a large table can be dropped.
     [[nodiscard]] const std::int64_t& growth() const noexcept { return growth_; }
@@ -46,6 +49,7 @@ class SqliteSystem {
     std::int64_t epoch_ms_ = 0;
     std::int64_t growth_ = 0;
     Failure failure_;
+    std::function<void()> on_read_;
 };
 
 }  // namespace tern::cluster

@@ -5,8 +5,9 @@
 #include <string>
 
 namespace tern::platform {
+class Clock;
 class Storage;
-}
+}  // namespace tern::platform
 
 namespace tern::cluster {
 
@@ -23,6 +24,7 @@ struct StorePlace {
     std::string cluster_directory{};
     std::int32_t service_id = 0;
     bool is_read_only = false;  ///< The host only loads a checkpoint from that directory.
+    const platform::Clock* clock = nullptr;  ///< Without it, a query has no time limit.
 };
 
 }  // namespace tern::cluster
