@@ -1,7 +1,9 @@
 #include "tern/platform/posix/thread_worker.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
 
+#include <algorithm>
 #include <thread>
 
 #include "tern/base/duration.hpp"
@@ -37,6 +39,20 @@ TEST(ThreadWorker, AFinishedJobDoesNotKeepTheOwnerAwake) {
         ASSERT_TRUE(WakeSet::of_this_thread().park(60 * kNanosPerSecond));
         ASSERT_FALSE(worker->is_busy());
         EXPECT_FALSE(WakeSet::of_this_thread().park(1));
+    });
+    owner.join();
+}
+
+TEST(ThreadWorker, ALowPriorityAppliesOnlyToTheJob) {
+    std::thread owner([] {
+        const int before = ::getpriority(PRIO_PROCESS, 0);
+        int of_job = 0;
+        auto worker = make_thread_worker("test", [&] { of_job = ::getpriority(PRIO_PROCESS, 0); });
+        worker->lower_priority();
+        worker->start();
+        worker.reset();
+        EXPECT_EQ(of_job, std::min(before + 10, 19));
+        EXPECT_EQ(::getpriority(PRIO_PROCESS, 0), before);
     });
     owner.join();
 }
