@@ -5,6 +5,7 @@
 // validates. Durations in ns, lengths in bytes. Thread safety: none.
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -127,6 +128,9 @@ struct ArchiveContext {
     /// tern.archive.direct.writes: a synced recording's short blocks bypass the page cache and the
     /// writer's thread. Unset means true in a cluster node, and false elsewhere.
     std::optional<bool> direct_writes = {};
+    /// While it returns true, new replays and replications free the pages of their log buffers.
+    /// Otherwise each keeps up to three terms in memory, which is faster. It may be empty.
+    std::function<bool()> frees_pages = {};
 
     /// Reads `aeron.archive.*` and the few `aeron.*` settings it shares with the driver. Each
     /// setting of upstream's archive is honoured, or refused by name. Throws ConfigurationError.

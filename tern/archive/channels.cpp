@@ -36,7 +36,9 @@ RecordingChannels recording_channels(std::string_view channel, std::int32_t stre
     RecordingChannels result;
     result.stripped = stripped.to_string();
     result.key = wire::recording_subscription_key(stream_id, given);
-    if (const auto peers = given.get(key::kPeers)) stripped.put(key::kPeers, *peers);
+    for (const auto name : {key::kPeers, key::kFreePages}) {
+        if (const auto value = given.get(name)) stripped.put(name, *value);
+    }
     stripped.set_spy(is_local && given.is_udp());
     result.subscription = stripped.to_string();
     return result;
@@ -52,14 +54,16 @@ std::string replay_publication_channel(const ArchiveContext& context,
     channel.put_int(
         key::kLinger,
         replay_channel.get_duration_ns(key::kLinger).value_or(context.replay_linger_timeout_ns));
-    for (const auto name : {key::kEndOfStream, key::kSparse, key::kPeers, key::kLean}) {
+    for (const auto name : {key::kEndOfStream, key::kSparse, key::kPeers}) {
         if (const auto value = replay_channel.get(name)) channel.put(name, *value);
     }
-    // A replay fills its whole window, which then stays in memory until it is sent.
-    constexpr std::int32_t kLeanWindow = 4 << 20;
-    if (channel.is_udp() && channel.get_bool(key::kLean).value_or(false) &&
-        recording.term_buffer_length > 2 * kLeanWindow)
-        channel.put_int(key::kPublicationWindow, kLeanWindow);
+    if (context.frees_pages && context.frees_pages()) {
+        channel.put_bool(key::kFreePages, true);
+        // A replay fills its whole window, which then stays in memory until it is read.
+        constexpr std::int32_t kWindow = 2 << 20;
+        if (recording.term_buffer_length > 2 * kWindow)
+            channel.put_int(key::kPublicationWindow, kWindow);
+    }
     if (response_image) channel.put_int(key::kResponseCorrelationId, *response_image);
     return channel.to_string();
 }

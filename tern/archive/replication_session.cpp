@@ -364,8 +364,12 @@ client::Subscription* ReplicationSession::subscription() {
 
 int ReplicationSession::extend() {
     if (subscription_id_ == kNullValue) {
-        const auto channel =
+        auto channel =
             replication_subscription_channel(request_, replication_id_, request_.session_id);
+        if (const auto& frees_pages = services_.context.frees_pages; frees_pages && frees_pages())
+            channel = wire::ChannelUri::parse(channel)
+                          .put_bool(wire::uri_key::kFreePages, true)
+                          .to_string();
         subscription_id_ =
             recordings_.extend(control_session_id_, {.correlation_id = replication_id_,
                                                      .recording_id = recording_id_,

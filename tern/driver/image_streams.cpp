@@ -189,7 +189,8 @@ void ImageStreams::build(ImageStream& stream, const CreateImageRequest& request,
                            .subscribers = {}};
     stream.channel = first.channel;
     LogFile file = services_.logs.create_image(
-        log_parameters(stream, setup, first, is_sparse(matches), group), first.params.lean);
+        log_parameters(stream, setup, first, is_sparse(matches), group),
+        {.is_lean = first.params.lean, .frees_pages = first.params.frees_pages});
     stream.mapping = std::move(file.mapping);
     stream.pages = file.pages;
     stream.stream.log_path = stream.mapping->path();

@@ -98,7 +98,7 @@ std::unique_ptr<IpcStream> IpcStreams::create(const wire::AddPublication& comman
     const logbuffer::LogParameters log = publication_log_parameters(
         params, services_.context, services_.platform.network.buffer_limits(), command, session_id,
         is_exclusive, services_.platform.random.next_i32());
-    LogFile file = services_.logs.create_publication(log, params.lean);
+    LogFile file = services_.logs.create_publication(log, {.frees_pages = params.frees_pages});
     const std::string path = file.mapping->path();
     memory::Counter position, limit;
     try {

@@ -86,16 +86,17 @@ int LogStore::poll() {
     return 1;
 }
 
-LogFile LogStore::create_publication(const logbuffer::LogParameters& parameters, bool is_lean) {
-    return create("publications", parameters, is_lean, context_.lean_directory_length);
+LogFile LogStore::create_publication(const logbuffer::LogParameters& parameters, LogPolicy policy) {
+    return create("publications", parameters, policy, context_.lean_directory_length);
 }
 
-LogFile LogStore::create_image(const logbuffer::LogParameters& parameters, bool is_lean) {
-    return create("images", parameters, is_lean, 0);
+LogFile LogStore::create_image(const logbuffer::LogParameters& parameters, LogPolicy policy) {
+    return create("images", parameters, policy, 0);
 }
 
 LogFile LogStore::create(std::string_view directory, const logbuffer::LogParameters& parameters,
-                         bool is_lean, std::int64_t lean_allowance) {
+                         LogPolicy policy, std::int64_t lean_allowance) {
+    const bool is_lean = policy.is_lean;
     const std::int64_t length =
         logbuffer::log_file_length(parameters.term_length, parameters.page_size);
     check_owner();
@@ -129,7 +130,8 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
     }
     const auto log = logbuffer::LogBuffers::initialise(mapping->bytes(), parameters);
     LogFile file{std::move(mapping), log};
-    if (is_lean || (is_sparse && parameters.group && context_.frees_group_pages)) {
+    const bool frees_pages = policy.frees_pages || (parameters.group && context_.frees_group_pages);
+    if (is_lean || (is_sparse && frees_pages)) {
         std::shared_ptr<HugePages> huge;
         if (!is_lean || lean_logs_.size() <= kFewLogs) {
             if (log.term_length() >= HugePages::kMinTermLength)

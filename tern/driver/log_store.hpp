@@ -39,6 +39,12 @@ struct LogFile {
     LeanPages lean{};
 };
 
+struct LogPolicy {
+    bool is_lean = false;
+    /// A sparse log then frees its pages as a lean one does, but is otherwise an ordinary log.
+    bool frees_pages = false;
+};
+
 /// This leaves counters and mappings for the other streams.
 [[nodiscard]] std::int32_t max_lean_logs(const DriverContext& context) noexcept;
 
@@ -62,10 +68,10 @@ class LogStore {
     /// STORAGE_SPACE when there is no room, Error when another driver has taken over the directory;
     /// then no file is left behind.
     [[nodiscard]] LogFile create_publication(const logbuffer::LogParameters& parameters,
-                                             bool is_lean = false);
+                                             LogPolicy policy = {});
     /// <directory>/images/<correlation_id>.logbuffer.
     [[nodiscard]] LogFile create_image(const logbuffer::LogParameters& parameters,
-                                       bool is_lean = false);
+                                       LogPolicy policy = {});
     /// The window of a new lean publication. Only the first few get a long one, because a receiver
     /// that stops reading keeps a whole window in memory.
     [[nodiscard]] std::int32_t lean_window(std::int32_t wanted) const noexcept;
@@ -84,7 +90,7 @@ class LogStore {
 
   private:
     [[nodiscard]] LogFile create(std::string_view directory,
-                                 const logbuffer::LogParameters& parameters, bool is_lean,
+                                 const logbuffer::LogParameters& parameters, LogPolicy policy,
                                  std::int64_t lean_allowance);
     [[nodiscard]] std::unique_ptr<platform::Mapping> take_filled(const std::string& path,
                                                                  std::int64_t length);

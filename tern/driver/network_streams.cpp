@@ -219,7 +219,8 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         request.is_exclusive, services_.platform.random.next_i32());
     log.group = channel.has_group_semantics();
     const bool is_lean = params.lean && !log.group;
-    LogFile file = services_.logs.create_publication(log, is_lean);
+    LogFile file = services_.logs.create_publication(
+        log, {.is_lean = is_lean, .frees_pages = params.frees_pages});
     stream.mapping = std::move(file.mapping);
     stream.pages = file.pages;
     stream.stream = Stream{.correlation_id = command.correlation_id,

@@ -175,6 +175,7 @@ PublicationParams publication_params(const wire::ChannelUri& uri, const DriverCo
     read_position(uri, params);
     params.sparse = uri.get_bool(key::kSparse).value_or(context.term_buffer_sparse_file);
     params.lean = uri.get_bool(key::kLean).value_or(false);
+    params.frees_pages = uri.get_bool(key::kFreePages).value_or(false);
     params.signal_eos = uri.get_bool(key::kEndOfStream).value_or(true);
     params.spies_simulate_connection =
         uri.get_bool(key::kSpiesSimulateConnection).value_or(context.spies_simulate_connection);
@@ -195,6 +196,7 @@ SubscriptionParams subscription_params(const wire::ChannelUri& uri, const Driver
         uri.is_ipc() || uri.get_bool(key::kReliable).value_or(context.reliable_stream);
     params.sparse = uri.get_bool(key::kSparse).value_or(context.term_buffer_sparse_file);
     params.lean = uri.get_bool(key::kLean).value_or(context.lean_subscriptions);
+    params.frees_pages = uri.get_bool(key::kFreePages).value_or(false);
     params.tether = uri.get_bool(key::kTether).value_or(context.tether_subscriptions);
     params.rejoin = uri.get_bool(key::kRejoin).value_or(context.rejoin_stream);
     params.is_response = uri.has_control_mode(wire::control_mode::kResponse);

@@ -31,6 +31,7 @@ struct PublicationParams {
     UntetheredTimeouts untethered;
     bool sparse = true;
     bool lean = false;
+    bool frees_pages = false;
     bool signal_eos = true;
     bool spies_simulate_connection = false;
 

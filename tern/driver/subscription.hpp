@@ -34,6 +34,7 @@ struct SubscriptionParams {
     bool reliable = true;
     bool sparse = true;
     bool lean = false;
+    bool frees_pages = false;
     bool tether = true;
     bool rejoin = true;
     bool is_response = false;  ///< matches nothing until its session id is known

@@ -83,7 +83,9 @@ TEST_F(SqlCluster, KeepsLittleOfAReplayedLogInMemory) {
     stop(2);
     cluster::ClusterClientContext context;
     context.ingress_endpoints = kMembers;
+    context.ingress_channel = "aeron:udp?term-length=32m";
     const auto client = node::exactly_once_client(context);
+    client->call(std::string(3 << 20, ' '));  // This is longer than the window of a replay.
     const std::string request = "DROP TABLE IF EXISTS t --" + std::string(60'000, ' ');
     for (int i = 0; i < 2500; ++i) client->call(request);
     const auto expect_little_memory = [&](int host) {
@@ -95,6 +97,9 @@ TEST_F(SqlCluster, KeepsLittleOfAReplayedLogInMemory) {
         }
         EXPECT_LT(peak_kib, 120 << 10) << "on member " << host;
     };
+    const auto backup = spawn_on(3, {"tern", "backup", "--data", data(3), "--endpoints", kMembers});
+    support::await_line(*backup, "up to date");
+    for (const int host : {0, 1}) expect_little_memory(host);
     for (const int replaying : {0, 2}) {  // Member 2 catches up first, and then has the log itself.
         start_sql(2);
         await_health(2);
@@ -205,6 +210,9 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
         EXPECT_THAT(sql(R"(["UPDATE t SET n = 5 WHERE id = 1", ")" + statement + "\"]", 1),
                     HasSubstr(reason));
     }
+    EXPECT_THAT(
+        sql("SELECT count(*) FROM t a, t b WHERE hex(zeroblob(30000 + a.n - b.n)) LIKE '%01'", 1),
+        HasSubstr("more than 5 s"));
     for (const char* request :
          {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})",
           R"({"sql": "SELECT ?", "args": [[]]})", R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",

@@ -5,7 +5,6 @@
 #include <algorithm>
 
 #include "tern/base/error.hpp"
-#include "tern/cluster/consensus/lean_replay.hpp"
 
 namespace tern::cluster {
 
@@ -19,8 +18,7 @@ LogReplay::LogReplay(ReplicaState& replica, LogReader& reader, rules::Position s
               {.recording_id = replica.log_recording_id(),
                .position = start_position_,
                .length = stop_position_ - start_position_,
-               .channel = lean_replay_channel(replica.ctx.replay_channel, replica.ctx,
-                                              replica.platform.storage),
+               .channel = replica.ctx.replay_channel,
                .stream_id = replica.ctx.replay_stream_id}),
       consumer_(replica, reader, *this) {}
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/cluster/store/checkpoint/store_directory.hpp"
 #include "tern/driver/log_store.hpp"
 #include "tern/node/member_settings.hpp"
 #include "tern/node/runtime/buffer_room.hpp"
@@ -108,6 +109,13 @@ MemberPlan plan_member(Properties& properties, const MemberFacts& facts,
     plan_sessions(context, properties, facts);
     plan_windows(context, properties, facts, platform.network);
     context.driver.frees_group_pages = context.module.has_lean_sessions;
+    if (context.module.has_lean_sessions) {
+        // A member with a store needs little beyond its cache. The service creates the store later.
+        context.archive.frees_pages = [&storage = platform.storage,
+                                       directory = context.module.cluster_directory] {
+            return cluster::StoreDirectory::any_exists(storage, directory);
+        };
+    }
     return {std::move(context), std::move(short_buffers), std::move(profile)};
 }
 

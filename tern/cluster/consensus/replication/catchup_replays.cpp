@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/consensus/lean_replay.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -50,9 +49,8 @@ bool CatchupReplays::is_busy(const std::string& endpoint) const {
 
 void CatchupReplays::begin(Replay& replay) {
     replay.request_id = core_.archive->start_replay(
-        core_.log_recording_id(),
-        lean_replay_channel(replay.channel, core_.ctx, core_.platform.storage),
-        core_.ctx.log_stream_id, {.position = replay.position, .length = INT64_MAX});
+        core_.log_recording_id(), replay.channel, core_.ctx.log_stream_id,
+        {.position = replay.position, .length = INT64_MAX});
     replay.is_asked_for = true;
 }
 
