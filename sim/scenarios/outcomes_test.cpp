@@ -73,11 +73,13 @@ struct AccountBuilds {
 
 class Bank : private AccountBuilds, public MembersStage {
   public:
-    explicit Bank(Run& run, const AccountBuild& build = {}, int members = 3)
+    explicit Bank(Run& run, const AccountBuild& build = {}, int members = 3,
+                  NodeSettings settings = {})
         : AccountBuilds{{build, build, build}},
           MembersStage(in_fair_weather(run), {.members = members,
                                               .clients = 0,
                                               .sync_level = 1,
+                                              .settings = std::move(settings),
                                               .wrap_service =
                                                   [this](std::int32_t id, const auto& /*kv*/) {
                                                       return std::make_shared<AccountService>(
@@ -314,6 +316,48 @@ TEST(AnException, OnBothFollowersUndoesNoAcknowledgedCall) {
         bank.expect(bank.pay("13"), "13");
         bank.await_balance(13);
     });
+}
+
+/// The verdict follows the snapshot in the log, so the restarted leader has not seen it. It needs
+/// the member that lacks the deleted log for a quorum.
+void restart_with_an_exception_in_the_snapshot(sim::Run& run, int retained) {
+    Bank bank(run, {.refused_amount = 7}, 3,
+              {{"tern.cluster.retention.snapshots", std::to_string(retained)},
+               {"aeron.archive.segment.file.length", "64k"}});
+    bank.expect(bank.pay("1"), "1");
+    bank.pass(kTwoWindowsNs);
+    auto& leader = bank.await_leader();
+    auto& behind = bank.after(leader);
+    auto& other = bank.after(behind);
+    bank.lose(behind, true);
+    for (int i = 0; i < 20; ++i) bank.pay("1" + std::string(7'000, ' '));
+    for (int i = 1; i < retained; ++i) {
+        bank.await("a snapshot",
+                   [&] { return bank.request(leader, cluster::ControlToggle::snapshot); });
+        bank.pass(kNanosPerSecond);
+    }
+    bank.build_of(leader).on_payment = [&] {
+        bank.request(leader, cluster::ControlToggle::snapshot);
+    };
+    bank.build_of(other).on_payment = [&] { run.world().scheduler().delay(100 * kNanosPerMilli); };
+    bank.expect(bank.pay("7"), "failed");
+    bank.build_of(leader).on_payment = bank.build_of(other).on_payment = nullptr;
+    while (std::ranges::count(segment_files(leader), "0-0.rec") > 0 &&
+           run.now_ns() < kStoryPatienceNs)
+        bank.pass(kNanosPerSecond);
+    if (std::ranges::count(segment_files(leader), "0-0.rec") > 0)
+        return run.violation("the leader has kept its whole log");
+    leader.node->kill();
+    bank.lose(other, true);
+    bank.expect(bank.pay("1"), "22");
+}
+
+TEST(AnException, InTheOnlySnapshotLetsAMemberJoinARestartedLeader) {
+    expect_to_work([](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 1); });
+}
+
+TEST(AnException, InTheLatestSnapshotLetsAMemberJoinARestartedLeader) {
+    expect_to_work([](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 2); });
 }
 
 TEST(OtherReplies, OfTheLeaderAreFoundWithinTwoWindowsAndRepaired) {

@@ -22,8 +22,9 @@ constexpr std::uint32_t kVersionWithConfiguration = 2;
 /// The version of the fields that a release without them ignores, and erases when it writes the
 /// file.
 constexpr std::uint32_t kStateExtensionVersion = 1;
-/// Version 2 of the first page has `agrees_since`, where earlier ones have zeros.
-constexpr std::uint32_t kPageExtensionVersion = 2;
+/// Version 2 of the first page adds `agrees_since`, and version 3 `confirmed_position`. Earlier
+/// ones have zeros there.
+constexpr std::uint32_t kPageExtensionVersion = 3;
 constexpr std::array kMemberStateMagic{'T', 'E', 'R', 'N', 'S', 'T', 'A', 'T'};
 
 /// The first page of the file (CLF-22.1).
@@ -46,7 +47,8 @@ struct StatePage {
     std::uint64_t origin;
     std::int64_t installed_position;
     std::int64_t agrees_since;
-    std::array<std::byte, 752> reserved;
+    std::int64_t confirmed_position;
+    std::array<std::byte, 744> reserved;
 };
 static_assert(sizeof(StatePage) == 4096);
 
@@ -140,7 +142,8 @@ std::optional<MemberState> read_state_page(const StatePage& page) {
                        .origin = page.origin,
                        .installed_position = page.installed_position,
                        .is_diverged = page.is_diverged != 0,
-                       .agrees_since = page.agrees_since};
+                       .agrees_since = page.agrees_since,
+                       .confirmed_position = page.confirmed_position};
 }
 
 StatePage state_page(const MemberState& state) {
@@ -164,6 +167,7 @@ StatePage state_page(const MemberState& state) {
     page.extension_version = kPageExtensionVersion;
     page.is_diverged = state.is_diverged ? 1 : 0;
     page.agrees_since = state.agrees_since;
+    page.confirmed_position = state.confirmed_position;
     page.origin = state.origin;
     page.installed_position = state.installed_position;
     return with_checksum(page);

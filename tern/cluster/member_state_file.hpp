@@ -71,6 +71,8 @@ struct MemberState {
     bool is_diverged = false;
     /// The position of the snapshot with which it last stopped being diverged, or 0.
     std::int64_t agrees_since = 0;
+    /// The position of a snapshot whose exceptions a quorum has confirmed, or 0.
+    std::int64_t confirmed_position = 0;
 
     bool operator==(const MemberState&) const = default;
 };

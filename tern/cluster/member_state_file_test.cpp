@@ -49,7 +49,7 @@ TEST_F(MemberStateFileTest, ReturnsWhatWasSaved) {
 TEST_F(MemberStateFileTest, HasTheLayoutOfVersion1) {
     EXPECT_EQ(bytes_.size(), 4144U);
     EXPECT_EQ(as_text(ConstBytes(bytes_).subspan(8, 8)), "TERNSTAT");
-    EXPECT_EQ(load<std::uint32_t>(bytes_.data()), 0xc9567384U);
+    EXPECT_EQ(load<std::uint32_t>(bytes_.data()), 0xc2ae7e56U);
 }
 
 TEST_F(MemberStateFileTest, ReadsAFileWithoutTheExtension) {
@@ -71,8 +71,15 @@ TEST_F(MemberStateFileTest, ReadsAFileWithTheFirstExtension) {
     EXPECT_EQ(file.state(), state_);
     MemberState later = state_;
     later.agrees_since = 4096;
+    later.confirmed_position = 8192;
     file.save(later);
     EXPECT_EQ(MemberStateFile(storage_, "/c").state(), later);
+}
+
+TEST_F(MemberStateFileTest, ReadsAFileWithTheSecondExtension) {
+    store(&bytes_[3312], std::uint32_t{2});
+    store(bytes_.data(), 0xc9567384U);
+    EXPECT_EQ(reopen(bytes_).state(), state_);
 }
 
 TEST_F(MemberStateFileTest, NoticesAFlippedBitInAnyByte) {

@@ -64,6 +64,7 @@ void OutcomeReports::combine() {
         merge_difference(findings_.details, progress.findings.details);
         findings_.disputed_end = std::max(findings_.disputed_end, progress.findings.disputed_end);
     }
+    if (vote_.first_failure() != kNoFailure) have_shown_failure_ = true;
 }
 
 /// Each service decides on a call by itself, and only one of them responds.

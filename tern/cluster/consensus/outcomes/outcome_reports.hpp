@@ -25,6 +25,8 @@ class OutcomeReports {
     [[nodiscard]] std::string find_conflict() const;
     /// Whether all services understand log format 2. The functions below it require that.
     [[nodiscard]] bool are_complete() const noexcept { return !program_limits_.empty(); }
+    /// Whether a report since the start has had an exception without a verdict.
+    [[nodiscard]] bool have_shown_failure() const noexcept { return have_shown_failure_; }
     /// Whether log format 2 is in force for all services.
     [[nodiscard]] bool is_logged() const noexcept { return vote_.decided_end != 0; }
 
@@ -58,6 +60,7 @@ class OutcomeReports {
     OutcomeVote vote_;
     OutcomeLedger::Findings findings_;
     std::int64_t revision_ = 0;
+    bool have_shown_failure_ = false;
 };
 
 }  // namespace tern::cluster

@@ -12,6 +12,22 @@
 #include "tern/cluster/store/checkpoint/store_directory.hpp"
 
 namespace tern::cluster {
+namespace {
+
+/// A snapshot may hold the effects of an exception that only this member has had, so it is not
+/// offered before the verdict (ONC-11). Returns the latest one, an earlier one if allowed, or none.
+std::vector<RecordingLogEntry> confirmed_snapshot(ModuleCore& core, bool may_be_earlier) {
+    auto limit = core.reports.vote().first_failure() - 1;
+    if (const auto stored = core.standing.state().confirmed_position;
+        stored > limit && core.files.lists_snapshot(stored))
+        limit = stored;
+    auto entries = core.files.recording_log().snapshots_before(may_be_earlier ? limit : INT64_MAX,
+                                                               core.ctx.service_count);
+    if (!entries.empty() && entries.front().log_position > limit) entries.clear();
+    return entries;
+}
+
+}  // namespace
 
 StatusExchange::StatusExchange(ModuleCore& core, DataIntegrity& integrity,
                                std::function<std::optional<OwnLog>()> own_log)
@@ -108,13 +124,9 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
         query.is_looking != 0 || core_.conditions.of(member.id).has(rules::flaw::kDiverged) ||
         core_.ctx.is_snapshot_on_follower || core_.delegated_position() != kNullPosition ||
         core_.ctx.retained_snapshots > 0;
-    // A snapshot may hold the effects of an exception that only this member has had.
-    const auto failure = core_.reports.vote().first_failure();
     // A damaged snapshot may be a member's only source, and the archive verifies what it sends.
-    if (is_wanted && !condition.has(rules::flaw::kDiverged) &&
-        core_.latest_snapshot_position() < failure) {
-        for (const auto& entry :
-             core_.files.recording_log().latest_snapshots(core_.ctx.service_count)) {
+    if (is_wanted && !condition.has(rules::flaw::kDiverged)) {
+        for (const auto& entry : confirmed_snapshot(core_, query.is_looking != 0)) {
             if (entry.log_position > 0 && extent.recording_id == -1) break;
             snapshot.push_back({.recording_id = entry.recording_id,
                                 .leadership_term_id = entry.leadership_term_id,

@@ -19,9 +19,9 @@ namespace tern::cluster {
 
 class Retention {
   public:
-    Retention(ReplicaState& replica, const MemberStanding& standing,
-              const MemberConditions& conditions, const DiskSpace& space, LogExtent& extent,
-              Scrubber& scrubber, const StoreUpkeep& stores)
+    Retention(ReplicaState& replica, MemberStanding& standing, const MemberConditions& conditions,
+              const DiskSpace& space, LogExtent& extent, Scrubber& scrubber,
+              const StoreUpkeep& stores)
         : replica_(replica),
           standing_(standing),
           conditions_(conditions),
@@ -40,13 +40,14 @@ class Retention {
 
   private:
     void begin_round();
+    void remember_confirmation(std::int64_t position);
     [[nodiscard]] std::int64_t slowest_peer_position() const;
     [[nodiscard]] std::int64_t shared_snapshot_position() const;
     [[nodiscard]] bool may_purge() const;
     void report_state(const std::vector<std::int64_t>& positions);
 
     ReplicaState& replica_;
-    const MemberStanding& standing_;
+    MemberStanding& standing_;
     const MemberConditions& conditions_;
     const DiskSpace& space_;
     LogExtent& extent_;
