@@ -29,6 +29,11 @@ TEST(StoreRegressions, ExpectedFailuresAndDistantTimersAreNoViolations) {
     for (const std::uint64_t seed : {17U, 38U}) TestRuns{"store", 60'000'000'000}.expect_good(seed);
 }
 
+/// The leader restarts with an exception in its only snapshot, which another member needs.
+TEST(StoreRegressions, AConfirmedSnapshotIsOfferedAfterARestart) {
+    TestRuns{"store", 12'000'000'000}.expect_good(2'701'051'558);
+}
+
 TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
     expect_to_depend_on(Fault::checkpoint_listed_early, [](sim::Run& run) {
         auto& world = run.make_world({FaultKind::delay});
