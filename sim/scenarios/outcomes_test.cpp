@@ -353,11 +353,13 @@ void restart_with_an_exception_in_the_snapshot(sim::Run& run, int retained) {
 }
 
 TEST(AnException, InTheOnlySnapshotLetsAMemberJoinARestartedLeader) {
-    expect_to_work([](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 1); });
+    expect_to_depend_on(Fault::confirmation_forgotten,
+                        [](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 1); });
 }
 
 TEST(AnException, InTheLatestSnapshotLetsAMemberJoinARestartedLeader) {
-    expect_to_work([](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 2); });
+    expect_to_depend_on(Fault::earlier_snapshot_withheld,
+                        [](sim::Run& run) { restart_with_an_exception_in_the_snapshot(run, 2); });
 }
 
 TEST(OtherReplies, OfTheLeaderAreFoundWithinTwoWindowsAndRepaired) {

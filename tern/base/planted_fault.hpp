@@ -106,6 +106,7 @@
     X(purge_takes_one_segment_more, "archive", "a purge deletes the segment that is to be first")  \
     /* Archive: what outlives a crash, and a full disk. */                                         \
     X(position_told_before_sync, "archive", "the recorded position is told before the sync")       \
+    X(long_direct_write_not_synced, "archive", "a long direct write counts as synced")             \
     X(direct_write_not_awaited, "archive", "a direct write in progress is acknowledged")           \
     X(background_write_not_awaited, "archive", "a write in progress is acknowledged")              \
     X(recovered_end_not_synced, "archive", "a recovered recording ends where no sync has been")    \
@@ -333,6 +334,10 @@
     X(image_owner_unchecked, "driver", "an image takes data from any admitted peer")               \
     X(revoked_link_kept, "driver", "a link outlives its peer's revocation")                        \
     X(revoked_peer_resumed, "driver", "a revoked peer resumes an earlier handshake")               \
+    X(spare_keys_reused, "driver", "a responder accepts the same spare keys twice")                \
+    X(earlier_snapshot_withheld, "cluster", "an unconfirmed snapshot hides a confirmed one")       \
+    X(confirmation_forgotten, "cluster", "a restart forgets that a snapshot was confirmed")        \
+    X(query_never_expires, "cluster", "a store's query has no time limit")                         \
     X(read_round_reused, "cluster", "a confirmation of an earlier round of reads counts")          \
     X(late_query_joins_round, "cluster", "a query joins a round that has already begun")           \
     X(learner_confirms_read, "cluster", "a learner counts towards the quorum of a read")           \

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/platform/clock.hpp"
 
 namespace tern::cluster {
@@ -24,7 +25,7 @@ class QueryTimer {
         steps_ = 0;
         const std::int64_t now_ns = clock_->nano_time();
         if (!deadline_ns_) deadline_ns_ = now_ns + (kMaxSeconds * kNanosPerSecond);
-        has_expired_ = now_ns > *deadline_ns_;
+        has_expired_ = now_ns > *deadline_ns_ && !planted(Fault::query_never_expires);
     }
     [[nodiscard]] bool has_expired() const noexcept { return has_expired_; }
 

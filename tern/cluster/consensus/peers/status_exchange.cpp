@@ -126,7 +126,9 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
         core_.ctx.retained_snapshots > 0;
     // A damaged snapshot may be a member's only source, and the archive verifies what it sends.
     if (is_wanted && !condition.has(rules::flaw::kDiverged)) {
-        for (const auto& entry : confirmed_snapshot(core_, query.is_looking != 0)) {
+        const bool may_be_earlier =
+            query.is_looking != 0 && !planted(Fault::earlier_snapshot_withheld);
+        for (const auto& entry : confirmed_snapshot(core_, may_be_earlier)) {
             if (entry.log_position > 0 && extent.recording_id == -1) break;
             snapshot.push_back({.recording_id = entry.recording_id,
                                 .leadership_term_id = entry.leadership_term_id,

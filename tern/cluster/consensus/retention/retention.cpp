@@ -83,6 +83,7 @@ void Retention::begin_round() {
 /// The verdict on an exception can follow the snapshot in the log. After a restart, the member
 /// replays that far only with a quorum, which may need the very peer that waits for the snapshot.
 void Retention::remember_confirmation(std::int64_t position) {
+    if (planted(Fault::confirmation_forgotten)) return;
     const auto& reports = replica_.reports;
     if (position > 0 && reports.have_shown_failure() && !reports.findings().decisions)
         standing_.set_confirmed(position);
