@@ -16,6 +16,14 @@ constexpr std::int64_t kMaxFlightIntervalNs = kNanosPerSecond;
 constexpr std::int64_t kFailedHandshakeNs = kNanosPerSecond;
 /// It precedes the initiator's resumption id. No TLS record begins with it.
 constexpr std::byte kIdMark{0};
+/// It precedes the identity of spare keys. From the responder, it refuses them.
+constexpr std::byte kSpareMark{1};
+
+std::vector<std::byte> marked(std::byte mark, const ResumptionId& id) {
+    std::vector<std::byte> bytes(1 + sizeof id, mark);
+    store(bytes.data() + 1, id);
+    return bytes;
+}
 
 }  // namespace
 
@@ -46,15 +54,17 @@ bool Handshake::on_cookie(ConstBytes body) {
     const auto cookie = load<Cookie>(body.data());
     if (cookie_ == cookie || has_failed_) return true;
     // A responder may have changed its program since the TLS bytes were made.
-    if (peer_id_ && tls_ && body.size() < sizeof(Cookie) + sizeof(ResumptionId)) return false;
-    if (!tls_ && body.size() >= sizeof(Cookie) + sizeof(ResumptionId))
+    if (peer_id_ && has_begun() && body.size() < sizeof(Cookie) + sizeof(ResumptionId))
+        return false;
+    if (!has_begun() && body.size() >= sizeof(Cookie) + sizeof(ResumptionId))
         peer_id_ = load<ResumptionId>(body.data() + sizeof(Cookie));
     cookie_ = cookie;
     return received_ == 0;
 }
 
-void Handshake::on_fragment(std::uint64_t offset, ConstBytes bytes) {
-    if (offset > received_ || offset + bytes.size() > kMaxStreamLength) return;
+bool Handshake::on_fragment(std::uint64_t offset, ConstBytes bytes) {
+    if (spare_) return false;
+    if (offset > received_ || offset + bytes.size() > kMaxStreamLength) return true;
     const std::uint64_t end = offset + bytes.size();
     if (end > received_ && !has_failed_) {
         input_.insert(input_.end(), bytes.end() - static_cast<std::ptrdiff_t>(end - received_),
@@ -63,6 +73,7 @@ void Handshake::on_fragment(std::uint64_t offset, ConstBytes bytes) {
     } else if (end >= received_ && !is_initiator_ && input_.empty()) {
         send_flight();  // The initiator repeats itself, so the answer was lost.
     }
+    return true;
 }
 
 void Handshake::poll(std::int64_t now_ns) {
@@ -78,23 +89,19 @@ void Handshake::poll(std::int64_t now_ns) {
 
 bool Handshake::needs_step() const noexcept {
     if (has_failed_ || (is_initiator_ && !cookie_)) return false;
-    return !input_.empty() || (is_initiator_ && !tls_);
+    return !input_.empty() || (is_initiator_ && !has_begun());
 }
 
-const TlsSession& Handshake::step(const std::shared_ptr<const SecurityPolicy>& policy,
-                                  std::int64_t epoch_s, std::int64_t now_ns) {
+void Handshake::step(const std::shared_ptr<const SecurityPolicy>& policy, std::int64_t epoch_s,
+                     std::int64_t now_ns) {
     std::vector<std::byte> output;
-    if (!tls_) {
+    if (!has_begun()) {
         policy_ = policy;
-        if (!is_initiator_) take_initiator_id();
-        if (is_initiator_ && peer_id_) {
-            output.resize(1 + sizeof(ResumptionId), kIdMark);
-            store(output.data() + 1, policy_->tls->resumption_id());
-        }
-        tls_.emplace(*policy_->tls, policy_->peers, is_initiator_, epoch_s, peer_id_);
+        output = begin(epoch_s);
     }
-    std::ranges::copy(tls_->advance(std::exchange(input_, {})), std::back_inserter(output));
-    has_failed_ = tls_->state() == TlsSession::State::failed;
+    const auto input = std::exchange(input_, {});
+    if (tls_) std::ranges::copy(tls_->advance(input), std::back_inserter(output));
+    has_failed_ = tls_ ? tls_->state() == TlsSession::State::failed : !spare_;
     if (has_failed_ || !output.empty()) {
         end_ns_ = now_ns + (has_failed_ ? kFailedHandshakeNs : kTimeoutNs);
         flight_offset_ += flight_.size();
@@ -103,13 +110,32 @@ const TlsSession& Handshake::step(const std::shared_ptr<const SecurityPolicy>& p
         resend_interval_ns_ = kFirstFlightIntervalNs;
         if (is_initiator_) resend_ns_ = now_ns + resend_interval_ns_;
     }
-    return *tls_;
 }
 
-void Handshake::take_initiator_id() {
-    if (input_.size() <= sizeof(ResumptionId) || input_.front() != kIdMark) return;
-    peer_id_ = load<ResumptionId>(input_.data() + 1);
-    input_.erase(input_.begin(), input_.begin() + 1 + sizeof(ResumptionId));
+std::vector<std::byte> Handshake::begin(std::int64_t epoch_s) {
+    const TlsContext& context = *policy_->tls;
+    std::vector<std::byte> output;
+    if (!is_initiator_) {
+        if (const auto identity = take_marked(kSpareMark)) {
+            spare_ = context.spare_keys().take(false, *identity, epoch_s);
+            if (!spare_) output.push_back(kSpareMark);
+            return output;
+        }
+        peer_id_ = take_marked(kIdMark);
+    } else if (peer_id_) {
+        spare_ = context.spare_keys().take(true, *peer_id_, epoch_s);
+        if (spare_) return marked(kSpareMark, spare_->identity);
+        output = marked(kIdMark, context.resumption_id());
+    }
+    tls_.emplace(context, policy_->peers, is_initiator_, epoch_s, peer_id_);
+    return output;
+}
+
+std::optional<ResumptionId> Handshake::take_marked(std::byte mark) {
+    if (input_.size() <= sizeof(ResumptionId) || input_.front() != mark) return std::nullopt;
+    const auto id = load<ResumptionId>(input_.data() + 1);
+    input_.erase(input_.begin(), input_.begin() + 1 + sizeof id);
+    return id;
 }
 
 void Handshake::send_flight() {

@@ -1,11 +1,14 @@
 #pragma once
-// Carries the bytes of one TLS handshake in datagrams, and sends them again when they are lost
-// (SEC-3). Only step() is expensive, so its owner decides when to call it. Thread safety: none.
+// Carries the bytes of one handshake in datagrams, and sends them again when they are lost
+// (SEC-3). It uses TLS unless it has spare keys. Only step() is expensive, so its owner decides
+// when to call it. Thread safety: none.
 
 #include <array>
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
+#include <string_view>
 #include <vector>
 
 #include "tern/base/duration.hpp"
@@ -35,14 +38,29 @@ class Handshake {
     /// Returns false if the responder has forgotten a handshake that it has already answered.
     /// `body` is the cookie, and the responder's resumption id if it has one.
     [[nodiscard]] bool on_cookie(ConstBytes body);
-    void on_fragment(std::uint64_t offset, ConstBytes bytes);
+    /// Returns false if the responder has refused spare keys.
+    bool on_fragment(std::uint64_t offset, ConstBytes bytes);
     /// Sends again what is due.
     void poll(std::int64_t now_ns);
 
     [[nodiscard]] bool needs_step() const noexcept;
     /// Throws Error if OpenSSL fails.
-    const TlsSession& step(const std::shared_ptr<const SecurityPolicy>& policy,
-                           std::int64_t epoch_s, std::int64_t now_ns);
+    void step(const std::shared_ptr<const SecurityPolicy>& policy, std::int64_t epoch_s,
+              std::int64_t now_ns);
+    /// A clause that gives the cause if TLS has failed, and otherwise empty.
+    [[nodiscard]] std::string_view failure() const noexcept {
+        return tls_ ? tls_->failure() : std::string_view();
+    }
+    /// The two functions below it require this.
+    [[nodiscard]] bool has_keys() const noexcept {
+        return spare_ || (tls_ && tls_->state() == TlsSession::State::finished);
+    }
+    [[nodiscard]] const std::string& peer_name() const {
+        return spare_ ? spare_->peer_name : tls_.value().peer_name();
+    }
+    [[nodiscard]] LinkKeys keys() const {
+        return spare_ ? spare_->keys : tls_.value().export_keys(number_);
+    }
 
     [[nodiscard]] const platform::SocketAddress& address() const noexcept { return address_; }
     [[nodiscard]] bool is_initiator() const noexcept { return is_initiator_; }
@@ -51,7 +69,10 @@ class Handshake {
     [[nodiscard]] std::int64_t due_ns() const noexcept { return std::min(resend_ns_, end_ns_); }
 
   private:
-    void take_initiator_id();
+    [[nodiscard]] bool has_begun() const noexcept { return policy_ != nullptr; }
+    /// Chooses between spare keys and TLS, and returns the bytes to send before any of TLS.
+    [[nodiscard]] std::vector<std::byte> begin(std::int64_t epoch_s);
+    [[nodiscard]] std::optional<ResumptionId> take_marked(std::byte mark);
     void send_flight();
 
     platform::UdpSocket& socket_;
@@ -63,6 +84,7 @@ class Handshake {
     std::optional<ResumptionId> peer_id_;
     std::shared_ptr<const SecurityPolicy> policy_;  // which tls_ refers to
     std::optional<TlsSession> tls_;
+    std::shared_ptr<const SpareKeys> spare_;
 
     std::vector<std::byte> input_;  // not processed yet
     std::uint64_t received_ = 0;

@@ -24,7 +24,7 @@ Gcm::Nonce nonce_of(std::uint64_t counter) {
 
 }  // namespace
 
-LinkCipher::LinkCipher(std::uint32_t link_number, TlsSession::Keys& keys, bool is_initiator,
+LinkCipher::LinkCipher(std::uint32_t link_number, LinkKeys& keys, bool is_initiator,
                        const SecurityOptions& options)
     : link_number_(link_number),
       sealing_(make_link_gcm(&keys[is_initiator ? 0 : keys.size() / 2], options)),

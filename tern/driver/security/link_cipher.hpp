@@ -7,6 +7,7 @@
 
 #include "tern/driver/security/gcm.hpp"
 #include "tern/driver/security/replay_window.hpp"
+#include "tern/driver/security/spare_keys.hpp"
 #include "tern/driver/security/tls.hpp"
 #include "tern/wire/envelope.hpp"
 
@@ -15,7 +16,7 @@ namespace tern::driver {
 class LinkCipher {
   public:
     /// Throws Error. It wipes `keys`.
-    LinkCipher(std::uint32_t link_number, TlsSession::Keys& keys, bool is_initiator,
+    LinkCipher(std::uint32_t link_number, LinkKeys& keys, bool is_initiator,
                const SecurityOptions& options);
 
     /// Writes `plain.size() + wire::kEnvelopeOverhead` bytes, which are zero if the cipher fails.

@@ -193,9 +193,10 @@ void LinkTable::on_responder(const wire::Envelope& header, ConstBytes body, std:
     if (found == handshakes_.end() || !found->second.is_initiator()) return;
     Handshake& handshake = found->second;
     const bool was_queued = handshake.needs_step();
-    if (header.kind == EnvelopeKind::from_responder) {
-        handshake.on_fragment(header.counter, body.subspan(sizeof(Cookie)));
-    } else if (!handshake.on_cookie(body)) {
+    const bool goes_on = header.kind == EnvelopeKind::from_responder
+                             ? handshake.on_fragment(header.counter, body.subspan(sizeof(Cookie)))
+                             : handshake.on_cookie(body);
+    if (!goes_on) {
         const auto address = handshake.address();
         end_handshake(found);
         return start_handshake(routes_[address], address, now_ns);
@@ -211,29 +212,27 @@ bool LinkTable::step(std::int64_t now_ns) {
     if (ready_.empty()) return false;
     const auto handshake = handshakes_.find(ready_.front());
     ready_.pop_front();
-    const TlsSession& tls =
-        handshake->second.step(policy_, security_.clock().epoch_ms() / 1'000, now_ns);
+    handshake->second.step(policy_, security_.clock().epoch_ms() / 1'000, now_ns);
     next_timer_ns_ = std::min(next_timer_ns_, handshake->second.due_ns());
-    if (tls.state() == TlsSession::State::failed) {
+    if (const auto failure = handshake->second.failure(); !failure.empty()) {
         security_.counters().failed_handshakes.fetch_add(1);
         security_.warn(fmt::format("the handshake with {} failed: {}",
-                                   handshake->second.address().host(), tls.failure()));
-    } else if (tls.state() == TlsSession::State::finished && !links_.contains(handshake->first)) {
-        add_link(handshake, tls, now_ns);
+                                   handshake->second.address().host(), failure));
+    } else if (handshake->second.has_keys() && !links_.contains(handshake->first)) {
+        add_link(handshake, now_ns);
     }
     return true;
 }
 
-void LinkTable::add_link(Handshakes::iterator handshake, const TlsSession& tls,
-                         std::int64_t now_ns) {
-    auto peer = policy_->find(tls.peer_name());
+void LinkTable::add_link(Handshakes::iterator handshake, std::int64_t now_ns) {
+    auto peer = policy_->find(handshake->second.peer_name());
     if (!peer) {  // It was revoked during the handshake.
         end_handshake(handshake);
         return;
     }
     const std::uint32_t number = handshake->first;
     const bool is_initiator = handshake->second.is_initiator();
-    auto keys = tls.export_keys(number);
+    auto keys = handshake->second.keys();
     SealedLink added{.cipher = {number, keys, is_initiator, security_.options()},
                      .peer = std::move(*peer),
                      .address = handshake->second.address(),

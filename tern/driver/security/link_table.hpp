@@ -61,7 +61,7 @@ class LinkTable {
     }
     /// Retransmits, and removes what has expired.
     void poll(std::int64_t now_ns);
-    /// Runs TLS for one handshake. Returns false if none was waiting for that.
+    /// Advances one handshake. Returns false if none was waiting for that.
     bool step(std::int64_t now_ns);
 
   private:
@@ -84,7 +84,7 @@ class LinkTable {
                       const platform::SocketAddress& source, std::int64_t now_ns);
     void on_responder(const wire::Envelope& header, ConstBytes body, std::int64_t now_ns);
     void queue_step(std::uint32_t number, const Handshake& handshake, bool was_queued);
-    void add_link(Handshakes::iterator handshake, const TlsSession& tls, std::int64_t now_ns);
+    void add_link(Handshakes::iterator handshake, std::int64_t now_ns);
     void confirm(SealedLink& link, std::int64_t now_ns);
     void send_sealed(SealedLink& link, ConstBytes frame);
     [[nodiscard]] bool has_lasted(const SealedLink& link, double lifetimes,

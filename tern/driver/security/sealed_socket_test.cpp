@@ -45,8 +45,8 @@ class SealedSockets : public ::testing::Test {
         host.files.peers = with_peers_line(host.files.peers, prefix, line);
         pass(10, 60 * kNanosPerMilli);
     }
-    /// Connects new sockets, and returns whether a certificate had to cross the network.
-    bool needs_full_handshake(SealedHost& from, SealedHost& to, const std::string& name) {
+    /// Connects new sockets, and returns the number of bytes that have crossed the network.
+    std::size_t reconnect(SealedHost& from, SealedHost& to, const std::string& name) {
         from.reopen();
         to.reopen();
         world_.network.sent.clear();
@@ -55,7 +55,14 @@ class SealedSockets : public ::testing::Test {
         EXPECT_THAT(to.take(), ElementsAre(name + ": again"));
         std::size_t length = 0;
         for (const SentDatagram& datagram : world_.network.sent) length += datagram.bytes.size();
-        return length > 1'500;
+        return length;
+    }
+    bool needs_full_handshake(SealedHost& from, SealedHost& to, const std::string& name) {
+        pass(1, SpareKeyStore::kLifetimeS * kNanosPerSecond);
+        return reconnect(from, to, name) > 1'500;
+    }
+    bool needs_tls(SealedHost& from, SealedHost& to, const std::string& name) {
+        return reconnect(from, to, name) > 400;
     }
     /// Both sides must name the cause, whichever of them starts.
     void expect_refusal(SealedHost& refused, const std::string& cause) {
@@ -250,6 +257,85 @@ TEST_F(SealedSockets, DoNotResumeWithARevokedPeer) {
     edit_peers(beta_, "peer alpha", "peer alpha revoked");
     alpha_.reopen();
     expect_refusal(alpha_, "is revoked");
+}
+
+TEST_F(SealedSockets, NeedOneHandshakeForALinkInEachDirection) {
+    for (int round = 0; round < 2; ++round) {  // The second handshake is resumed.
+        EXPECT_TRUE(needs_tls(alpha_, beta_, "alpha"));
+        EXPECT_FALSE(needs_tls(beta_, alpha_, "beta"));
+        alpha_.send(beta_, "back");
+        pass(1);
+        EXPECT_THAT(beta_.take(), ElementsAre("alpha: back"));
+    }
+    for (int link = 0; link < 3; ++link) EXPECT_TRUE(needs_tls(alpha_, beta_, "alpha"));
+    for (int link = 0; link < 3; ++link) EXPECT_FALSE(needs_tls(beta_, alpha_, "beta"));
+    EXPECT_TRUE(needs_tls(beta_, alpha_, "beta"));
+    pass(1, SpareKeyStore::kLifetimeS * kNanosPerSecond);
+    EXPECT_TRUE(needs_tls(alpha_, beta_, "alpha"));
+}
+
+TEST_F(SealedSockets, RefuseARecordedUseOfSpareKeys) {
+    connect();
+    EXPECT_FALSE(needs_tls(beta_, alpha_, "beta"));
+    auto recorded = world_.network.sent;
+    std::erase_if(recorded, [&](const SentDatagram& each) { return each.from != beta_.address; });
+    alpha_.reopen();
+    beta_.poller->remove(*beta_.socket);
+    // The new socket has another secret for its cookies, so the replay asks for one first.
+    Cookie cookie{};
+    for (SentDatagram& datagram : recorded) {
+        const auto kind = load<wire::Envelope>(datagram.bytes.data()).kind;
+        if (kind == wire::EnvelopeKind::from_initiator)
+            store(datagram.bytes.data() + sizeof(wire::Envelope), cookie);
+        world_.network.deliver(datagram);
+        pass(2);
+        if (kind == wire::EnvelopeKind::cookie_request)
+            cookie = load<Cookie>(world_.network.sent.back().bytes.data() + sizeof(wire::Envelope));
+    }
+    EXPECT_THAT(alpha_.take(), IsEmpty());
+    beta_.poller->add(*beta_.socket, 0);
+}
+
+TEST_F(SealedSockets, UseTlsIfTheResponderHasLostItsSpareKeys) {
+    connect();
+    const auto policy = alpha_.security.policy();
+    const auto identity = [&] {
+        const auto peer = beta_.security.policy();
+        auto spare = peer->tls->spare_keys().take(true, policy->tls->resumption_id(),
+                                                  SealedWorld::kTodayS + 1);
+        peer->tls->spare_keys().add(true, policy->tls->resumption_id(), spare);
+        return spare->identity;
+    }();
+    ASSERT_TRUE(policy->tls->spare_keys().take(false, identity, SealedWorld::kTodayS + 1));
+    beta_.reopen();
+    alpha_.reopen();
+    for (int i = 0; i < 10; ++i) {
+        beta_.send(alpha_, "again");
+        pass(1);
+    }
+    EXPECT_THAT(alpha_.take(), ::testing::Contains("beta: again"));
+    EXPECT_EQ(alpha_.warnings + beta_.warnings, "");
+}
+
+TEST_F(SealedSockets, DoNotUseSpareKeysWithARevokedPeer) {
+    for (const bool is_initiator_revoked : {true, false}) {
+        SealedHost web(world_, world_.files_for("web"), 3);
+        edit_peers(beta_, "peer web", "peer web client");
+        pass(11, kNanosPerSecond);  // A warning is not repeated sooner.
+        SealedHost& from = is_initiator_revoked ? web : beta_;
+        SealedHost& to = is_initiator_revoked ? beta_ : web;
+        EXPECT_TRUE(needs_tls(to, from, is_initiator_revoked ? "beta" : "web"));
+        edit_peers(beta_, "peer web", "peer web revoked");
+        from.reopen();
+        to.reopen();
+        beta_.warnings = "";
+        for (int i = 0; i < 50; ++i) {
+            from.send(to, "too late");
+            pass(1, kNanosPerMilli, web);
+        }
+        EXPECT_THAT(to.take(), IsEmpty());
+        EXPECT_THAT(beta_.warnings, HasSubstr("is revoked"));
+    }
 }
 
 TEST_F(SealedSockets, ConnectWithAPeerThatCannotResume) {

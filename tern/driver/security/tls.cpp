@@ -6,6 +6,7 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <cstring>
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
@@ -16,6 +17,7 @@ namespace {
 
 constexpr std::string_view kExporterLabel = "EXPORTER-tern-envelope-v1";
 constexpr std::string_view kResumptionLabel = "EXPORTER-tern-resumption-v1";
+constexpr std::string_view kSpareLabel = "EXPORTER-tern-spare-v1";
 constexpr std::array<unsigned char, 2> kResumptionSuite{0x13, 0x02};  // TLS_AES_256_GCM_SHA384
 
 /// The two codes choose the alerts certificate_revoked and bad_certificate.
@@ -174,6 +176,7 @@ std::string TlsContext::problem(const PeersFile& peers, std::int64_t epoch_s) co
 TlsSession::TlsSession(const TlsContext& context, const PeersFile& peers, bool is_initiator,
                        std::int64_t epoch_s, std::optional<ResumptionId> peer_id)
     : resumptions_(*context.resumptions_),
+      spare_keys_(context.spare_keys()),
       peers_(peers),
       is_initiator_(is_initiator),
       epoch_s_(epoch_s),
@@ -237,12 +240,14 @@ void TlsSession::finish() {
     if (SSL_session_reused(ssl_.get()) == 1) {
         if (!secret_) return fail();
         peer_name_ = secret_->peer_name;
+        if (peer_id_) keep_spare_keys(secret_->end_s);
     } else if (peer_id_) {
         std::int64_t end_s = epoch_s_ + Resumptions::kLifetimeS;
         const auto* const chain = SSL_get0_verified_chain(ssl_.get());
         for (int i = 0; i < sk_X509_num(chain); ++i)
             end_s = std::min(end_s, openssl::expiry_of(*sk_X509_value(chain, i)));
         for (const bool is_for_initiating : {true, false}) keep_secret(is_for_initiating, end_s);
+        keep_spare_keys(end_s);
     }
     state_ = State::finished;
 }
@@ -265,6 +270,23 @@ void TlsSession::keep_secret(bool is_for_initiating, std::int64_t end_s) const {
     secret->end_s = end_s;
     const ResumptionId id = is_for_initiating ? peer_id_.value() : secret->identity;
     resumptions_.add(is_for_initiating, id, std::move(secret));
+}
+
+void TlsSession::keep_spare_keys(std::int64_t end_s) const {
+    auto spare = std::make_shared<SpareKeys>();
+    std::array<unsigned char, sizeof(ResumptionId) + sizeof(LinkKeys)> bytes{};
+    openssl::check(
+        SSL_export_keying_material(ssl_.get(), bytes.data(), bytes.size(), kSpareLabel.data(),
+                                   kSpareLabel.size(), nullptr, 0, 0) == 1,
+        "export the keys of a further link");
+    std::memcpy(spare->identity.data(), bytes.data(), sizeof(ResumptionId));
+    std::memcpy(spare->keys.data(), bytes.data() + sizeof(ResumptionId), sizeof(LinkKeys));
+    OPENSSL_cleanse(bytes.data(), bytes.size());
+    spare->peer_name = peer_name_;
+    spare->begin_s = epoch_s_;
+    spare->end_s = std::min(end_s, epoch_s_ + SpareKeyStore::kLifetimeS);
+    const ResumptionId id = is_initiator_ ? spare->identity : peer_id_.value();
+    spare_keys_.add(!is_initiator_, id, std::move(spare));
 }
 
 int TlsSession::on_verify(int is_valid, X509_STORE_CTX* store) noexcept {
@@ -320,8 +342,8 @@ void TlsSession::fail() {
     }
 }
 
-TlsSession::Keys TlsSession::export_keys(std::uint32_t link_number) const {
-    Keys keys{};
+LinkKeys TlsSession::export_keys(std::uint32_t link_number) const {
+    LinkKeys keys{};
     openssl::check(SSL_export_keying_material(ssl_.get(), keys.data(), keys.size(),
                                               kExporterLabel.data(), kExporterLabel.size(),
                                               reinterpret_cast<const unsigned char*>(&link_number),

@@ -13,6 +13,7 @@
 #include "tern/driver/security/openssl.hpp"
 #include "tern/driver/security/peers_file.hpp"
 #include "tern/driver/security/resumptions.hpp"
+#include "tern/driver/security/spare_keys.hpp"
 #include "tern/driver/security_options.hpp"
 
 namespace tern::driver {
@@ -34,6 +35,7 @@ class TlsContext {
     [[nodiscard]] const ResumptionId& resumption_id() const noexcept {
         return resumptions_->own_id();
     }
+    [[nodiscard]] SpareKeyStore& spare_keys() const noexcept { return *spare_keys_; }
 
   private:
     friend class TlsSession;
@@ -52,13 +54,12 @@ class TlsContext {
     std::string name_;
     std::int64_t expiry_s_ = 0;
     std::unique_ptr<Resumptions> resumptions_;
+    std::unique_ptr<SpareKeyStore> spare_keys_ = std::make_unique<SpareKeyStore>();
 };
 
 class TlsSession {
   public:
     enum class State : std::uint8_t { running, finished, failed };
-    /// The initiator's key, and then the responder's.
-    using Keys = std::array<unsigned char, 64>;
 
     /// `context` and `peers` outlive the session. With `peer_id`, the resumption_id() that the peer
     /// claims, it resumes an earlier handshake if it can, and otherwise prepares for later ones.
@@ -75,7 +76,7 @@ class TlsSession {
     /// A clause that gives the cause, once the session has failed.
     [[nodiscard]] const std::string& failure() const noexcept { return failure_; }
     [[nodiscard]] const std::string& peer_name() const noexcept { return peer_name_; }
-    [[nodiscard]] Keys export_keys(std::uint32_t link_number) const;
+    [[nodiscard]] LinkKeys export_keys(std::uint32_t link_number) const;
 
   private:
     static int on_verify(int is_valid, X509_STORE_CTX* store) noexcept;
@@ -87,9 +88,11 @@ class TlsSession {
     [[nodiscard]] SSL_SESSION* resume(const ResumptionId& id) noexcept;
     void finish();
     void keep_secret(bool is_for_initiating, std::int64_t end_s) const;
+    void keep_spare_keys(std::int64_t end_s) const;
     void fail();
 
     Resumptions& resumptions_;
+    SpareKeyStore& spare_keys_;
     const PeersFile& peers_;
     const bool is_initiator_;
     const std::int64_t epoch_s_;
