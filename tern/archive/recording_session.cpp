@@ -138,11 +138,11 @@ void RecordingSession::start_write(ConstBytes frames) {
     if (planted(Fault::background_write_not_awaited)) {
         spec_.position_counter->set(writer_.position() + std::ssize(frames));
     }
-    write_ = Write{};
     // A replay that follows the recording shares recorded_ with the conductor and this session. It
     // would have to read every directly written block from the disk.
     const bool is_followed = recorded_.use_count() > 2;
-    if (spec_.writes_directly && !is_followed && writer_.start_direct()) {
+    write_ = Write{.may_be_direct = spec_.writes_directly && !is_followed};
+    if (write_->may_be_direct && writer_.start_direct()) {
         write_->direct_since_ns = platform_.clock.nano_time();
         if (planted(Fault::direct_write_not_awaited))
             spec_.position_counter->set(writer_.position() + std::ssize(frames));
@@ -164,7 +164,7 @@ void RecordingSession::finish_direct_write() noexcept {
 void RecordingSession::write_in_background() noexcept {
     const auto before = platform_.clock.nano_time();
     try {
-        write_->bytes = writer_.write_staged();
+        write_->bytes = writer_.write_staged(write_->may_be_direct);
     } catch (const std::exception&) {
         write_->error = std::current_exception();
     }

@@ -63,7 +63,7 @@ class RecordingSession {
         RecordingEvents* events = nullptr;              ///< of the recorder; may be null
         const ArchiveEvents* archive_events = nullptr;  ///< may be null
         bool writes_in_background = false;
-        bool writes_directly = false;  ///< It then needs the worker only for some blocks.
+        bool writes_directly = false;  ///< It then needs no worker for most short blocks.
     };
 
     RecordingSession(Spec spec, std::shared_ptr<RecordedPosition> recorded,
@@ -117,6 +117,7 @@ class RecordingSession {
     std::atomic<bool> released_{false};
     /// While the worker is busy, it owns this and the writer.
     struct Write {
+        bool may_be_direct = false;
         std::int32_t bytes = 0;
         std::int64_t duration_ns = 0;
         std::exception_ptr error{};

@@ -107,10 +107,12 @@ void RecordingWriter::check_place(ConstBytes frames) const {
 }
 
 /// `bytes` are what is to be written of the frames.
-void RecordingWriter::write(ConstBytes frames, ConstBytes bytes) {
+void RecordingWriter::write(ConstBytes frames, ConstBytes bytes,
+                            platform::DirectAppender* appender) {
     check_place(frames);
     try {
-        file_->write_at(position_ - segment_base_, bytes);
+        const std::int64_t offset = position_ - segment_base_;
+        if (appender == nullptr || !appender->write(offset, bytes)) file_->write_at(offset, bytes);
         check_place(frames);
     } catch (const Error&) {
         cut_back();
@@ -163,10 +165,18 @@ void RecordingWriter::stage(ConstBytes frames) {
     staged_length_ = std::ssize(frames);
 }
 
-std::int32_t RecordingWriter::write_staged() {
+platform::DirectAppender* RecordingWriter::find_appender() {
+    if (!std::exchange(has_sought_appender_, true))
+        appender_ = file_->make_appender(options_.file_sync_level > 1);
+    return appender_.get();
+}
+
+std::int32_t RecordingWriter::write_staged(bool may_be_direct) {
     // With this fault, each block is synced only when the next one is written.
     if (planted(Fault::position_told_before_sync)) file_->sync(false);
-    write(staged_, staged_);
+    // After a direct write, an ordinary one would first have to read its first page from the disk.
+    const bool is_long = std::ssize(staged_) > platform::DirectAppender::kMaxLength;
+    write(staged_, staged_, may_be_direct && (is_long || appender_) ? find_appender() : nullptr);
     advance(staged_length_, have_unit_of_zeros(staged_, position_ - segment_base_, kPageLength));
     return static_cast<std::int32_t>(staged_.size());
 }
@@ -179,9 +189,7 @@ bool RecordingWriter::start_direct() {
         !prefill_.covers(end) || end == options_.geometry.segment_length ||
         have_unit_of_zeros(staged_, offset, kPageLength))
         return false;
-    if (!std::exchange(has_sought_appender_, true))
-        appender_ = file_->make_appender(options_.file_sync_level > 1);
-    return appender_ && appender_->start(offset, staged_);
+    return find_appender() != nullptr && appender_->start(offset, staged_);
 }
 
 std::int32_t RecordingWriter::finish_direct() {
@@ -198,7 +206,9 @@ std::int32_t RecordingWriter::finish_direct() {
 
 void RecordingWriter::advance(std::int64_t length, bool has_page_of_zeros) {
     const std::int64_t next = position_ + length;
-    const bool is_late = planted(Fault::position_told_before_sync);
+    const bool is_late = planted(Fault::position_told_before_sync) ||
+                         (planted(Fault::long_direct_write_not_synced) && appender_ &&
+                          length > platform::DirectAppender::kMaxLength);
     if (options_.file_sync_level > 0 && !planted(Fault::recording_not_synced) && !is_late) {
         prefill_.after_write(*file_, length, next - segment_base_,
                              options_.geometry.segment_length);

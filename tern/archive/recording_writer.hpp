@@ -71,8 +71,9 @@ class RecordingWriter {
     /// Copies a block of data frames, or one padding frame, so that its log buffer may be reused.
     /// It does not use the disk.
     void stage(ConstBytes frames);
-    /// Writes the staged block, and returns the number of bytes written.
-    std::int32_t write_staged();
+    /// Writes the staged block, and returns the number of bytes written. With `may_be_direct`, it
+    /// bypasses the page cache if the file system allows that.
+    std::int32_t write_staged(bool may_be_direct = false);
 
     /// Starts a direct write of the staged block. It returns false if the block needs more than one
     /// write into prefilled space, and so must be left to write_staged().
@@ -93,7 +94,8 @@ class RecordingWriter {
     void create_segment(bool exclusive);
     void advance(std::int64_t length, bool has_page_of_zeros);
     void cut_back() noexcept;
-    void write(ConstBytes frames, ConstBytes bytes);
+    void write(ConstBytes frames, ConstBytes bytes, platform::DirectAppender* appender = nullptr);
+    [[nodiscard]] platform::DirectAppender* find_appender();
     void check_place(ConstBytes frames) const;
     [[noreturn]] void throw_taken_back() const;
     Bytes space_to_copy(ConstBytes frames);

@@ -27,8 +27,8 @@ class SegmentPrefill {
     /// Call this between a write that ended at `end` and its sync. Nothing may follow `end`.
     void after_write(platform::File& file, std::int64_t length, std::int64_t end,
                      std::int64_t file_length) {
-        if (length >= kLargeWrite) return;
-        small_bytes_ += length;
+        // Large writes would use up the zeros before many small ones have gained from them.
+        small_bytes_ = length >= kLargeWrite ? 0 : small_bytes_ + length;
         if (end <= filled_ || small_bytes_ < std::ssize(kZeros)) return;
         // The limit of small_bytes_ keeps a short recording small.
         filled_ =
@@ -52,7 +52,7 @@ class SegmentPrefill {
   private:
     static constexpr std::array<std::byte, 16 << 10> kZeros{};
 
-    std::int64_t small_bytes_ = 0;
+    std::int64_t small_bytes_ = 0;  // since the last large write
     std::int64_t filled_ = 0;
 };
 

@@ -49,6 +49,15 @@ TEST_F(SegmentPrefillTest, LargeWritesAreNotWrittenTwice) {
     EXPECT_EQ(allocated(), end_);
 }
 
+TEST_F(SegmentPrefillTest, LargeWritesAreNotWrittenTwiceAfterSmallOnes) {
+    for (int i = 0; i < 20; ++i) append(4'000);
+    for (int i = 0; i < 10; ++i) {
+        append(SegmentPrefill::kLargeWrite);
+        append(4'000);
+    }
+    EXPECT_EQ(allocated(), end_);
+}
+
 TEST_F(SegmentPrefillTest, MessagesCanUseAllOfASmallDisk) {
     host_.disk().options().capacity = 100'000;
     for (int i = 0; i < 100; ++i) ASSERT_NO_THROW(append(1'000)) << i;

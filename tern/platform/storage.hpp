@@ -73,16 +73,19 @@ class Mapping {
     [[nodiscard]] std::int64_t size() noexcept { return static_cast<std::int64_t>(bytes().size()); }
 };
 
-/// Appends to a file and syncs it, without a thread and without the page cache. It suits blocks
-/// that the file system has already allocated. Its destructor waits for the write in flight.
+/// Appends to a file without the page cache. It writes zeros up to the end of the last page, and
+/// earlier bytes of the file must not change. Its destructor waits for the write in flight.
 class DirectAppender {
   public:
     static constexpr std::int64_t kPageLength = 4096;
     static constexpr std::int64_t kMaxLength = 32 << 10;
 
     virtual ~DirectAppender() = default;
-    /// Copies the bytes, and starts to write them, with zeros up to the end of their last page. If
-    /// it returns false, nothing was written. Earlier bytes of the file must not change.
+    /// Writes any number of bytes, and waits for that. It does not sync them. If it returns false,
+    /// it may have written a part, and the caller writes all of them in the ordinary way.
+    [[nodiscard]] virtual bool write(std::int64_t offset, ConstBytes bytes) = 0;
+    /// Copies at most kMaxLength bytes, and starts to write and sync them. It suits blocks that the
+    /// file system has already allocated. If it returns false, nothing was written.
     [[nodiscard]] virtual bool start(std::int64_t offset, ConstBytes bytes) = 0;
     /// Call this in every duty cycle. The end of a write wakes the agent's thread if it is parked.
     [[nodiscard]] virtual bool is_busy() noexcept = 0;

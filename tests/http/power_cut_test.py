@@ -41,7 +41,8 @@ class PowerCutTest(unittest.TestCase):
     program = f"{BIN}/http_member"
 
     def command(self) -> bytes:
-        return b"x" * (self.acknowledged * 37 % 3000)
+        is_long = self.acknowledged % 10 == 0  # The writer thread takes such a block.
+        return b"x" * (self.acknowledged * 37 % 3000 + (40_000 if is_long else 0))
 
     def count_applied(self, api: Caller) -> int:
         return int(api.send("POST /v1/query").body.lstrip(b":"))

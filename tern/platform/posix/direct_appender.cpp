@@ -92,25 +92,32 @@ class AioAppender final : public DirectAppender {
         return direct_.valid() && signal_.valid() && context_ != 0 && buffer_ != MAP_FAILED;
     }
 
-    bool start(std::int64_t offset, ConstBytes bytes) override {
-        TERN_ASSERT(length_ == 0 && std::ssize(bytes) <= kMaxLength, "one short write at a time");
-        auto* const pages = static_cast<std::byte*>(buffer_);
-        const std::int64_t head = offset % kPageLength;
-        if (std::exchange(end_, -1) == offset) {
-            std::memmove(pages, pages + (offset - head - begin_), static_cast<std::size_t>(head));
-        } else if (::pread(buffered_, pages, static_cast<std::size_t>(head), offset - head) !=
-                   head) {
-            return false;
+    bool write(std::int64_t offset, ConstBytes bytes) override {
+        while (!bytes.empty()) {
+            const ConstBytes piece = bytes.first(std::min(bytes.size(), kMaxPieceLength));
+            const std::int64_t length = fill_buffer(offset, piece);
+            if (length == 0) return false;
+            const auto written =
+                ::pwrite(direct_.get(), buffer_, static_cast<std::size_t>(length), begin_);
+            // The first page may now have lost earlier bytes, which a second attempt would hide.
+            if (written < 0 && errno == EIO) fail(EIO);
+            if (written != length) return false;
+            end_ = offset += std::ssize(piece);
+            bytes = bytes.subspan(piece.size());
         }
-        const std::int64_t length = align_up(head + std::ssize(bytes), kPageLength);
-        std::fill(std::ranges::copy(bytes, pages + head).out, pages + length, std::byte{0});
-        begin_ = offset - head;
+        return true;
+    }
+
+    bool start(std::int64_t offset, ConstBytes bytes) override {
+        TERN_ASSERT(std::ssize(bytes) <= kMaxLength, "a write in the background is short");
+        const std::int64_t length = fill_buffer(offset, bytes);
+        if (length == 0) return false;
 
         iocb request{};
         request.aio_lio_opcode = IOCB_CMD_PWRITE;
         request.aio_rw_flags = flags_;
         request.aio_fildes = static_cast<std::uint32_t>(direct_.get());
-        request.aio_buf = reinterpret_cast<std::uintptr_t>(pages);
+        request.aio_buf = reinterpret_cast<std::uintptr_t>(buffer_);
         request.aio_nbytes = static_cast<std::uint64_t>(length);
         request.aio_offset = begin_;
         request.aio_flags = IOCB_FLAG_RESFD;
@@ -138,13 +145,35 @@ class AioAppender final : public DirectAppender {
         if (eventfd_t count = 0; !is_signalled_) ::eventfd_read(signal_.get(), &count);
         if (result == std::exchange(length_, 0)) return;
         end_ = -1;
-        const int error = result < 0 ? static_cast<int>(-result) : EIO;
-        throw StorageError(
-            fmt::format("write {}: {}", path_, std::generic_category().message(error)), error);
+        fail(result < 0 ? static_cast<int>(-result) : EIO);
     }
 
   private:
-    static constexpr std::size_t kBufferLength = kMaxLength + 2 * kPageLength;
+    static constexpr std::size_t kMaxPieceLength = 1 << 20;
+    static constexpr std::size_t kBufferLength = kMaxPieceLength + 2 * kPageLength;
+
+    /// Puts the whole pages around the bytes into the buffer. Returns their length, or 0 if the
+    /// earlier bytes of the first page cannot be read.
+    std::int64_t fill_buffer(std::int64_t offset, ConstBytes bytes) {
+        TERN_ASSERT(length_ == 0, "one write at a time");
+        auto* const pages = static_cast<std::byte*>(buffer_);
+        const std::int64_t head = offset % kPageLength;
+        if (std::exchange(end_, -1) == offset) {
+            std::memmove(pages, pages + (offset - head - begin_), static_cast<std::size_t>(head));
+        } else if (::pread(buffered_, pages, static_cast<std::size_t>(head), offset - head) !=
+                   head) {
+            return 0;
+        }
+        const std::int64_t length = align_up(head + std::ssize(bytes), kPageLength);
+        std::fill(std::ranges::copy(bytes, pages + head).out, pages + length, std::byte{0});
+        begin_ = offset - head;
+        return length;
+    }
+
+    [[noreturn]] void fail(int error) const {
+        throw StorageError(
+            fmt::format("write {}: {}", path_, std::generic_category().message(error)), error);
+    }
 
     /// An agent can move to another thread, even during a write.
     WakeSet& wake_this_thread() noexcept {

@@ -17,7 +17,7 @@ namespace {
 
 class DirectAppenderTest : public testing::Test {
   protected:
-    static constexpr std::size_t kFileLength = 1 << 20;
+    static constexpr std::size_t kFileLength = 3 << 20;
 
     void SetUp() override {
         file_->write_at(0, expected_);
@@ -50,19 +50,31 @@ class DirectAppenderTest : public testing::Test {
 };
 
 TEST_F(DirectAppenderTest, MixesWithBufferedWritesAndReads) {
-    while (end_ + DirectAppender::kMaxLength <= kFileLength) {
+    while (end_ < kFileLength / 6) {
         const std::size_t longest = random_() % 4 == 0 ? DirectAppender::kMaxLength : 3000;
         const std::int64_t offset = end();
         const ConstBytes bytes = next(1 + random_() % longest);
         if (random_() % 4 == 0) {
             file_->write_at(offset, bytes);
             file_->sync(false);
+        } else if (random_() % 3 == 0) {
+            ASSERT_TRUE(appender_->write(offset, bytes));
         } else {
             ASSERT_TRUE(appender_->start(offset, bytes));
             static_cast<void>(is_as_expected());  // This caches the pages during their write.
             appender_->finish();
         }
         ASSERT_TRUE(is_as_expected()) << "after " << bytes.size() << " bytes at " << offset;
+    }
+}
+
+TEST_F(DirectAppenderTest, WritesLongBlocksIntoAHole) {
+    file_->truncate(0);
+    file_->truncate(kFileLength);
+    for (const std::size_t length : {100U, 40'000U, (2U << 20) + 5'000, 32U, 500'001U}) {
+        const std::int64_t offset = end();
+        ASSERT_TRUE(appender_->write(offset, next(length)));
+        ASSERT_TRUE(is_as_expected()) << "after " << length << " bytes at " << offset;
     }
 }
 

@@ -2,6 +2,7 @@
 // The simulator's DirectAppender. Like the kernel's, it writes whole pages, and so writes the
 // earlier bytes of the first page again. A crash can interrupt it at any of them.
 
+#include <cerrno>
 #include <exception>
 #include <optional>
 #include <utility>
@@ -18,13 +19,17 @@ class ScheduledAppender final : public DirectAppender {
     ScheduledAppender(Process& process, Scheduler& scheduler, File& file, bool with_metadata)
         : process_(process), scheduler_(scheduler), file_(file), with_metadata_(with_metadata) {}
 
+    bool write(std::int64_t offset, ConstBytes bytes) override try {
+        copy_to_pages(offset, bytes);
+        write_pages();
+        return true;
+    } catch (const StorageError& error) {
+        if (error.error_number() != ENOSPC) throw;
+        return false;
+    }
     bool start(std::int64_t offset, ConstBytes bytes) override {
-        head_ = offset % kPageLength;
-        begin_ = offset - head_;
-        pages_.assign(static_cast<std::size_t>(align_up(head_ + std::ssize(bytes), kPageLength)),
-                      std::byte{0});
-        std::ranges::copy(bytes, pages_.begin() + head_);
-        if (!worker_) worker_.emplace(process_, scheduler_, [this] { write(); });
+        copy_to_pages(offset, bytes);
+        if (!worker_) worker_.emplace(process_, scheduler_, [this] { write_and_sync(); });
         worker_->start();
         return true;
     }
@@ -35,10 +40,20 @@ class ScheduledAppender final : public DirectAppender {
     }
 
   private:
-    void write() noexcept {
+    void copy_to_pages(std::int64_t offset, ConstBytes bytes) {
+        head_ = offset % kPageLength;
+        begin_ = offset - head_;
+        pages_.assign(static_cast<std::size_t>(align_up(head_ + std::ssize(bytes), kPageLength)),
+                      std::byte{0});
+        std::ranges::copy(bytes, pages_.begin() + head_);
+    }
+    void write_pages() {
+        file_.read_at(begin_, Bytes(pages_).first(static_cast<std::size_t>(head_)));
+        file_.write_at(begin_, pages_);
+    }
+    void write_and_sync() noexcept {
         try {
-            file_.read_at(begin_, Bytes(pages_).first(static_cast<std::size_t>(head_)));
-            file_.write_at(begin_, pages_);
+            write_pages();
             file_.sync(with_metadata_);
         } catch (const StorageError&) {
             error_ = std::current_exception();

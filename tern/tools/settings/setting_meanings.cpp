@@ -460,8 +460,8 @@ constexpr SettingMeaning kArchive[] = {
      "Selects one of Aeron's checksums, CRC-32 or CRC-32C, to store with each recorded frame. They "
      "cover payloads only. If it is unset, tern.archive.frame.checksums applies."},
     {"tern.archive.direct.writes",
-     "If true, a synced recording writes its short blocks with O_DIRECT on ext4 and XFS, which "
-     "saves a thread's wake-up. A DEDICATED archive ignores it.",
+     "If true, a synced recording writes with O_DIRECT on ext4 and XFS, which "
+     "saves CPU time. A DEDICATED archive ignores it.",
      "true in a node; otherwise false"},
     {"tern.archive.frame.checksums",
      "If true, every recorded frame gets a checksum. It covers the header and the payload, unless "
