@@ -87,16 +87,18 @@ bool PollingNeeds::has_any() {
     if (clock_.is_between_ticks()) return has_any_;
     const std::int64_t now_ns = clock_.nano_time();
     if (now_ns < next_search_ns_) return has_any_;
-    constexpr std::int64_t kSearchIntervalNs = 10 * kNanosPerMilli;
+    constexpr std::int64_t kIntervalNsPerCounter = 10 * kNanosPerMicro;
     constexpr int kOwnClients = 3;  // the archive, the consensus module and the service container
     int clients = 0;
     std::int64_t replays = 0;
+    std::int64_t interval_ns = 0;
     counters_.for_each([&](std::int32_t id) {
+        interval_ns += kIntervalNsPerCounter;
         const auto type = counters_.type_id(id);
         if (type == memory::counter_type::kClientHeartbeat) ++clients;
         if (type == memory::counter_type::kArchiveReplaySessions) replays += counters_.value(id);
     });
-    next_search_ns_ = now_ns + kSearchIntervalNs;
+    next_search_ns_ = now_ns + std::clamp(interval_ns, 10 * kNanosPerMilli, 100 * kNanosPerMilli);
     has_any_ = clients > kOwnClients || replays > 0;
     return has_any_;
 }

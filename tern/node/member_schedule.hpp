@@ -31,7 +31,8 @@ class PollingNeeds {
     PollingNeeds(const memory::CountersReader& counters, const platform::Clock& clock)
         : counters_(counters), clock_(clock) {}
 
-    /// The answer is up to 10 ms old, because finding it takes longer with every stream.
+    /// The answer is up to 10 ms old. With thousands of streams it takes long to find, so it is
+    /// then up to 100 ms old.
     [[nodiscard]] bool has_any();
 
   private:
