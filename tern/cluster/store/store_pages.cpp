@@ -16,7 +16,7 @@ namespace {
 constexpr std::int64_t kTreeDivisor = 4;
 /// The index of the changed pages may take this part of the cache.
 constexpr std::int64_t kIndexDivisor = 4;
-/// While the frozen pages fill the cache, new ones get this part of it on top.
+/// This part of the cache is kept for the pages that change while frozen ones fill the rest.
 constexpr std::int64_t kLeastCacheDivisor = 16;
 
 }  // namespace
@@ -110,8 +110,10 @@ void StorePages::share_cache() noexcept {
     const std::int64_t tree_length =
         file_.size() / WorkingFile::kPageLength * std::int64_t{sizeof(PageHash)};
     std::int64_t length = place_.cache_length - std::min(tree_length, max_tree_length());
+    const std::int64_t least = place_.cache_length / kLeastCacheDivisor;
+    if (frozen_.empty()) length -= least;
     for (const Frozen& each : frozen_) length -= each.pages->memory_length();
-    file_.set_cache_length(std::max(length, place_.cache_length / kLeastCacheDivisor));
+    file_.set_cache_length(std::max(length, least));
 }
 
 void StorePages::begin_writing() {
