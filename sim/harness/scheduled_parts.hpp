@@ -39,8 +39,10 @@ class ScheduledParts final : public Agent {
             work += passed;
             if (passed > 0) continue;
             if (must_poll()) return work;
-            if (!committed) committed = commit_position();
             const std::int64_t now_ns = clock_.nano_time();
+            // A thread can be paused while it reads the clock, and the node may close meanwhile.
+            if (is_closed()) return work;
+            if (!committed) committed = commit_position();
             if (ticks_.begin_sleep(now_ns) <= now_ns) continue;
             // A part whose output was blocked is about to try again.
             if (ticks_.deadline_ns() <= now_ns + platform::Ticks::kRetryNs) break;
@@ -67,9 +69,11 @@ class ScheduledParts final : public Agent {
     static platform::TaskSet all_tasks() { return ~platform::TaskSet{0}; }
     static void ignore(platform::TaskSet /*marked*/) {}
 
+    [[nodiscard]] bool is_closed() const {
+        return node_.module() == nullptr || node_.driver() == nullptr;
+    }
     [[nodiscard]] bool must_poll() {
-        return node_.module() == nullptr || node_.driver() == nullptr ||
-               !node_.module()->is_steady() || needs_.has_any();
+        return is_closed() || !node_.module()->is_steady() || needs_.has_any();
     }
     /// A member takes up to 10 ms to notice that it must poll for a tool.
     [[nodiscard]] bool has_new_client() {

@@ -34,6 +34,11 @@ TEST(StoreRegressions, AConfirmedSnapshotIsOfferedAfterARestart) {
     TestRuns{"store", 12'000'000'000}.expect_good(2'701'051'558);
 }
 
+/// A member on a full disk closes while the simulator has paused the thread that runs its parts.
+TEST(StoreRegressions, AScheduledMemberClosesDuringAPause) {
+    TestRuns{"store", 12'000'000'000}.expect_good(2'701'060'514);
+}
+
 TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
     expect_to_depend_on(Fault::checkpoint_listed_early, [](sim::Run& run) {
         auto& world = run.make_world({FaultKind::delay});
