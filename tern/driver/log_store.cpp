@@ -134,7 +134,7 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
     if (is_lean || (is_sparse && frees_pages)) {
         std::shared_ptr<HugePages> huge;
         if (!is_lean || lean_logs_.size() <= kFewLogs) {
-            if (log.term_length() >= HugePages::kMinTermLength)
+            if (log.term_length() >= HugePages::kMinTermLength && !policy.frees_pages)
                 huge =
                     std::make_shared<HugePages>(*file.mapping, log.term_length(), pages_, clock_);
             file.pages = PagesAhead::endless(*file.mapping, log.term_length(), huge);

@@ -41,7 +41,7 @@ struct LogFile {
 
 struct LogPolicy {
     bool is_lean = false;
-    /// A sparse log then frees its pages as a lean one does, but is otherwise an ordinary log.
+    /// A sparse log then frees its pages as a lean one does, and gets no huge pages.
     bool frees_pages = false;
 };
 
