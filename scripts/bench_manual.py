@@ -23,7 +23,7 @@ from bench_common import PEERS, ROOT, find_tern, output_of
 
 PAGE = ROOT / "docs/performance.md"
 CHART = "images/latency-by-load.svg"
-SECTION_TIMEOUT_S = 900
+SECTION_TIMEOUT_S = 3600
 
 
 @dataclass(frozen=True)
@@ -160,6 +160,7 @@ def run_bench(tern: str, name: str, *options: str) -> str:
         "links": [sys.executable, f"{ROOT}/scripts/bench_links.py", f"--tern={tern}"],
         "paced": [sys.executable, f"{ROOT}/scripts/bench_paced.py"],
         "store": [sys.executable, f"{ROOT}/scripts/bench_store.py"],
+        "store-size": [sys.executable, f"{ROOT}/scripts/bench_store_size.py"],
         "http": [f"{PEERS}/bench", f"--tern={tern}", *peers],
     }.get(name, [tern, "bench", name])
     return output_of(*program, *options, timeout=SECTION_TIMEOUT_S)
