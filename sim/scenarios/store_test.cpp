@@ -1,5 +1,7 @@
 #include <gtest/gtest.h>
 
+#include <algorithm>
+#include <map>
 #include <optional>
 #include <string>
 
@@ -122,6 +124,67 @@ TEST(Stores, BeginALargeCheckpointOnlyWhenClientsNoLongerWait) {
 
 TEST(Stores, HoldAMergeWhileClientsWaitForASnapshot) {
     expect_to_depend_on(Fault::merge_during_snapshot, leave_the_disk_to_snapshots);
+}
+
+/// Timers keep the log growing during the merge of a large pack, until a second snapshot replaces
+/// the first.
+void share_the_disk_with_commands(sim::Run& run) {
+    struct Pictures final : cluster::StoredStateMachine {
+        Pictures()
+            : StoredStateMachine({"CREATE TABLE pictures AS SELECT randomblob(8000000) AS data "
+                                  "FROM (VALUES (1), (2), (3))"}) {}
+        void on_message(cluster::ClientSession* /*sender*/, ConstBytes /*message*/) override {}
+        void on_new_leadership_term_event(std::int64_t /*term*/, std::int64_t /*position*/,
+                                          std::int64_t timestamp, std::int64_t /*base*/,
+                                          std::int32_t /*leader*/, std::int32_t /*session*/,
+                                          cluster::TimeUnit /*unit*/,
+                                          std::int32_t /*version*/) override {
+            on_timer_event(1, timestamp);
+        }
+        void on_timer_event(std::int64_t id, std::int64_t timestamp) override {
+            cluster().schedule_timer(id, timestamp + 1);
+        }
+    };
+    run.make_world({});
+    MembersStage stage(
+        run,
+        {.members = 1,
+         .clients = 0,
+         .sync_level = 1,
+         .settings = {{"tern.cluster.retention.snapshots", "1"}, {"tern.cluster.scrub.rate", "1g"}},
+         .wrap_service = [](const auto&...) { return std::make_shared<Pictures>(); }});
+    auto& member = stage.members().front();
+    stage.await_all_active();
+    constexpr std::int64_t kPeriodNs = 100 * kNanosPerMilli;
+    constexpr int kMostPacedPages = 400;
+    std::map<std::int64_t, int> pages_in_period;
+    int merged_pages = 0;
+    int most_pages = 0;
+    member.host->disk().options().stall_ppm = 0;
+    member.host->disk().on_change([&](const std::string& path) {
+        if (!path.ends_with("base.pages")) return;
+        ++merged_pages;
+        most_pages = std::max(most_pages, ++pages_in_period[run.now_ns() / kPeriodNs]);
+    });
+    const auto merge_after_snapshot = [&](int pages) {
+        run.await("the request", kStoryPatienceNs,
+                  [&] { return stage.request(member, cluster::ControlToggle::snapshot); });
+        run.await("the merge", kStoryPatienceNs, [&] { return merged_pages >= pages; });
+        return most_pages;
+    };
+    if (merge_after_snapshot(1000) > kMostPacedPages)
+        run.violation(fmt::format("commands competed with {} writes in 0.1 s", most_pages));
+    if (merge_after_snapshot(5800) <= kMostPacedPages)
+        run.violation("the merge kept its pace although the next one was due");
+    member.host->disk().on_change({});
+}
+
+TEST(Stores, PaceAMergeWhileThereAreCommands) {
+    expect_to_depend_on(Fault::merge_not_paced, share_the_disk_with_commands);
+}
+
+TEST(Stores, MergeAtFullSpeedWhenTheNextMergeIsDue) {
+    expect_to_depend_on(Fault::late_merge_paced, share_the_disk_with_commands);
 }
 
 #ifdef TERN_PLANTED_FAULTS

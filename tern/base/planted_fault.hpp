@@ -293,6 +293,8 @@
     X(merge_not_synced, "cluster", "a pack is deleted before its pages are durable")               \
     X(peers_last_snapshot_deleted, "cluster", "the only snapshot that a peer has is deleted")      \
     X(merge_during_snapshot, "cluster", "a merge competes with the syncs of a snapshot")           \
+    X(merge_not_paced, "cluster", "a merge keeps the disk busy while commands read from it")       \
+    X(late_merge_paced, "cluster", "merges fall further and further behind the snapshots")         \
     X(checkpoint_during_snapshot, "cluster", "a large checkpoint begins while clients wait")       \
     X(appointed_leader_steps_down, "cluster", "a stall deposes the only possible leader")          \
     X(full_disk_at_snapshot_fatal, "cluster", "a member exits although it can free space")         \

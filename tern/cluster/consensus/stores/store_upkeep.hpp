@@ -37,12 +37,15 @@ class StoreUpkeep {
     [[nodiscard]] StoreLengths lengths() const { return scrub_.lengths(); }
 
   private:
+    void poll_merge();
+
     ReplicaState& replica_;
     std::function<bool()> is_copying_;
     const DiskSpace& space_;
     StoreScrub scrub_;
     BackgroundMerge merge_;
     std::int64_t next_merge_check_ns_ = INT64_MIN;
+    rules::Position seen_position_;  // This was the commit position at the last check.
 };
 
 }  // namespace tern::cluster

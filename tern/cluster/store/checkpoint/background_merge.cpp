@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
 
@@ -17,9 +18,12 @@ std::int64_t oldest_snapshot_position(const RecordingLog& log) {
 }
 
 void BackgroundMerge::request(const RecordingLog& log) {
-    if (is_running_ || platform_.clock.nano_time() < retry_ns_) return;
+    if (platform_.clock.nano_time() < retry_ns_) return;
     const std::int64_t keep_from = oldest_snapshot_position(log);
-    if (keep_from == kNullPosition || std::exchange(keep_from_, keep_from) == keep_from) return;
+    const bool is_due = keep_from != kNullPosition && keep_from != keep_from_;
+    if (is_due == is_running_) is_behind_ = is_due && !planted(Fault::late_merge_paced);
+    if (is_running_ || !is_due) return;
+    keep_from_ = keep_from;
     for (const auto& each : StoreDirectory::all(platform_.storage, cluster_directory_))
         merges_.emplace_back(each, keep_from, reserve_);
     start_job();
@@ -29,7 +33,7 @@ void BackgroundMerge::start_job() {
     is_running_ = !merges_.empty();
     if (!is_running_) return;
     job_.start([this](const std::atomic<bool>& must_pause) {
-        while (!merges_.empty() && merges_.front().run(must_pause)) merges_.pop_front();
+        while (!merges_.empty() && merges_.front().run(must_pause, is_paced_)) merges_.pop_front();
     });
 }
 

@@ -4,6 +4,7 @@
 //
 // Thread safety: the owner's thread.
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <optional>
@@ -28,10 +29,12 @@ class BackgroundMerge {
           cluster_directory_(std::move(cluster_directory)),
           reserve_(reserve) {}
 
-    /// Starts a merge if one is due.
+    /// Starts a merge if one is due and none is running.
     void request(const RecordingLog& log);
     /// Returns true while a merge runs. If one has failed, it throws Error and tries again later.
     [[nodiscard]] bool poll();
+    /// A paced merge writes one batch of pages for each poll(), unless the next one is already due.
+    void set_paced(bool is_paced) noexcept { is_paced_ = is_paced && !is_behind_; }
     /// Makes the merge wait for the next poll(). It does not block.
     void hold() noexcept { job_.interrupt(); }
     /// The next request() begins it again.
@@ -46,6 +49,8 @@ class BackgroundMerge {
     std::optional<std::int64_t> keep_from_;  // The latest merge keeps this position.
     std::int64_t retry_ns_ = INT64_MIN;
     bool is_running_ = false;
+    bool is_behind_ = false;  // A merge has become due while another ran, and has not ended yet.
+    std::atomic<bool> is_paced_ = false;
     std::deque<PackMerge> merges_;  // The job owns these while it runs.
     StoreJob job_{platform_.storage, StoreJob::Priority::low};
 };

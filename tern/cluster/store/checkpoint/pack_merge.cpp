@@ -7,10 +7,11 @@
 
 namespace tern::cluster {
 
-bool PackMerge::run(const std::atomic<bool>& must_pause) {
+bool PackMerge::run(const std::atomic<bool>& must_pause, const std::atomic<bool>& is_paced) {
     if (!std::exchange(has_begun_, true)) begin();
+    const std::uint32_t batch = written_ / kPagesPerSync;
     while (!packs_.empty()) {
-        if (must_pause) return false;
+        if (must_pause || (is_paced && written_ / kPagesPerSync != batch)) return false;
         try {
             if (step(packs_.front())) continue;
         } catch (const Error&) {

@@ -29,9 +29,11 @@ class PackMerge {
     PackMerge& operator=(const PackMerge&) = delete;
 
     /// Blocks until the merge is complete, and returns true. If `must_pause` is set earlier, it
-    /// returns false, and the next call continues. It throws the first Error that has kept a pack,
-    /// after it has tried the others.
-    [[nodiscard]] bool run(const std::atomic<bool>& must_pause);
+    /// returns false, and the next call continues. With `is_paced`, it also does so after each
+    /// batch of pages. It throws the first Error that has kept a pack, after it has tried the
+    /// others.
+    [[nodiscard]] bool run(const std::atomic<bool>& must_pause,
+                           const std::atomic<bool>& is_paced = false);
 
   private:
     struct Source {
