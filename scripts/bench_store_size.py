@@ -224,6 +224,8 @@ def median_waits(bank: Bank, arguments: argparse.Namespace, with_snapshots: bool
         longest_waits(bank, arguments.dir, arguments.seconds, with_snapshots)
         for _ in range(arguments.rounds)
     ]
+    shown = ", ".join(f"{own:.0f} against {bare:.0f}" for own, bare in rounds)
+    print(f"  the longest wait in each round, ms: {shown}", file=sys.stderr)
     return sorted(rounds, key=lambda waits: waits[0] - waits[1])[len(rounds) // 2]
 
 
@@ -291,7 +293,7 @@ def main() -> None:
         "--megabytes", type=int, nargs="+", default=[50, 5000], help="sizes (default: 50 5000)"
     )
     parser.add_argument("--seconds", type=int, default=20, help="time under load (default: 20)")
-    parser.add_argument("--rounds", type=int, default=3, help="loads of each kind (default: 3)")
+    parser.add_argument("--rounds", type=int, default=5, help="loads of each kind (default: 5)")
     parser.add_argument("--json", action="store_true", help="print the figures as JSON")
     arguments = parser.parse_args()
     least = min(*arguments.megabytes, arguments.seconds, arguments.rounds)
