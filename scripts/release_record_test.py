@@ -3,7 +3,10 @@
 
 import contextlib
 import io
+import os
 import pathlib
+import select
+import signal
 import tempfile
 import unittest
 from functools import partial
@@ -89,6 +92,23 @@ class RecordTest(unittest.TestCase):
         self.check("echo 2 >src/main.cpp")
         self.write("src/main.cpp", "1")
         self.assertEqual(self.state(), "incomplete")
+
+    def test_sigterm_stops_the_background_build(self) -> None:
+        os.mkfifo(self.root / "pid")
+        self.write("dev", "#!/bin/sh\necho $$ >pid\nexec sleep 60\n")
+        (self.root / "dev").chmod(0o755)
+
+        def terminated(tier: tiers.Tier) -> None:
+            tier.build_ahead()
+            with (self.root / "pid").open() as pipe:
+                builds.append(os.pidfd_open(int(pipe.readline())))
+            signal.raise_signal(signal.SIGTERM)
+
+        builds: list[int] = []
+        with self.assertRaises(KeyboardInterrupt), contextlib.redirect_stdout(io.StringIO()):
+            tiers.run_tiers([terminated], ["terminated"], {"terminated": ["build"]})
+        self.addCleanup(os.close, builds[0])
+        self.assertEqual(select.select(builds, [], [], 30)[0], builds)
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 import os
 import pathlib
 import re
+import signal
 import subprocess
 import sys
 import threading
@@ -221,6 +222,10 @@ def run_tiers(
     if unknown:
         print(f"unknown tier: {unknown[0]}; the tiers are: {' '.join(bodies)}", file=sys.stderr)
         return 2
+    # Tests and background builds have sessions of their own, so no signal to this one stops them.
+    for stop in [signal.SIGTERM, signal.SIGHUP]:
+        if signal.getsignal(stop) == signal.SIG_DFL:
+            signal.signal(stop, signal.default_int_handler)
     begin_ns = time.time_ns()
     builds = [work for name, work in late_work.items() if name in names]
     with closing(BuildAhead(ROOT, LOGS / "built-ahead.log", builds)) as ahead:
