@@ -21,7 +21,9 @@ class QueryTimer {
 
     /// The time counts from the first reading of the clock, which a short query never needs.
     void add_steps(int count) noexcept {
-        if (clock_ == nullptr || (steps_ += count) < kStepsPerReading) return;
+        if (clock_ == nullptr) return;
+        steps_ += count;
+        if (steps_ < kStepsPerReading) return;
         steps_ = 0;
         const std::int64_t now_ns = clock_->nano_time();
         if (!deadline_ns_) deadline_ns_ = now_ns + (kMaxSeconds * kNanosPerSecond);
