@@ -260,6 +260,7 @@ def measure(arguments: argparse.Namespace, megabytes: int) -> dict[str, float]:
         report("filling the store")
         bank = Bank(stack, arguments.dir, megabytes)
         report("taking snapshots under load")
+        os.sync()  # The kernel could otherwise write other programs' files during a round.
         own_wait, bare_wait = median_waits(bank, arguments, True)
         usual_wait, _ = median_waits(bank, arguments, False)
         with bank.cached() as is_cached:
