@@ -6,6 +6,7 @@
 #include <cstdlib>
 #include <regex>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "java_driver.hpp"
@@ -125,6 +126,12 @@ TEST_F(ClusterToolInterop, upstreams_tools_on_our_node) {
     expect_the_same(node.cluster_directory(), node.aeron_directory(), {"recovery-plan", "1"});
     EXPECT_EQ(upstream("is-leader").exit_code, 0);
     EXPECT_EQ(upstream("suspend"), (Outcome{0, "Member [0]: SUSPEND applied successfully\n"}));
+    // Aeron's tool exits as soon as it has set the toggle.
+    const auto is_suspended = [&] {
+        return node.counter(memory::counter_type::kConsensusModuleState) ==
+               std::to_underlying(cluster::ModuleState::suspended);
+    };
+    node.await(is_suspended, "the suspension");
     // Aeron 1.47 exits with 0 although it refuses.
     const Outcome refused = tern_tool(node.cluster_directory(), {"snapshot"});
     EXPECT_EQ(refused.exit_code, 255);
