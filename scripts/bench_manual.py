@@ -52,7 +52,7 @@ SECTIONS = {
     ),
     "paced": Section("paced", "--rounds=5 --seconds=1.5", "--rounds=1 --seconds=0.1", tables.paced),
     "store": Section(
-        "store", "--rounds=3 --seconds=5", "--rounds=1 --seconds=1 --accounts=10", tables.printed
+        "store", "--rounds=5 --seconds=5", "--rounds=1 --seconds=1 --accounts=10", tables.printed
     ),
     "store-size": Section(
         "store-size", "--megabytes 50 5000", "--megabytes=1 --seconds=1", tables.printed
@@ -62,19 +62,19 @@ SECTIONS = {
     ),
     "defaults": Section(
         "defaults",
-        "--rounds=5 --seconds=0.3",
+        "--rounds=5 --seconds=2",
         "--rounds=1 --seconds=0.05 --sessions=5",
         lambda output: tables.without(tables.first_values(output), "run_member|tern node"),
     ),
     "security": Section(
         "security --sync",
-        "--rounds=5 --seconds=0.3 --messages=500",
+        "--rounds=7 --seconds=1 --messages=2000",
         "--rounds=2 --seconds=0.05 --messages=10 --clients=5",
         tables.printed,
     ),
     "http": Section(
         "http --json --idle=100",
-        "--rounds=3 --seconds=0.7",
+        "--rounds=3 --seconds=2",
         "--rounds=1 --seconds=0.05",
         tables.http,
     ),
@@ -175,13 +175,17 @@ def split_page(page: Path, name: str) -> tuple[str, str]:
     return before + begin, end + after
 
 
-def regenerate(name: str, tern: str, page: Path, is_tiny: bool) -> None:
+def regenerate(name: str, tern: str, page: Path, is_tiny: bool, python: str | None) -> None:
     split_page(page, name)
     section = SECTIONS[name]
     command = f"{section.command} {section.tiny_sizes if is_tiny else section.sizes}".strip()
     begin, stolen_before = time.monotonic(), stolen_seconds()
     if section.table:
-        figures = tables.markdown(section.table(run_bench(tern, *shlex.split(command))))
+        words = shlex.split(command)
+        if name == "store" and python:
+            words.append(f"--python={python}")
+            command += " --python=PYTHON"
+        figures = tables.markdown(section.table(run_bench(tern, *words)))
     else:
         with tempfile.TemporaryDirectory() as scratch:
             run_bench(tern, *shlex.split(command), f"--chart={scratch}/chart.svg")
@@ -201,6 +205,7 @@ def main() -> int:
     parser.add_argument("sections", nargs="*", metavar="SECTION", help=" ".join(SECTIONS))
     parser.add_argument("--tern", type=Path, help="the program (default: a release build)")
     parser.add_argument("--page", type=Path, default=PAGE, help="rewrite this copy of the page")
+    parser.add_argument("--python", help="a Python that has tern_cluster, for the store's table")
     parser.add_argument("--tiny", action="store_true", help="only test that the sections run")
     arguments = parser.parse_intermixed_args()
     if not set(arguments.sections) <= set(SECTIONS):
@@ -214,7 +219,7 @@ def main() -> int:
     for name in arguments.sections or SECTIONS:
         begin = time.monotonic()
         try:
-            regenerate(name, tern, arguments.page, arguments.tiny)
+            regenerate(name, tern, arguments.page, arguments.tiny, arguments.python)
             print(f"== {name}: written after {time.monotonic() - begin:.0f} s", flush=True)
         except (OSError, ValueError, LookupError, subprocess.SubprocessError) as error:
             print(f"== {name}: FAILED: {error}", flush=True)
