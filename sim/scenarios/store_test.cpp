@@ -41,6 +41,11 @@ TEST(StoreRegressions, AScheduledMemberClosesDuringAPause) {
     TestRuns{"store", 12'000'000'000}.expect_good(2'701'060'514);
 }
 
+/// A member loses its whole log, fetches it from the leader, and crashes before its next commit.
+TEST(StoreRegressions, ARefetchedLogIsNotTakenForAnotherMembers) {
+    TestRuns{"store", 12'000'000'000}.expect_good(2'701'071'390);
+}
+
 TEST(Stores, ListASnapshotOnlyWhenItsCheckpointIsDurable) {
     expect_to_depend_on(Fault::checkpoint_listed_early, [](sim::Run& run) {
         auto& world = run.make_world({FaultKind::delay});

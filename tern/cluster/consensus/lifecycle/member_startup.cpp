@@ -125,8 +125,9 @@ void MemberStartup::read_plan() {
     const auto& plan = recovery_->plan();
     log_end_ = {rules::Term(plan.last_leadership_term_id),
                 rules::Position(plan.appended_log_position)};
-    core_.standing.on_log_opened(log_end_->position);
     core_.log_extent.set(recovery_->extent());
+    const bool is_empty = plan.appended_log_position == core_.log_extent.get().start_position;
+    core_.standing.on_log_opened(log_end_->position, is_empty);
     step_ = has_installed_ ? Step::verify : Step::await_admission;
 }
 

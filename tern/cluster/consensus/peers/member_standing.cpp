@@ -441,7 +441,7 @@ rules::Position MemberStanding::committed_position() const {
         committed.recording_id == replica_.log_recording_id() ? committed.position : 0);
 }
 
-void MemberStanding::on_log_opened(rules::Position position) {
+void MemberStanding::on_log_opened(rules::Position position, bool is_empty) {
     log_opened_ns_ = replica_.now_ns();
     if (file_) replica_.history.load(replica_.files.recording_log(), position);
     if (!replica_.history.marks().empty()) {
@@ -459,8 +459,9 @@ void MemberStanding::on_log_opened(rules::Position position) {
                     "will fetch the rest from the other members",
                     position, reached));
     if (position >= committed) return;
-    file_->save(
-        CommittedLog{replica_.log_recording_id(), position.value(), file_->committed().start_time});
+    // A replication into an empty recording replaces its start time with the source's.
+    const std::int32_t start_time = is_empty ? 0 : file_->committed().start_time;
+    file_->save(CommittedLog{replica_.log_recording_id(), position.value(), start_time});
 }
 
 void MemberStanding::on_committed(rules::Position position,

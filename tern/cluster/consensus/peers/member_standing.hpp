@@ -100,7 +100,7 @@ class MemberStanding {
     [[nodiscard]] rules::Position committed_position() const;
     /// The member hears the others, and knows where its log ends. A log that ends before that
     /// position has lost entries, which makes the member recovering.
-    void on_log_opened(rules::Position position);
+    void on_log_opened(rules::Position position, bool is_empty);
     /// `start_time_ms` is that of the log's recording, if it is known and final.
     void on_committed(rules::Position position, std::optional<std::int64_t> start_time_ms);
     /// Whether check_is_own() could not recognise the log yet.
