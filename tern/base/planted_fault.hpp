@@ -339,6 +339,8 @@
     X(spare_keys_reused, "driver", "a responder accepts the same spare keys twice")                \
     X(earlier_snapshot_withheld, "cluster", "an unconfirmed snapshot hides a confirmed one")       \
     X(confirmation_forgotten, "cluster", "a restart forgets that a snapshot was confirmed")        \
+    X(working_file_not_synced, "cluster", "the kernel writes a store's working file in bursts")    \
+    X(function_steps_not_charged, "cluster", "a caller's SQL function counts as one step")         \
     X(query_never_expires, "cluster", "a store's query has no time limit")                         \
     X(read_round_reused, "cluster", "a confirmation of an earlier round of reads counts")          \
     X(late_query_joins_round, "cluster", "a query joins a round that has already begun")           \

@@ -312,6 +312,30 @@ TEST_F(StoreDatabase, RemembersADiskFailureThatTheServiceCatches) {
     }
 }
 
+TEST_F(StoreDatabase, SyncsItsWorkingFileInSmallBatches) {
+    use_checkpoints();
+    fill(4000);
+    restart_from_checkpoint();
+    bool is_in_entry = false;
+    int unsynced_writes = 0;
+    int most = 0;
+    host_.disk().options().stall_ppm = 0;
+    host_.disk().on_change([&](const std::string& /*path*/) {
+        unsynced_writes = is_in_entry ? unsynced_writes + 1 : 0;  // The other thread only syncs.
+        most = std::max(most, unsynced_writes);
+    });
+    host_.disk().fail_next(platform::sim::DiskOperation::sync, "working", EIO);
+    for (int row = 1; row <= 4000; row += 8) {
+        is_in_entry = true;
+        write("UPDATE t SET a = 0 WHERE rowid = ?", row);
+        is_in_entry = false;
+        for (int i = 0; i < 20; ++i) world_.scheduler().run_round();
+    }
+    host_.disk().on_change({});
+    EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0), ::testing::Lt(300)));
+    EXPECT_EQ(db_->execute("SELECT count(*) FROM t WHERE a = 0").value().integer(), 500);
+}
+
 TEST_F(StoreDatabase, StopsAtPagesThatAreNoDatabase) {
     db_->load(as_bytes(std::string(8192, 'x')));
     EXPECT_THROW(write("SELECT 1"), AgentTermination);

@@ -30,6 +30,7 @@ StorePages::StorePages(const StorePlace& place)
     if (place.is_read_only) return;
     pool_->directory().create();
     job_.emplace(*place.storage, StoreJob::Priority::normal);
+    file_.sync_with(write_behind_.emplace(*place.storage));
 }
 
 void StorePages::load(std::int64_t position, std::uint64_t id) {
@@ -164,7 +165,11 @@ bool StorePages::poll() {
     auto pages = std::move(frozen_.front().pages);
     frozen_.pop_front();
     running_ = Job::freeing;
-    job_->start([pages = std::move(pages)](const auto& /*must_stop*/) mutable { pages.reset(); });
+    job_->start([pages = std::move(pages)](const auto& must_stop) mutable {
+        while (!must_stop && pages->free_part()) {
+        }
+        pages.reset();
+    });
     return true;
 }
 

@@ -13,6 +13,7 @@
 #include "tern/cluster/store/checkpoint/page_pool.hpp"
 #include "tern/cluster/store/checkpoint/store_job.hpp"
 #include "tern/cluster/store/working_file.hpp"
+#include "tern/cluster/store/write_behind.hpp"
 
 namespace tern::cluster {
 
@@ -62,6 +63,7 @@ class StorePages {
     std::deque<Frozen> frozen_;  // The job writes the first.
     Job running_ = Job::none;
     std::optional<StoreJob> job_;
+    std::optional<WriteBehind> write_behind_;
 };
 
 }  // namespace tern::cluster

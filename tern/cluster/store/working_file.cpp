@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/store/write_behind.hpp"
 #include "tern/cluster/word_hash.hpp"
 
 namespace tern::cluster {
@@ -86,6 +87,12 @@ void WorkingFile::release_blocks() {
         blocks.pop_back();
     std::ranges::reverse(blocks);
     own_.file->truncate(own_.block_count * kPageLength);
+}
+
+bool WorkingFile::free_part() noexcept try {
+    return own_.file && free_end_of(*own_.file);
+} catch (const std::exception&) {
+    return false;  // Closing the file frees the rest.
 }
 
 std::vector<std::uint32_t> WorkingFile::written_pages() const {
@@ -174,6 +181,8 @@ void WorkingFile::write_back(Slot& slot) {
         own_.file =
             place_.storage->create(place_.path, {.visibility = platform::Visibility::owner_only});
         own_.background_file = place_.storage->open(place_.path, platform::Access::read_only);
+        if (write_behind_ != nullptr)
+            own_.synced_file = place_.storage->open(place_.path, platform::Access::read_write);
         place_.storage->remove(place_.path);
     }
     PageState& state = own_.states[slot.page];
@@ -185,6 +194,8 @@ void WorkingFile::write_back(Slot& slot) {
     own_.file->write_at(state.block * kPageLength, *slot.bytes);
     state.checksum = page_checksum(*slot.bytes);
     state.slot = slot.page = kNone;
+    if (write_behind_ != nullptr && own_.synced_file)
+        write_behind_->on_page_written(own_.synced_file);
 }
 
 }  // namespace tern::cluster

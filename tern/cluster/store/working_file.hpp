@@ -1,7 +1,7 @@
 #pragma once
-// A file that lasts as long as this object, with its latest writes in memory. It is never synced,
-// because a restart rebuilds the store from a snapshot and the log. Each page on disk has a
-// checksum in memory.
+// A file that lasts as long as this object, with its latest writes in memory. It need not be
+// durable, because a restart rebuilds the store from a snapshot and the log. Each page on disk has
+// a checksum in memory.
 //
 // After an exception, its content is undefined. Thread safety: its owner's thread. While nobody
 // changes it, one other thread may call written_pages() and read_in_background().
@@ -19,6 +19,8 @@
 
 namespace tern::cluster {
 
+class WriteBehind;
+
 class WorkingFile {
   public:
     static constexpr std::int64_t kPageLength = kStorePageLength;
@@ -28,6 +30,9 @@ class WorkingFile {
     /// come from `source`, or else are zero.
     explicit WorkingFile(StorePlace place, Source source = {})
         : place_(std::move(place)), source_(std::move(source)) {}
+
+    /// Call it before the first write. The file is otherwise never synced.
+    void sync_with(WriteBehind& write_behind) noexcept { write_behind_ = &write_behind; }
 
     [[nodiscard]] std::int64_t size() const noexcept { return size_; }
     /// Throws AgentTermination for a damaged page.
@@ -45,6 +50,9 @@ class WorkingFile {
     void read_in_background(std::uint32_t number, StorePage& into) const {
         read_stored(own_.background_file.get(), number, own_.states.at(number), into);
     }
+    /// Frees a part of the file on disk, and returns whether any is left. No page may be read or
+    /// written afterwards.
+    [[nodiscard]] bool free_part() noexcept;
     /// Exchanges the pages that were written with those of another file.
     void swap_pages(WorkingFile& other) noexcept { std::swap(own_, other.own_); }
 
@@ -73,6 +81,7 @@ class WorkingFile {
         std::size_t hand = 0;  // the next candidate for eviction
         std::unique_ptr<platform::File> file;
         std::unique_ptr<platform::File> background_file;  ///< the same, for the other thread
+        std::shared_ptr<platform::File> synced_file;      ///< the same, for WriteBehind
         std::uint32_t block_count = 0;
         std::vector<std::uint32_t> free_blocks;
     };
@@ -87,6 +96,7 @@ class WorkingFile {
 
     StorePlace place_;
     Source source_;
+    WriteBehind* write_behind_ = nullptr;
     std::int64_t size_ = 0;
     Pages own_;
 };

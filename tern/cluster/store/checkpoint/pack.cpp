@@ -23,6 +23,14 @@ struct PackFooter {
 
 }  // namespace
 
+bool free_end_of(platform::File& file) {
+    constexpr std::int64_t kFreedAtOnce = 4 << 20;
+    const std::int64_t size = std::max<std::int64_t>(file.size() - kFreedAtOnce, 0);
+    file.truncate(size);
+    if (size > 0) file.sync(true);
+    return size > 0;
+}
+
 std::optional<PackIndex> PackIndex::read(platform::File& file) {
     PackFooter footer;
     const std::int64_t end = file.size() - std::int64_t{sizeof footer};

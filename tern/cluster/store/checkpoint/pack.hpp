@@ -17,6 +17,10 @@ namespace tern::cluster {
 /// Whoever writes many pages syncs after this many, so that the log's syncs never wait for more.
 inline constexpr std::uint32_t kPagesPerSync = 64;
 
+/// Frees the end of a file that is no longer needed, and returns whether any of it is left. A file
+/// system that discards freed blocks would stall the log if it got those of a large file at once.
+[[nodiscard]] bool free_end_of(platform::File& file);
+
 class PackIndex {
   public:
     /// Pages that follow each other, both in the file and by their addresses.

@@ -66,10 +66,7 @@ bool PackMerge::step(const Checkpoint& pack) {
         pool_.directory().sync();
     }
     // Readers may still have the file open, and must not be the ones who wait for its blocks.
-    constexpr std::int64_t kFreedAtOnce = 16 << 20;
-    const std::int64_t size = std::max<std::int64_t>(source.file->size() - kFreedAtOnce, 0);
-    source.file->truncate(size);
-    return size > 0;
+    return free_end_of(*source.file);
 }
 
 /// A pack with a damaged index stays until a scrub has shown that nothing needs it.
