@@ -250,7 +250,7 @@ tern_fuzz_target(bench_hosts      USES tern_tools)
 tern_fuzz_target(peers_file       USES tern_driver)
 tern_fuzz_target(sealed_socket    USES tern_driver)
 
-tern_thread_tests(USES tern_client)
+tern_thread_tests(USES tern_cluster_service tern_driver)
 
 # Beside the rooms: what exercises the house as a whole.
 tern_test_support()

@@ -128,7 +128,7 @@ function(tern_thread_tests)
     # The C ABI would need the whole library built with the thread sanitizer, which CI has no time for.
     list(FILTER tests EXCLUDE REGEX "/tern/capi/")
     foreach(test ${tests})
-        file(STRINGS ${test} threads REGEX "std::(jthread|thread|async)" LIMIT_COUNT 1)
+        file(STRINGS ${test} threads REGEX "std::(jthread|thread|async|this_thread::yield)" LIMIT_COUNT 1)
         if(threads)
             list(APPEND sources ${test})
         endif()
