@@ -197,6 +197,8 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     const std::vector<std::pair<std::string, const char*>> refusals{
         {endless + "SELECT count(*) FROM n", "more than 10000000 steps"},
         {endless + "INSERT INTO t SELECT NULL, 1, zeroblob(60000) FROM n", "steps"},
+        {"UPDATE t SET n = (SELECT count(*) + t.id FROM t AS other)", "steps"},
+        {"UPDATE t SET n = printf('%.2000000000c', 'x')", "steps"},
         {endless + "SELECT i, zeroblob(60000) FROM n ORDER BY -i", "512 MiB"},
         {"CREATE TABLE u AS " + endless + "SELECT zeroblob(60000) FROM n", "512 MiB"},
         {doubling + " SELECT * FROM a29", "too much memory"},
@@ -210,9 +212,10 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
         EXPECT_THAT(sql(R"(["UPDATE t SET n = 5 WHERE id = 1", ")" + statement + "\"]", 1),
                     HasSubstr(reason));
     }
-    EXPECT_THAT(
-        sql("SELECT count(*) FROM t a, t b WHERE hex(zeroblob(30000 + a.n - b.n)) LIKE '%01'", 1),
-        HasSubstr("more than 5 s"));
+    EXPECT_THAT(sql("SELECT count(*) FROM t a, t b WHERE lower(upper(hex(zeroblob(30000 + a.n - "
+                    "b.n)))) = ''",
+                    1),
+                HasSubstr("more than 5 s"));
     for (const char* request :
          {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})",
           R"({"sql": "SELECT ?", "args": [[]]})", R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",

@@ -13,11 +13,12 @@
 
 namespace tern::cluster {
 
-ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema, ServiceTables& tables)
+ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema, SqlLimits limits,
+                           ServiceTables& tables)
     : cluster_(cluster),
       schema_(std::move(schema)),
       tables_(tables),
-      database_(make_database(cluster.store_place())) {
+      database_(make_database(cluster.store_place(), limits)) {
     tables.use_store(database_->own_tables());
 }
 

@@ -19,7 +19,8 @@ namespace tern::cluster {
 class ServiceStore {
   public:
     /// `schema` has a script for each service version, and at least one is not empty.
-    ServiceStore(Cluster& cluster, std::vector<std::string> schema, ServiceTables& tables);
+    ServiceStore(Cluster& cluster, std::vector<std::string> schema, SqlLimits limits,
+                 ServiceTables& tables);
 
     /// Throws Error before the first version that has a script.
     [[nodiscard]] Store& store();

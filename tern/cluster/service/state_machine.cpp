@@ -27,12 +27,13 @@ void StateMachine::enable_events(EventOptions options) {
     event_options_.push_back(std::move(options));
 }
 
-void StateMachine::enable_store(std::vector<std::string> schema) {
+void StateMachine::enable_store(std::vector<std::string> schema, SqlLimits limits) {
     if (cluster_ != nullptr) throw Error("call enable_store() in the service's constructor");
     if (std::ranges::all_of(schema, &std::string::empty))
         throw Error("the store's schema needs at least one step that is not empty");
     if (!exactly_once_) enable_exactly_once();
     schema_ = std::move(schema);
+    sql_limits_ = limits;
 }
 
 Store& StateMachine::store() const {
@@ -103,7 +104,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
                             "implements version {0}",
                             last_step));
         }
-        store_ = std::make_shared<ServiceStore>(cluster, schema_, calls_->tables());
+        store_ = std::make_shared<ServiceStore>(cluster, schema_, sql_limits_, calls_->tables());
     }
     if (snapshot == nullptr) return;
     const std::int32_t version = cluster.service_version();

@@ -67,7 +67,7 @@ class StateMachine : public ClusteredService {
     /// from 0 on, which runs once, when the log reaches that version. From the first script that is
     /// not empty, an exception undoes all that its log entry did, apart from changes to the
     /// service's memory. It implies enable_exactly_once().
-    void enable_store(std::vector<std::string> schema);
+    void enable_store(std::vector<std::string> schema, SqlLimits limits = SqlLimits::ordinary);
 
     /// The service's SQL database.
     [[nodiscard]] Store& store() const;
@@ -110,6 +110,7 @@ class StateMachine : public ClusteredService {
     bool is_saving_ = false;
     std::shared_ptr<CallDispatcher> calls_;  // from on_start() on, with exactly_once_
     std::vector<std::string> schema_;
+    SqlLimits sql_limits_ = SqlLimits::ordinary;
     std::shared_ptr<ServiceStore> store_;  // from on_start() on, with schema_
 };
 
@@ -117,7 +118,10 @@ class StateMachine : public ClusteredService {
 class StoredStateMachine : public StateMachine {
   public:
     /// See enable_store().
-    explicit StoredStateMachine(std::initializer_list<std::string> schema) { enable_store(schema); }
+    explicit StoredStateMachine(std::initializer_list<std::string> schema,
+                                SqlLimits limits = SqlLimits::ordinary) {
+        enable_store(schema, limits);
+    }
 
     void save(SnapshotWriter& /*snapshot*/) final {}
     void load(ConstBytes record) final;

@@ -48,6 +48,7 @@ class Database : public Store {
 };
 
 /// The database is empty. Throws ConfigurationError if SQLite is not available.
-[[nodiscard]] std::unique_ptr<Database> make_database(const StorePlace& place);
+[[nodiscard]] std::unique_ptr<Database> make_database(const StorePlace& place,
+                                                      SqlLimits limits = SqlLimits::ordinary);
 
 }  // namespace tern::cluster

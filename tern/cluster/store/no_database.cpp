@@ -6,7 +6,7 @@
 
 namespace tern::cluster {
 
-std::unique_ptr<Database> make_database(const StorePlace& /*place*/) {
+std::unique_ptr<Database> make_database(const StorePlace& /*place*/, SqlLimits /*limits*/) {
     throw ConfigurationError(
         "the service has a store, but Tern was built without SQLite's header. Install "
         "libsqlite3-dev, and build Tern again");

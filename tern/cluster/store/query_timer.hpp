@@ -20,7 +20,7 @@ class QueryTimer {
     explicit QueryTimer(const platform::Clock* clock = nullptr) noexcept : clock_(clock) {}
 
     /// The time counts from the first reading of the clock, which a short query never needs.
-    void add_steps(int count) noexcept {
+    void add_steps(std::int64_t count) noexcept {
         if (clock_ == nullptr) return;
         steps_ += count;
         if (steps_ < kStepsPerReading) return;
@@ -35,7 +35,7 @@ class QueryTimer {
     static constexpr int kStepsPerReading = 1000;
 
     const platform::Clock* clock_;
-    int steps_ = 0;
+    std::int64_t steps_ = 0;
     std::optional<std::int64_t> deadline_ns_;
     bool has_expired_ = false;
 };

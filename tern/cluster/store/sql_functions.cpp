@@ -6,6 +6,10 @@
 #include <new>
 #include <vector>
 
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/store/sql_function_steps.hpp"
+#include "tern/cluster/store/sql_guard.hpp"
+
 namespace tern::cluster {
 namespace {
 
@@ -17,6 +21,11 @@ constexpr std::string_view kSafeSqlFunctions =
     " rtrim sign sqrt substr substring trim trunc typeof unhex unicode unlikely upper zeroblob ";
 constexpr std::string_view kSqlDateFunctions =
     " date datetime julianday strftime time timediff unixepoch ";
+
+constexpr std::size_t kMaxOriginalStatements = 64;
+constexpr int kMaxStrictComparedArguments = 8;
+/// The second is SQLITE_RESULT_SUBTYPE, which SQLite needs from 3.45 on and ignores before.
+constexpr int kSubtypeFlags = SQLITE_SUBTYPE | 0x100'0000;
 
 bool is_listed_function(std::string_view list, std::string_view name) {
     return list.contains(fmt::format(" {} ", name));
@@ -34,23 +43,58 @@ bool names_local_time(sqlite3_value* value) {
     return text == "localtime" || text == "utc";
 }
 
+template <int Change>
+void add_to_row_count(sqlite3_context* context, int /*count*/, sqlite3_value** /*arguments*/) {
+    void* const rows = sqlite().aggregate_context(context, sizeof(std::int64_t));
+    if (rows == nullptr) return sqlite().result_error_nomem(context);
+    *static_cast<std::int64_t*>(rows) += Change;
+}
+
+void return_row_count(sqlite3_context* context) {
+    const void* const rows = sqlite().aggregate_context(context, 0);
+    sqlite().result_int64(context, rows == nullptr ? 0 : *static_cast<const std::int64_t*>(rows));
+}
+
 }  // namespace
 
-SqlFunctions::SqlFunctions(const SqliteConnection& connection, const char* vfs) : vfs_(vfs) {
+SqlFunctions::SqlFunctions(const SqliteConnection& connection, const char* vfs, SqlGuard* guard)
+    : connection_(connection), vfs_(vfs), guard_(guard) {
     // Aggregate and window functions depend only on their rows.
     const SqlResult all = SqliteStatement(connection, "PRAGMA function_list").run();
     for (const SqlRow& function : all) {
+        if (function[2].text() != "s") continue;
         const std::string name = function[0].text();
-        if (function[2].text() != "s" || name.starts_with("json") ||
-            is_listed_function(kSafeSqlFunctions, name))
+        const int count = std::max(static_cast<int>(function[4].integer()), -1);
+        if (name.starts_with("json") || is_listed_function(kSafeSqlFunctions, name)) {
+            const int flags = static_cast<int>(function[5].integer()) | kSubtypeFlags;
+            if (guard != nullptr && is_charged_function(name))
+                replace({this, &SqlFunctions::original, name}, count, flags);
             continue;
+        }
         auto body = &SqlFunctions::refuse;
         if (name == "random" || name == "randomblob") body = &SqlFunctions::random;
         if (is_listed_function(kSqlDateFunctions, name)) body = &SqlFunctions::date;
-        connection.check(sqlite().create_function(
-            connection.get(), name.c_str(), std::max(static_cast<int>(function[4].integer()), -1),
-            SQLITE_UTF8, &replacements_.emplace_back(Replacement{this, body, name}), call, nullptr,
-            nullptr));
+        replace({this, body, name}, count, 0);
+    }
+    if (guard != nullptr) limit_single_steps();
+}
+
+void SqlFunctions::replace(const Replacement& replacement, int argument_count, int flags) {
+    connection_.check(sqlite().create_function(
+        connection_.get(), replacement.name.c_str(), argument_count, SQLITE_UTF8 | flags,
+        &replacements_.emplace_back(replacement), call, nullptr, nullptr));
+}
+
+/// SQLite's own count(*) reads a whole table in one step. min() and max() need the collation of
+/// their arguments, which a replacement could not pass on.
+void SqlFunctions::limit_single_steps() {
+    connection_.check(sqlite().create_window_function(
+        connection_.get(), "count", 0, SQLITE_UTF8, nullptr, add_to_row_count<1>, return_row_count,
+        return_row_count, add_to_row_count<-1>, nullptr));
+    const int most = sqlite().limit(connection_.get(), SQLITE_LIMIT_FUNCTION_ARG, -1);
+    for (int count = kMaxStrictComparedArguments + 1; count <= most; ++count) {
+        for (const char* name : {"min", "max"})
+            replace({this, &SqlFunctions::refuse_arguments, name}, count, 0);
     }
 }
 
@@ -90,15 +134,53 @@ void SqlFunctions::random(const std::string& /*name*/, sqlite3_context* context,
 void SqlFunctions::date(const std::string& name, sqlite3_context* context, Arguments arguments) {
     if (std::ranges::any_of(arguments, names_local_time))
         throw Error("the store has no local time, because members may be in different time zones");
-    if (!original_) original_.emplace(":memory:", vfs_);
-    std::string sql = "SELECT " + name + "(";
-    for (std::size_t i = 0; i < arguments.size(); ++i) sql += i == 0 ? "?" : ",?";
-    const SqliteStatement statement(*original_, sql + ")");
+    original(name, context, arguments);
+}
+
+void SqlFunctions::original(const std::string& name, sqlite3_context* context,
+                            Arguments arguments) {
+    const SqliteLibrary& library = sqlite();
+    if (guard_ != nullptr && !planted(Fault::function_steps_not_charged) &&
+        !guard_->charge(function_steps(name, arguments)))
+        throw Error("the SQL has exceeded a limit");  // The guard's owner says which.
+    const auto clear = [](sqlite3_stmt* used) {
+        sqlite().reset(used);
+        sqlite().clear_bindings(used);
+    };
+    const std::unique_ptr<sqlite3_stmt, decltype(clear)> statement(
+        original_statement(name, arguments).get());
+    for (const int limit : {SQLITE_LIMIT_LENGTH, SQLITE_LIMIT_LIKE_PATTERN_LENGTH})
+        library.limit(original_->get(), limit, library.limit(connection_.get(), limit, -1));
     for (int index = 0; sqlite3_value* const argument : arguments)
-        original_->check(sqlite().bind_value(statement.get(), ++index, argument));
-    if (const int status = sqlite().step(statement.get()); status != SQLITE_ROW)
+        original_->check(library.bind_value(statement.get(), ++index, argument));
+    if (const int status = library.step(statement.get()); status != SQLITE_ROW)
         original_->check(status);
-    sqlite().result_value(context, sqlite().column_value(statement.get(), 0));
+    sqlite3_value* const result = library.column_value(statement.get(), 0);
+    library.result_value(context, result);
+    if (const unsigned subtype = library.value_subtype(result); subtype != 0)
+        library.result_subtype(context, subtype);
+}
+
+/// A parameter loses the subtype that marks a text as JSON, so json() restores it.
+const SqliteStatement& SqlFunctions::original_statement(const std::string& name,
+                                                        Arguments arguments) {
+    if (!original_) original_.emplace(":memory:", vfs_);
+    std::string sql = "SELECT [" + name + "](";
+    for (sqlite3_value* const argument : arguments) {
+        if (!sql.ends_with('(')) sql += ',';
+        const bool is_json =
+            sqlite().value_subtype(argument) == 'J' && sqlite().value_type(argument) == SQLITE_TEXT;
+        sql += is_json ? "json(?)" : "?";
+    }
+    sql += ')';
+    if (original_statements_.size() == kMaxOriginalStatements) original_statements_.clear();
+    return original_statements_.try_emplace(sql, *original_, sql).first->second;
+}
+
+void SqlFunctions::refuse_arguments(const std::string& name, sqlite3_context* /*context*/,
+                                    Arguments /*arguments*/) {
+    throw Error(fmt::format("{}() may have at most {} arguments. Use several calls", name,
+                            kMaxStrictComparedArguments));
 }
 
 void SqlFunctions::refuse(const std::string& name, sqlite3_context* /*context*/,

@@ -42,14 +42,7 @@ SqlGuard::SqlGuard(const SqliteConnection& connection, const std::int64_t& growt
         this);
     sqlite().progress_handler(
         connection.get(), kStepsPerCheck,
-        [](void* self) {
-            auto& guard = *static_cast<SqlGuard*>(self);
-            if (!guard.is_counting_) return 0;
-            guard.steps_left_ -= kStepsPerCheck;
-            guard.timer_.add_steps(kStepsPerCheck);
-            return guard.is_out_of_steps() || guard.is_out_of_space() || guard.is_out_of_time() ? 1
-                                                                                                : 0;
-        },
+        [](void* self) { return static_cast<SqlGuard*>(self)->charge(kStepsPerCheck) ? 0 : 1; },
         this);
     sqlite().preupdate_hook(
         connection.get(),
@@ -58,6 +51,13 @@ SqlGuard::SqlGuard(const SqliteConnection& connection, const std::int64_t& growt
             static_cast<SqlGuard*>(self)->on_row(handle, action, table, old_id, new_id);
         },
         this);
+}
+
+bool SqlGuard::charge(std::int64_t steps) noexcept {
+    if (!is_counting_) return true;
+    steps_left_ -= steps;
+    timer_.add_steps(steps);
+    return !is_out_of_steps() && !is_out_of_space() && !is_out_of_time();
 }
 
 void SqlGuard::begin() noexcept {
@@ -73,6 +73,7 @@ SqlGuard::Findings SqlGuard::end() noexcept {
 /// The counter is reset, because it decides when SQLite next calls the progress handler.
 void SqlGuard::stop_counting(sqlite3_stmt* statement) noexcept {
     is_counting_ = false;
+    is_altering_table_ = false;
     const int steps =
         sqlite().stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1) % kStepsPerCheck;
     steps_left_ -= steps;
@@ -104,11 +105,13 @@ int SqlGuard::authorize(int action, const char* subject, const char* database) n
             return SQLITE_OK;
         case SQLITE_INSERT:  // Every way of creating something temporary inserts into this schema.
             return std::string_view(database) == "main" ? SQLITE_OK : refuse(kTemporary);
+        case SQLITE_ALTER_TABLE:
+            findings_.alters_table = true;
+            [[fallthrough]];
         case SQLITE_CREATE_INDEX:
         case SQLITE_CREATE_TABLE:
         case SQLITE_CREATE_TRIGGER:
         case SQLITE_CREATE_VIEW:
-        case SQLITE_ALTER_TABLE:
         case SQLITE_DROP_INDEX:
         case SQLITE_DROP_TABLE:
         case SQLITE_DROP_TRIGGER:
@@ -124,8 +127,10 @@ int SqlGuard::authorize(int action, const char* subject, const char* database) n
                 "each log entry is one transaction, so the store does not allow BEGIN, COMMIT, "
                 "ROLLBACK or savepoints. Throw an exception to undo the entry");
         case SQLITE_PRAGMA:
-            // ALTER TABLE checks the existing rows with this one.
-            if (std::string_view(subject) == "quick_check") return SQLITE_OK;
+            // ALTER TABLE checks the existing rows with this one. A caller could repeat its longest
+            // step, which reads the whole store.
+            if (std::string_view(subject) == "quick_check" && (!is_strict_ || is_altering_table_))
+                return SQLITE_OK;
             [[fallthrough]];
         default:
             return refuse(

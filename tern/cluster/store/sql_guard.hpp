@@ -18,6 +18,7 @@ class SqlGuard {
     struct Findings {
         std::string_view refusal;  ///< why SQLite was stopped, or why the entry must fail
         bool changes_schema = false;
+        bool alters_table = false;
         bool is_out_of_memory = false;
         std::uint64_t rows_hash = 0;
     };
@@ -32,21 +33,22 @@ class SqlGuard {
     Findings end() noexcept;
 
     /// Only a query may have a clock, because the outcome of a log entry must not depend on time.
-    void allow_steps(std::int64_t count, const platform::Clock* clock) noexcept {
-        steps_left_ = count;
+    /// With strict limits, it allows at most those of a query, and changed rows cost steps too.
+    void allow_steps(std::int64_t count, SqlLimits limits, const platform::Clock* clock) noexcept {
+        is_strict_ = limits == SqlLimits::strict;
+        steps_left_ = is_strict_ ? std::min(count, kMaxSqlStepsPerQuery) : count;
+        max_growth_ = growth_ + kMaxStrictGrowth;
         timer_ = QueryTimer(clock);
-        is_strict_ = false;
     }
-    /// Until the next allow_steps(), it allows those of a query, and changed rows cost steps too.
-    void be_strict() noexcept {
-        if (!is_strict_) max_growth_ = growth_ + kMaxStrictGrowth;
-        steps_left_ = std::min(steps_left_, kMaxSqlStepsPerQuery);
-        is_strict_ = true;
-    }
+    /// Counts steps that SQLite does not. Returns false if the statement must stop.
+    [[nodiscard]] bool charge(std::int64_t steps) noexcept;
     [[nodiscard]] bool is_strict() const noexcept { return is_strict_; }
     /// Steps count only between these two, because whether SQLite must first prepare a statement or
     /// read the schema depends on when the member started.
-    void start_counting() noexcept { is_counting_ = true; }
+    void start_counting(bool alters_table) noexcept {
+        is_counting_ = true;
+        is_altering_table_ = alters_table;
+    }
     void stop_counting(sqlite3_stmt* statement) noexcept;
     void on_page_read() noexcept;
     [[nodiscard]] bool is_out_of_time() const noexcept { return timer_.has_expired(); }
@@ -71,6 +73,7 @@ class SqlGuard {
     bool is_watching_ = false;
     bool is_counting_ = false;
     bool is_strict_ = false;
+    bool is_altering_table_ = false;
     std::int64_t steps_left_ = 0;
     QueryTimer timer_;
 };

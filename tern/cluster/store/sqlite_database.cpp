@@ -62,7 +62,8 @@ void refuse_own_names(std::string_view sql) {
 
 class SqliteDatabase final : public Database {
   public:
-    explicit SqliteDatabase(const StorePlace& place) : place_(place), system_(own_share(place)) {
+    SqliteDatabase(const StorePlace& place, SqlLimits limits)
+        : place_(place), limits_(limits), system_(own_share(place)) {
         system_.on_read([this] {
             if (open_) open_->guard.on_page_read();
         });
@@ -80,7 +81,7 @@ class SqliteDatabase final : public Database {
             if (statement.changes_schema) note_schema_change(sql);
             SqlResult result;
             watch([&] {
-                open_->guard.start_counting();
+                open_->guard.start_counting(statement.alters_table);
                 const std::unique_ptr<SqlGuard, CountingEnd> counting(&open_->guard,
                                                                       {statement.get()});
                 result = statement.run(parameters);
@@ -107,6 +108,7 @@ class SqliteDatabase final : public Database {
     std::uint64_t migrate(Moment moment, const std::string& script) override {
         return transact(moment, [&] {
             checked([&] {
+                open_->guard.allow_steps(kMaxSqlStepsPerEntry, SqlLimits::ordinary, nullptr);
                 refuse_own_names(script);
                 begin_writing();
                 note_schema_change(script);
@@ -126,11 +128,6 @@ class SqliteDatabase final : public Database {
         checked([&] { undo(); });
         abort_.reset();
         rows_hash_ = 0;
-    }
-
-    void use_strict_limits() override {
-        if (mode_ == Mode::idle) throw Error("SQL has strict limits only in an entry or a query");
-        open_->guard.be_strict();
     }
 
     SqlExecutor& own_tables() noexcept override { return own_tables_; }
@@ -158,6 +155,7 @@ class SqliteDatabase final : public Database {
     struct Statement : SqliteStatement {
         using SqliteStatement::SqliteStatement;
         bool changes_schema = false;
+        bool alters_table = false;
     };
     struct CountingEnd {
         sqlite3_stmt* statement;
@@ -165,14 +163,15 @@ class SqliteDatabase final : public Database {
     };
     /// It is made after load().
     struct Open {
-        Open(const SqliteSystem& system, const StorePlace& place)
+        Open(const SqliteSystem& system, const StorePlace& place, SqlLimits limits)
             : connection(connect_to_store(system.name(), place)),
-              functions(connection, system.name()),
-              guard(connection, system.growth()) {}
+              guard(connection, system.growth()),
+              functions(connection, system.name(), limits == SqlLimits::strict ? &guard : nullptr) {
+        }
 
         SqliteConnection connection;
-        SqlFunctions functions;
         SqlGuard guard;
+        SqlFunctions functions;
         SqliteStatement begin{connection, "BEGIN"};
         SqliteStatement commit{connection, "COMMIT"};
         SqliteStatement roll_back{connection, "ROLLBACK"};
@@ -196,7 +195,7 @@ class SqliteDatabase final : public Database {
     };
 
     SqlResult execute_own(std::string_view sql, std::span<const SqlParameter> parameters) {
-        if (!open_) open_.emplace(system_, place_);
+        if (!open_) open_.emplace(system_, place_, limits_);
         if (sql.starts_with("CREATE")) open_->cached.clear();
         auto found = open_->own.find(sql);
         if (found == open_->own.end())
@@ -245,10 +244,10 @@ class SqliteDatabase final : public Database {
     }
 
     void begin(Moment moment, std::int64_t steps) {
-        if (!open_) open_.emplace(system_, place_);
+        if (!open_) open_.emplace(system_, place_, limits_);
         if (mode_ != Mode::idle) system_.set_time(moment.epoch_ms);
         open_->functions.seed(static_cast<std::uint64_t>(moment.log_position));
-        open_->guard.allow_steps(steps, mode_ == Mode::query ? place_.clock : nullptr);
+        open_->guard.allow_steps(steps, limits_, mode_ == Mode::query ? place_.clock : nullptr);
         sqlite().set_last_insert_rowid(open_->connection.get(), 0);
         abort_.reset();
         rows_hash_ = 0;
@@ -265,6 +264,7 @@ class SqliteDatabase final : public Database {
         const auto findings =
             watch([&] { made = std::make_unique<Statement>(open_->connection, sql); });
         made->changes_schema = findings.changes_schema;
+        made->alters_table = findings.alters_table;
         if (made->changes_schema || has_changed_schema_ || sql.size() > kMaxCachedSqlLength)
             return *made;
         if (cached.size() == kMaxCachedStatements) cached.clear();
@@ -372,6 +372,7 @@ class SqliteDatabase final : public Database {
     }
 
     StorePlace place_;
+    SqlLimits limits_;
     SqliteSystem system_;
     OwnTables own_tables_{*this};
     std::optional<Open> open_;
@@ -386,9 +387,9 @@ class SqliteDatabase final : public Database {
 
 }  // namespace
 
-std::unique_ptr<Database> make_database(const StorePlace& place) {
+std::unique_ptr<Database> make_database(const StorePlace& place, SqlLimits limits) {
     load_sqlite();
-    return std::make_unique<SqliteDatabase>(place);
+    return std::make_unique<SqliteDatabase>(place, limits);
 }
 
 }  // namespace tern::cluster

@@ -18,7 +18,8 @@ namespace tern::cluster {
     X(result_int64) X(result_value) X(set_authorizer) X(set_last_insert_rowid) X(step)             \
     X(stmt_isexplain) X(stmt_readonly) X(stmt_status) X(user_data) X(value_blob) X(value_bytes)    \
     X(value_double) X(value_int64) X(value_type) X(vfs_register) X(vfs_unregister)                \
-    X(hard_heap_limit64) X(interrupt) X(memory_used) X(soft_heap_limit64)
+    X(hard_heap_limit64) X(interrupt) X(memory_used) X(soft_heap_limit64) X(aggregate_context)     \
+    X(clear_bindings) X(create_window_function) X(result_subtype) X(value_subtype)
 // clang-format on
 
 struct SqliteLibrary {

@@ -32,8 +32,12 @@ inline constexpr std::size_t kMaxSqlResultLength = std::size_t{16} << 20;
 /// decides what a log means, so it must never change.
 inline constexpr std::int64_t kMaxSqlStepsPerEntry = 100'000'000;
 inline constexpr std::int64_t kMaxSqlStepsPerQuery = 10'000'000;
-/// The longest statement, value or row after Store::use_strict_limits().
+/// The longest statement, value or row with SqlLimits::strict.
 inline constexpr std::size_t kStrictSqlLength = std::size_t{64} << 10;
+
+/// Choose `strict` if the service runs SQL that its callers have written. The choice decides what a
+/// log means, so a later build must keep it.
+enum class SqlLimits : bool { ordinary, strict };
 
 /// A statement has failed, as it does on every member. code() is SQLite's extended result code.
 class SqlError : public Error {
@@ -133,9 +137,6 @@ class Store : public SqlExecutor {
   public:
     /// Undoes what this log entry has changed in the store. The entry goes on, so it can answer.
     virtual void roll_back() = 0;
-    /// Lowers the limits for the rest of this entry or query. Call it before SQL that a caller has
-    /// written.
-    virtual void use_strict_limits() = 0;
 };
 
 }  // namespace tern::cluster

@@ -86,7 +86,10 @@ nlohmann::json parse_sql_request(std::string_view request) {
 
 class SqlService final : public cluster::StoredStateMachine {
   public:
-    SqlService() : StoredStateMachine({"-- The callers create the tables."}) { enable_queries(); }
+    SqlService()
+        : StoredStateMachine({"-- The callers create the tables."}, cluster::SqlLimits::strict) {
+        enable_queries();
+    }
 
     void on_message(cluster::ClientSession* sender, ConstBytes request) override {
         answer(sender, run(as_text(request)));
@@ -98,7 +101,6 @@ class SqlService final : public cluster::StoredStateMachine {
 
   private:
     [[nodiscard]] std::string run(std::string_view request) const {
-        store().use_strict_limits();
         std::size_t index = 0;
         try {
             std::string results;
