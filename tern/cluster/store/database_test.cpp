@@ -313,27 +313,40 @@ TEST_F(StoreDatabase, RemembersADiskFailureThatTheServiceCatches) {
 }
 
 TEST_F(StoreDatabase, SyncsItsWorkingFileInSmallBatches) {
+    struct Time final : platform::Clock {
+        std::int64_t nano_time() const noexcept override { return now_ns; }
+        std::int64_t epoch_ns() const noexcept override { return 0; }
+        std::int64_t now_ns = 0;
+    } clock;
+    place_.clock = &clock;
     use_checkpoints();
     fill(4000);
     restart_from_checkpoint();
-    bool is_in_entry = false;
-    int unsynced_writes = 0;
-    int most = 0;
     host_.disk().options().stall_ppm = 0;
-    host_.disk().on_change([&](const std::string& /*path*/) {
-        unsynced_writes = is_in_entry ? unsynced_writes + 1 : 0;  // The other thread only syncs.
-        most = std::max(most, unsynced_writes);
-    });
     host_.disk().fail_next(platform::sim::DiskOperation::sync, "working", EIO);
-    for (int row = 1; row <= 4000; row += 8) {
-        is_in_entry = true;
-        write("UPDATE t SET a = 0 WHERE rowid = ?", row);
-        is_in_entry = false;
-        for (int i = 0; i < 20; ++i) world_.scheduler().run_round();
-    }
-    host_.disk().on_change({});
-    EXPECT_THAT(most, ::testing::AllOf(::testing::Gt(0), ::testing::Lt(300)));
-    EXPECT_EQ(db_->execute("SELECT count(*) FROM t WHERE a = 0").value().integer(), 500);
+    const auto most_unsynced_writes = [&](int commands, std::int64_t interval_ns) {
+        bool is_in_entry = false;
+        int writes = 0;
+        int most = 0;
+        host_.disk().on_change([&](const std::string& /*path*/) {
+            writes = is_in_entry ? writes + 1 : 0;  // The other thread only syncs.
+            most = std::max(most, writes);
+        });
+        for (int i = 0; i < commands; ++i, clock.now_ns += interval_ns) {
+            is_in_entry = true;
+            write("UPDATE t SET a = a + 1 WHERE rowid = ?", 1 + (i * 8 % 4000));
+            is_in_entry = false;
+            for (int round = 0; round < 5; ++round) world_.scheduler().run_round();
+        }
+        host_.disk().on_change({});
+        return most;
+    };
+    EXPECT_LT(most_unsynced_writes(1000, 1'000'000), 300);
+    EXPECT_GT(most_unsynced_writes(6000, 50'000), 1000) << "a busy store is left to the kernel";
+    most_unsynced_writes(300, 10'000'000);
+    EXPECT_LT(most_unsynced_writes(1000, 1'000'000), 300);
+    EXPECT_EQ(db_->execute("SELECT sum(a - rowid) FROM t").value().integer(), 8300);
+    db_.reset();
 }
 
 TEST_F(StoreDatabase, StopsAtPagesThatAreNoDatabase) {

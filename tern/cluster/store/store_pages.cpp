@@ -30,7 +30,8 @@ StorePages::StorePages(const StorePlace& place)
     if (place.is_read_only) return;
     pool_->directory().create();
     job_.emplace(*place.storage, StoreJob::Priority::normal);
-    file_.sync_with(write_behind_.emplace(*place.storage));
+    if (place.clock != nullptr)
+        file_.sync_with(write_behind_.emplace(*place.storage, *place.clock));
 }
 
 void StorePages::load(std::int64_t position, std::uint64_t id) {

@@ -24,7 +24,8 @@ struct StorePlace {
     std::string cluster_directory{};
     std::int32_t service_id = 0;
     bool is_read_only = false;  ///< The host only loads a checkpoint from that directory.
-    const platform::Clock* clock = nullptr;  ///< Without it, a query has no time limit.
+    /// Without it, a query has no time limit, and the working file is never synced.
+    const platform::Clock* clock = nullptr;
 };
 
 }  // namespace tern::cluster

@@ -19,7 +19,8 @@ TEST(StoreThreads, WriteEachCheckpointAsItWasWhileCommandsGoOn) {
     const StorePlace place{.storage = &platform::posix::make_platform().storage,
                            .path = directory.path() + "/working",
                            .cache_length = 256 << 10,
-                           .cluster_directory = directory.path()};
+                           .cluster_directory = directory.path(),
+                           .clock = &platform::posix::make_platform().clock};
     auto database = make_database(place);
     database->migrate({},
                       "CREATE TABLE t AS WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 "
