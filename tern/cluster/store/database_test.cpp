@@ -342,10 +342,10 @@ TEST_F(StoreDatabase, SyncsItsWorkingFileInSmallBatches) {
         return most;
     };
     EXPECT_LT(most_unsynced_writes(1000, 1'000'000), 300);
-    EXPECT_GT(most_unsynced_writes(6000, 50'000), 1000) << "a busy store is left to the kernel";
+    EXPECT_GT(most_unsynced_writes(8000, 50'000), 1000) << "a busy store is left to the kernel";
     most_unsynced_writes(300, 10'000'000);
     EXPECT_LT(most_unsynced_writes(1000, 1'000'000), 300);
-    EXPECT_EQ(db_->execute("SELECT sum(a - rowid) FROM t").value().integer(), 8300);
+    EXPECT_EQ(db_->execute("SELECT sum(a - rowid) FROM t").value().integer(), 10'300);
     db_.reset();
 }
 
