@@ -195,6 +195,8 @@ TEST_F(StoreDatabase, TakesTimeAndRandomNumbersFromTheLog) {
     restart();
     position_ -= 64;
     EXPECT_EQ(write(sql).row(), first);
+    db_->read({.epoch_ms = 1000},
+              [&] { EXPECT_EQ(db_->execute(sql).value().text(), "1970-01-01 01:00:01"); });
 }
 
 TEST_F(StoreDatabase, OnlyReadsOutsideAnEntryAndLimitsAQuery) {
