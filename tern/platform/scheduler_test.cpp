@@ -66,6 +66,7 @@ class SchedulerTest : public testing::Test, protected Clock {
     std::atomic<std::int64_t> now_ns_{kNanosPerSecond};
     static inline thread_local std::int64_t cpu_ns = 0;
     std::atomic<bool> is_on_{false};
+    bool has_cpu_ = false;  // A task may still read it during TearDown().
     std::array<Probe, 3> probes_;
     std::optional<Scheduler> scheduler_;
 
@@ -138,10 +139,9 @@ TEST_F(SchedulerTest, TheOthersGoOnWhileOneTaskBlocks) {
 }
 
 TEST_F(SchedulerTest, SpreadsUnderLoadAndGathersAfterIt) {
-    bool has_cpu = false;
     probes_[2].work = [&] {
         now_ns_ += Scheduler::kSpreadPeriodNs;
-        if (has_cpu) cpu_ns += Scheduler::kSpreadPeriodNs;
+        if (has_cpu_) cpu_ns += Scheduler::kSpreadPeriodNs;
         return is_on_ ? 1 : 0;
     };
     start(Scheduler::Spreading::under_load);
@@ -149,7 +149,7 @@ TEST_F(SchedulerTest, SpreadsUnderLoadAndGathersAfterIt) {
     run_until([&] { return probes_[2].cycles > 10; });
     EXPECT_FALSE(scheduler_->is_spread()) << "it has only waited for a CPU";
     is_on_ = false;
-    has_cpu = true;
+    has_cpu_ = true;
     run_until([&] { return probes_[2].cycles > 20; });
     EXPECT_FALSE(scheduler_->is_spread()) << "it has only polled";
     is_on_ = true;
