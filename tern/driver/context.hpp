@@ -198,6 +198,8 @@ struct DriverContext {
 
     /// The default of a subscription's `lean` parameter (log_store.hpp).
     bool lean_subscriptions = false;
+    /// The default of a subscription's `rcv-backlog` parameter (backlog_window.hpp).
+    std::int32_t receiver_backlog_length = 0;
     /// Lean publications are files in the driver's directory up to this total length.
     std::int64_t lean_directory_length = 0;
     /// An endpoint that has never replied moves on to the next address of its name.

@@ -298,7 +298,8 @@ std::unique_ptr<CongestionControl> ImageStreams::make_congestion_control(
     const std::int32_t window =
         logbuffer::receiver_window_length(setup.term_length, window_length(*stream.endpoint));
     if ((own.empty() ? context.congestion_control : own) != "cubic") {
-        const auto backlog = stream.endpoint->endpoint->channel().receiver_backlog_length();
+        const auto backlog = stream.endpoint->endpoint->channel().receiver_backlog_length(
+            context.receiver_backlog_length);
         if (backlog == 0) return std::make_unique<StaticWindowCongestionControl>(window);
         return std::make_unique<BacklogWindow>(window, backlog, setup.term_length);
     }

@@ -131,7 +131,8 @@ UdpChannel UdpChannel::parse(std::string_view uri_text, const HostResolver& reso
     channel.so_tos_ = traffic_class_of(uri);
     channel.counts_unreachable_ = uri.get_bool(uri_key::kCountUnreachable).value_or(false);
     channel.rcv_wnd_ = size_of<std::int32_t>(uri, uri_key::kReceiverWindow);
-    channel.rcv_backlog_ = size_of<std::int32_t>(uri, uri_key::kReceiverBacklog);
+    if (uri.contains(uri_key::kReceiverBacklog))
+        channel.rcv_backlog_ = size_of<std::int32_t>(uri, uri_key::kReceiverBacklog);
     channel.nak_delay_ = uri.get_duration_ns(uri_key::kNakDelay);
     channel.timestamps_ = TimestampOffsets::parse(uri);
     check_transport_security(uri, channel.uri_, can_seal);

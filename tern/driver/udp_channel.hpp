@@ -78,7 +78,9 @@ class UdpChannel {
     [[nodiscard]] std::uint32_t send_buffer_length() const noexcept { return so_sndbuf_; }
     [[nodiscard]] std::uint32_t receive_buffer_length() const noexcept { return so_rcvbuf_; }
     [[nodiscard]] std::int32_t receiver_window_length() const noexcept { return rcv_wnd_; }
-    [[nodiscard]] std::int32_t receiver_backlog_length() const noexcept { return rcv_backlog_; }
+    [[nodiscard]] std::int32_t receiver_backlog_length(std::int32_t by_default = 0) const noexcept {
+        return rcv_backlog_.value_or(by_default);
+    }
     [[nodiscard]] std::optional<std::int64_t> nak_delay_ns() const noexcept { return nak_delay_; }
     [[nodiscard]] const std::string& congestion_control() const noexcept { return cc_; }  ///< `cc`
     [[nodiscard]] std::optional<std::int64_t> group_tag() const noexcept { return group_tag_; }
@@ -106,7 +108,7 @@ class UdpChannel {
     bool counts_unreachable_ = false;
     std::uint32_t so_rcvbuf_ = 0;
     std::int32_t rcv_wnd_ = 0;
-    std::int32_t rcv_backlog_ = 0;
+    std::optional<std::int32_t> rcv_backlog_;
     TimestampOffsets timestamps_;
     std::optional<std::int64_t> nak_delay_;
     std::optional<std::int64_t> group_tag_;

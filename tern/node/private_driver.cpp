@@ -18,6 +18,7 @@ namespace {
 constexpr const char* kPrivateDirectory = "/dev/null/embedded-driver";
 /// The driver and its clients are paused together and end together, so neither times the other out.
 constexpr std::int64_t kNeverNs = INT64_MAX / 8;
+constexpr std::int32_t kReplyBacklog = 2 << 20;
 
 driver::DriverContext as_private(driver::DriverContext context) {
     context.aeron_directory = kPrivateDirectory;
@@ -29,6 +30,8 @@ driver::DriverContext as_private(driver::DriverContext context) {
     context.client_liveness_timeout_ns = kNeverNs;
     context.publication_unblock_timeout_ns = 2 * kNeverNs;
     context.lean_subscriptions = true;
+    // Replies keep arriving while the application is busy with earlier ones.
+    context.receiver_backlog_length = kReplyBacklog;
     context.tries_every_address = true;
     context.re_resolution_check_interval_ns =
         std::min(context.re_resolution_check_interval_ns, platform::Ticks::kQuietIntervalNs / 2);

@@ -9,7 +9,9 @@
 #include <vector>
 
 #include "tern/logbuffer/term_cleaner.hpp"
+#include "tern/platform/posix/huge_page.hpp"
 #include "tern/platform/posix/platform.hpp"
+#include "tern/platform/posix/private_storage.hpp"
 #include "tests/cost/counted_calls.hpp"
 
 namespace tern::cost {
@@ -71,6 +73,28 @@ TEST_F(PagesCost, AHugePageKeepsItsContentsAndIsWrittenWithoutPageFaults) {
     const auto before = page_faults();
     std::ranges::fill(page, std::byte{1});
     EXPECT_LT(page_faults() - before, 16) << "this test needs Linux 6.1 and a free huge page";
+}
+
+TEST_F(PagesCost, AnEmbeddedDriverGetsHugePagesOnlyWhereItAsks) {
+    constexpr auto kLength = platform::Mapping::kHugePageLength;
+    const auto own = platform::posix::make_private_storage(storage_, "/private");
+    const auto log = own->create_mapped("/private/log", 24 << 20, {.sparse = true});
+    const auto page = log->bytes().subspan(kLength, kLength);
+    const auto faults_to_fill = [&] {
+        const auto before = page_faults();
+        std::ranges::fill(page, std::byte{1});
+        return page_faults() - before;
+    };
+    if (!platform::posix::are_huge_pages_allowed())
+        GTEST_SKIP() << "this machine has no transparent huge pages";
+    page.back() = std::byte{7};
+    log->huge_page_job(kLength)();
+    EXPECT_EQ(page.back(), std::byte{7});
+    EXPECT_LT(faults_to_fill(), 16) << "this test needs Linux 6.1 and a free huge page";
+    const auto late = log->huge_page_job(kLength);
+    log->release(page);
+    late();
+    EXPECT_GT(faults_to_fill(), 16);
 }
 
 TEST_F(PagesCost, AHugePageThatComesAfterItsRangeWasReleasedTakesNoMemory) {

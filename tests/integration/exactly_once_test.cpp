@@ -118,6 +118,60 @@ TEST_F(ExactlyOnceInNode, AMillionQueriesLeaveTheLogUnchanged) {
     EXPECT_EQ(node_.counter(memory::counter_type::kClusterCommitPosition), position);
 }
 
+/// The terms are short, so some bursts begin at the end of one.
+TEST_F(ExactlyOnceInNode, EveryWaitEndsWithAResult) {
+    constexpr int kRequests = 20'000;
+    start(node::make_builtin_service("echo", true));
+    int results = 0;
+    const auto count = [&](const auto& result) { results += as_text(result.reply) == "r" ? 1 : 0; };
+    const auto client = node::exactly_once_client(
+        context(), {.on_result = count, .max_calls = 100, .on_query_result = count});
+    const auto wait = [&] {
+        const int before = results;
+        client->wait();
+        return results > before;
+    };
+    EXPECT_FALSE(wait());
+    for (int i = 0; i < kRequests; ++i) {
+        while (!client->call_async("r")) ASSERT_TRUE(wait());
+        while (!client->query_async({.request = as_bytes("r")})) ASSERT_TRUE(wait());
+    }
+    while (client->pending() > 0) ASSERT_TRUE(wait());
+    EXPECT_EQ(results, 2 * kRequests);
+}
+
+TEST_F(ExactlyOnceInNode, RepliesKeepArrivingWhileTheCallerIsBusy) {
+    constexpr int kCalls = 1000;
+    const std::string command(1024, 'c');
+    start(node::make_builtin_service("echo", true));
+    auto with_long_terms = context("16m");
+    with_long_terms.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=16m";
+    const auto client =
+        node::exactly_once_client(with_long_terms, {.on_result = [](const auto&) {}});
+    client->call("connect");
+    for (int i = 0; i < kCalls; ++i) ASSERT_TRUE(client->call_async(command));
+    client->poll();
+    const auto& counters = node_.node().driver()->counters();
+    const auto has_sent_replies = [&] {
+        bool has_sent = false;
+        counters.for_each([&](std::int32_t id) {
+            has_sent |= counters.type_id(id) == memory::counter_type::kSenderPosition &&
+                        counters.label(id).contains("lean=true") &&
+                        counters.value(id) > kCalls * std::ssize(command);
+        });
+        return has_sent;
+    };
+    node_.await(has_sent_replies, "all replies to be sent");
+}
+
+TEST_F(ExactlyOnceInNode, AnEmbeddedDriverPreallocatesALargeLogBuffer) {
+    start_machine(false);
+    const auto client = node::connect_with_embedded_driver(context());
+    const auto publication =
+        client->aeron().add_publication("aeron:ipc?term-length=16m|sparse=false", 1);
+    EXPECT_EQ(publication->term_buffer_length(), 16 << 20);
+}
+
 TEST_F(ExactlyOnceInNode, EveryKindOfAnswerEndsTheCall) {
     start_machine(true);
     const auto client = node::exactly_once_client(context());
@@ -188,8 +242,10 @@ TEST_F(ExactlyOnceInNode, CallsEndWhenThereIsNoCluster) {
         context(), {.on_result = on_result, .timeout_ns = 100 * kNanosPerMilli});
     expect_error(*client, "count", Status::not_applied, "timed out after 100ms: no leader");
     ASSERT_TRUE(client->call_async("count"));
+    client->wait();
+    ASSERT_TRUE(client->call_async("count"));
     client->close();
-    EXPECT_THAT(statuses, ::testing::ElementsAre(Status::not_applied));
+    EXPECT_THAT(statuses, ::testing::ElementsAre(Status::not_applied, Status::not_applied));
     expect_error(*client, "count", Status::not_applied, "closed");
 }
 

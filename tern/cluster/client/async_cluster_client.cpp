@@ -371,7 +371,7 @@ std::int64_t AsyncClusterClient::Impl::track_ingress_result(std::int64_t result)
     return result;
 }
 
-std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts) {
+std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts, bool flushes) {
     if (!may_send()) return is_connecting() ? client::kNotConnected : client::kPublicationClosed;
     if (parts.size() == 1 && fits_frame(*ingress_, parts.front().size())) {
         client::BufferClaim claim;
@@ -383,12 +383,13 @@ std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts) 
                         message.size());
         }
         claim.commit();
-        ingress_->flush_driver();
+        if (flushes) flush();
         return track_ingress_result(result);
     }
     parts_.assign(1, ConstBytes(session_header_));
     parts_.insert(parts_.end(), parts.begin(), parts.end());
-    return track_ingress_result(ingress_->offer(parts_));
+    return track_ingress_result(flushes ? ingress_->offer(parts_)
+                                        : ingress_->offer_without_waking(parts_));
 }
 
 std::int64_t AsyncClusterClient::Impl::try_claim(std::int32_t length, client::BufferClaim& claim) {
@@ -506,6 +507,10 @@ std::int64_t AsyncClusterClient::offer(ConstBytes message) { return impl_->offer
 std::int64_t AsyncClusterClient::offer(std::span<const ConstBytes> parts) {
     return impl_->offer(parts);
 }
+std::int64_t AsyncClusterClient::offer_without_flush(ConstBytes message) {
+    return impl_->offer({&message, 1}, false);
+}
+void AsyncClusterClient::flush() { impl_->flush(); }
 std::int64_t AsyncClusterClient::try_claim(std::int32_t length, client::BufferClaim& claim) {
     return impl_->try_claim(length, claim);
 }

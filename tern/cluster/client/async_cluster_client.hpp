@@ -129,6 +129,11 @@ class AsyncClusterClient {
     void begin_close();
 
   private:
+    // It sends bursts, which an embedded driver can put into few datagrams if it sees them whole.
+    friend class ExactlyOnceClient;
+    std::int64_t offer_without_flush(ConstBytes message);
+    void flush();
+
     class Impl;
     std::unique_ptr<Impl> impl_;
 };

@@ -27,7 +27,10 @@ class AsyncClusterClient::Impl {
 
     int do_work();
     void begin_close();
-    std::int64_t offer(std::span<const ConstBytes> parts);
+    std::int64_t offer(std::span<const ConstBytes> parts, bool flushes = true);
+    void flush() const {
+        if (ingress_) ingress_->flush_driver();
+    }
     std::int64_t try_claim(std::int32_t length, client::BufferClaim& claim);
     bool send_keep_alive();
     bool request_snapshot(std::int64_t correlation_id);

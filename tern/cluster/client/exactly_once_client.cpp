@@ -51,6 +51,7 @@ class ExactlyOnceClient::Impl {
     QueryReply read(const ServiceQuery& query, PollingTurns::Lock& lock);
     std::optional<QueryId> query_async(const ServiceQuery& query);
     int poll();
+    void await_result(PollingTurns::Lock& lock);
     [[nodiscard]] std::size_t pending() const noexcept {
         return window_.size() + (queries_ ? queries_->size() : 0);
     }
@@ -115,6 +116,7 @@ class ExactlyOnceClient::Impl {
     PollingTurns turns_;
     bool is_busy_ = false;
     bool is_closed_ = false;
+    std::uint64_t results_ = 0;  // of calls and queries
 
     /// The unfinished blocking calls. A callback's exception can end such a call early.
     std::map<CallId, std::shared_ptr<Outcome>> awaited_;
@@ -190,7 +192,7 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
 
 void ExactlyOnceClient::Impl::refuse_callback() const {
     if (is_busy_)
-        throw Error("a callback must not use call(), poll() or close(): use call_async()");
+        throw Error("a callback must not use call(), wait(), poll() or close(): use call_async()");
 }
 
 std::optional<CallId> ExactlyOnceClient::Impl::add(ConstBytes command,
@@ -235,6 +237,7 @@ QueryReply ExactlyOnceClient::Impl::read(const ServiceQuery& query, PollingTurns
 }
 
 void ExactlyOnceClient::Impl::on_query_result(const QueryResult& result) {
+    ++results_;
     turns_.wake_others();
     if (const auto awaited = awaited_queries_.extract(result.id); !awaited) {
         if (on_query_result_) on_query_result_(result);
@@ -272,6 +275,7 @@ std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttribut
 }
 
 void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
+    ++results_;
     turns_.wake_others();
     if (result.status == CallStatus::ok) sole_member_.reset();
     if (const auto awaited = awaited_.extract(result.id)) {
@@ -298,6 +302,12 @@ int ExactlyOnceClient::Impl::poll() {
     }
     window_.advance(now_ns, is_connected() && !sole_member_ ? refusal_ : obstacle_);
     return session_ ? work + send() : work;
+}
+
+void ExactlyOnceClient::Impl::await_result(PollingTurns::Lock& lock) {
+    const std::uint64_t before = results_;
+    for (int work = poll(); results_ == before && pending() > 0; work = poll()) wait(lock, work);
+    turns_.wake_others();
 }
 
 void ExactlyOnceClient::Impl::open_session() {
@@ -367,7 +377,9 @@ int ExactlyOnceClient::Impl::send() {
     for (ConstBytes message = window_.next_message(); !message.empty();
          message = window_.next_message()) {
         try {
-            if (session_->offer(message) <= 0) break;
+            const std::int64_t result = session_->offer_without_flush(message);
+            if (result == client::kAdminAction) ++count;  // The next poll can go on at once.
+            if (result <= 0) break;
         } catch (const Error& too_long) {
             window_.refuse(std::max(message.size(), CallEnvelope::kLength + 1), too_long.what());
             break;
@@ -375,6 +387,7 @@ int ExactlyOnceClient::Impl::send() {
         window_.on_sent();
         ++count;
     }
+    if (count > 0) session_->flush();
     return count;
 }
 
@@ -450,6 +463,10 @@ std::optional<QueryId> ExactlyOnceClient::query_async(const ServiceQuery& query)
 int ExactlyOnceClient::poll() {
     const auto lock = impl_->lock();
     return impl_->poll();
+}
+void ExactlyOnceClient::wait() {
+    auto lock = impl_->lock();
+    impl_->await_result(lock);
 }
 std::size_t ExactlyOnceClient::pending() const noexcept {
     const auto lock = impl_->lock();

@@ -6,18 +6,18 @@
 //     const std::string reply = client.call("deposit 10");     // blocks
 //
 //     ExactlyOnceClient client(context, {.on_result = on_result});
-//     while (!client.call_async(command)) client.poll();       // the window is full
-//     while (client.pending() > 0) client.poll();              // results arrive in order
+//     while (!client.call_async(command)) client.wait();       // the window is full
+//     while (client.pending() > 0) client.wait();              // results arrive in order
 //
-// It connects in the background of call() and poll(), and again whenever its session ends.
+// It connects in the background of call(), wait() and poll(), and again whenever its session ends.
 // `context.listener` is optional here. It receives the service's plain messages, which are
 // delivered at most once. A client that has made only queries opens no session.
 // Once a cluster has responded, the client treats the members of any other as unavailable.
 //
-// Callbacks run inside call(), poll() and close(). They may use call_async(), but not those three.
-// Their exceptions leave through those calls, and the unfinished calls go on.
-// Thread safety: any thread. The calls of several threads are in flight together. Callbacks never
-// overlap, but can run on any of those threads. Spec: chapter 54.
+// Callbacks run inside call(), wait(), poll() and close(). They may use call_async(), but not
+// those. Their exceptions leave through those calls, and the unfinished calls go on. Thread safety:
+// any thread. The calls of several threads are in flight together. Callbacks never overlap, but can
+// run on any of those threads. Spec: chapter 54.
 
 #include <cstddef>
 #include <memory>
@@ -51,7 +51,8 @@ class ExactlyOnceClient {
     std::string call(ConstBytes command);
     std::string call(std::string_view command) { return call(as_bytes(command)); }
 
-    /// Queues a copy of the command for poll() to send. Returns nothing if the window is full.
+    /// Queues a copy of the command for wait() or poll() to send. Returns nothing if the window
+    /// is full.
     /// Throws Error if the client is closed or CallOptions::on_result is not set.
     [[nodiscard]] std::optional<CallId> call_async(ConstBytes command);
     [[nodiscard]] std::optional<CallId> call_async(std::string_view command) {
@@ -100,6 +101,9 @@ class ExactlyOnceClient {
 
     /// Connects, sends, resends and delivers results, without waiting. Returns the work done.
     int poll();
+    /// Polls and sleeps until a call or query has finished, which takes at most its timeout. It
+    /// returns at once if none is unfinished.
+    void wait();
     /// The number of unfinished calls and queries.
     [[nodiscard]] std::size_t pending() const noexcept;
     /// Makes poll() open a session, even if the client has made only queries.

@@ -192,13 +192,16 @@ int QueryClient::send(ReaderConnection& connection) {
     for (auto query = queries_.upper_bound(last_sent_id_); query != queries_.end();
          ++query, ++count) {
         try {
-            if (!connection.offer(query->second.request)) break;
+            const std::int64_t result = connection.offer_without_flush(query->second.request);
+            if (result == client::kAdminAction) ++count;  // The next poll can go on at once.
+            if (result <= 0) break;
         } catch (const Error& too_long) {
             finish({.id = query->first, .status = QueryStatus::too_long, .error = too_long.what()});
             break;
         }
         last_sent_id_ = query->first;
     }
+    if (count > 0) connection.flush();
     return count;
 }
 

@@ -37,6 +37,11 @@ class ReaderConnection {
     /// Returns false if there is no room now. Throws Error if the request is too long for the
     /// channel.
     [[nodiscard]] bool offer(ConstBytes request) { return ingress_.offer({&request, 1}) > 0; }
+    /// The same for a burst, after which the caller must call flush().
+    [[nodiscard]] std::int64_t offer_without_flush(ConstBytes request) {
+        return ingress_.offer_without_waking({&request, 1});
+    }
+    void flush() const { ingress_.flush_driver(); }
 
   private:
     void on_message(ConstBytes message);

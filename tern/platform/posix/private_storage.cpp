@@ -9,6 +9,7 @@
 #include <system_error>
 #include <utility>
 
+#include "tern/platform/posix/huge_page.hpp"
 #include "tern/platform/posix/page_release.hpp"
 
 namespace tern::platform::posix {
@@ -23,12 +24,15 @@ namespace {
 class PrivateMapping final : public Mapping {
   public:
     PrivateMapping(std::string path, std::size_t size) : path_(std::move(path)), size_(size) {
-        void* const memory = ::mmap(nullptr, size, PROT_READ | PROT_WRITE,
+        void* const memory = ::mmap(huge_page_hint(size), size, PROT_READ | PROT_WRITE,
                                     MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
         if (memory == MAP_FAILED) fail_to_map(path_, errno);
         memory_.reset(memory, [size](void* unused) { ::munmap(unused, size); });
         ::madvise(memory, size, MADV_NOHUGEPAGE);
     }
+
+    PrivateMapping(std::string path, const PrivateMapping& other)
+        : path_(std::move(path)), size_(other.size_), memory_(other.memory_) {}
 
     Bytes bytes() noexcept override { return {static_cast<std::byte*>(memory_.get()), size_}; }
     [[nodiscard]] const std::string& path() const noexcept override { return path_; }
@@ -37,6 +41,17 @@ class PrivateMapping final : public Mapping {
         ::madvise(part.data(), part.size(), MADV_POPULATE_WRITE);
     }
     void release(Bytes part) noexcept override { release_pages(part, MADV_DONTNEED); }
+    /// Huge pages are allowed only during the job, so that a stream gets small ones once it is
+    /// slow.
+    BackgroundJob huge_page_job(std::int64_t offset) override {
+        if (!are_huge_pages_allowed()) return {};
+        bring_in(bytes().subspan(static_cast<std::size_t>(offset), 1));
+        return [kept = memory_, page = bytes().data() + offset] {
+            ::madvise(page, kHugePageLength, MADV_HUGEPAGE);
+            make_huge_page(page);
+            ::madvise(page, kHugePageLength, MADV_NOHUGEPAGE);
+        };
+    }
 
   private:
     std::string path_;
@@ -74,6 +89,13 @@ class PrivateStorage final : public Storage {
         const std::scoped_lock lock(mutex_);
         return files_.erase(path) > 0;
     }
+    void rename(const std::string& from, const std::string& to) override {
+        if (!is_private(from)) return real_.rename(from, to);
+        const std::scoped_lock lock(mutex_);
+        const auto file = files_.extract(from);
+        if (!file) fail_to_map(from, ENOENT);
+        files_.insert_or_assign(to, PrivateMapping(to, file.mapped()));
+    }
     std::int64_t file_size(const std::string& path) override {
         return is_private(path) ? open_mapped(path, Access::read_only)->size()
                                 : real_.file_size(path);
@@ -96,11 +118,14 @@ class PrivateStorage final : public Storage {
     }
     bool is_directory(const std::string& path) override { return real_.is_directory(path); }
     void remove_all(const std::string& path) override { real_.remove_all(path); }
-    void rename(const std::string& from, const std::string& to) override { real_.rename(from, to); }
     std::vector<std::string> list(const std::string& directory) override {
         return real_.list(directory);
     }
     void sync_directory(const std::string& directory) override { real_.sync_directory(directory); }
+    std::unique_ptr<BackgroundWorker> make_worker(const std::string& name,
+                                                  const BackgroundJob& job) override {
+        return real_.make_worker(name, job);
+    }
 
   private:
     [[nodiscard]] bool is_private(const std::string& path) const {

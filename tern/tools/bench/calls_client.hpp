@@ -2,6 +2,7 @@
 #pragma once
 
 #include <algorithm>
+#include <utility>
 
 #include "tern/node/embedded_client.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -28,13 +29,17 @@ class CallsClient final : public LoadClient {
     void poll() override {
         check_interruption();
         const auto before = answered_;
-        const int work = client_->poll();
+        if (std::exchange(is_full_, false)) {
+            client_->wait();
+            idle_->reset();
+        } else {
+            idle_->idle(client_->poll());
+        }
         if (answered_ > before) {
             const auto now_ns = clock_.nano_time();
             longest_wait_ns_ = std::max(longest_wait_ns_, now_ns - waiting_since_ns_);
             waiting_since_ns_ = now_ns;
         }
-        idle_->idle(work);
     }
     /// The longest time without a reply while asynchronous calls were in flight.
     [[nodiscard]] std::int64_t longest_wait_ns() const noexcept { return longest_wait_ns_; }
@@ -48,7 +53,8 @@ class CallsClient final : public LoadClient {
     }
     bool offer(std::size_t length) override {
         command_.resize(length, 'x');
-        if (!client_->call_async(command_)) return false;
+        is_full_ = !client_->call_async(command_);
+        if (is_full_) return false;
         if (sent_ == answered_) waiting_since_ns_ = clock_.nano_time();
         ++sent_;
         return true;
@@ -69,6 +75,7 @@ class CallsClient final : public LoadClient {
     std::int64_t waiting_since_ns_ = 0;
     std::int64_t longest_wait_ns_ = 0;
     std::string command_;
+    bool is_full_ = false;
     std::int64_t sent_ = 0;
     std::int64_t answered_ = 0;
     std::unique_ptr<platform::IdleStrategy> idle_ = platform::make_idle_strategy("backoff");

@@ -12,7 +12,6 @@
 #include "tern/node/embedded_client.hpp"
 #include "tern/node/run_member.hpp"
 #include "tern/platform/posix/signals.hpp"
-#include "tern/platform/posix/thread.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
@@ -152,7 +151,7 @@ class TallyLoad {
     }
     void poll() {
         if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
-        if (client_->poll() == 0) platform::posix::yield_thread();
+        client_->wait();
     }
     bool read_events() {
         if (event_query_) return false;
