@@ -111,7 +111,7 @@ class BareMember {
     BareMember(std::size_t id, const std::vector<std::string>& endpoints,
                const BenchDirectory& directory, platform::Platform platform, bool works_like_calls)
         : socket_(endpoints.at(id)), file_(create_bare_file(directory, id, platform)) {
-        if (works_like_calls) calls_.emplace();
+        if (works_like_calls) calls_.emplace(platform.storage, id == 0);
         for (const auto& each : endpoints) endpoints_.push_back(QuorumSocket::parse(each));
         thread_ = platform.storage.make_worker("bare-member", [id, this] {
             try {
@@ -222,6 +222,7 @@ class BareQuorum final : public LoadClient {
                 remote_members_.emplace_back(hosts[id].get(), member);
             }
         }
+        if (load.works_like_calls) calls_.emplace(platform.storage);
         platform::posix::WakeSet::of_this_thread().add(socket_.descriptor());
         if (load.idle_sessions > 0)
             heartbeats_ = std::async(std::launch::async,
@@ -239,7 +240,11 @@ class BareQuorum final : public LoadClient {
     [[nodiscard]] std::int64_t answered() const noexcept override { return answered_; }
     void poll() override {
         flush();
-        while (socket_.has_message()) answered_ = std::max(answered_, socket_.receive().count);
+        while (socket_.has_message()) {
+            const auto replies = socket_.receive();
+            answered_ = std::max(answered_, replies.count);
+            if (calls_) calls_->on_replies(socket_.bytes_of(replies));
+        }
     }
 
   private:
@@ -256,6 +261,7 @@ class BareQuorum final : public LoadClient {
                          : in_flight >= kMaxInFlight)
             return false;
         ++sent_;
+        if (calls_) calls_->on_command(length_);
         if (!is_batching_) flush();
         return true;
     }
@@ -296,6 +302,7 @@ class BareQuorum final : public LoadClient {
     }
 
     bool is_batching_;
+    std::optional<BareCallerWork> calls_;
     platform::Platform platform_;
     QuorumSocket socket_;
     std::int64_t buffer_length_ = socket_.buffer_length();
