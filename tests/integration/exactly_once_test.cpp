@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/client/aeron.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 #include "tern/node/embedded_client.hpp"
@@ -156,7 +157,7 @@ TEST_F(ExactlyOnceInNode, RepliesKeepArrivingWhileTheCallerIsBusy) {
         bool has_sent = false;
         counters.for_each([&](std::int32_t id) {
             has_sent |= counters.type_id(id) == memory::counter_type::kSenderPosition &&
-                        counters.label(id).contains("lean=true") &&
+                        counters.label(id).contains("term-length=16m") &&
                         counters.value(id) > kCalls * std::ssize(command);
         });
         return has_sent;
