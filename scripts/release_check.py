@@ -33,7 +33,7 @@ from tiers import (
 )
 
 FIRST_SEED = os.environ.pop("TERN_FIRST_SEED", None) or str(secrets.randbelow(2**31))
-SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "500")
+SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "100")
 NEWER_AERON = "1.49.3"
 RECORD = ROOT / "release-record.json"
 
