@@ -116,7 +116,7 @@ class ExactlyOnceClient::Impl {
     PollingTurns turns_;
     bool is_busy_ = false;
     bool is_closed_ = false;
-    std::uint64_t results_ = 0;  // of calls and queries
+    std::uint64_t results_ = 0;  // It counts the calls and queries that have finished.
 
     /// The unfinished blocking calls. A callback's exception can end such a call early.
     std::map<CallId, std::shared_ptr<Outcome>> awaited_;

@@ -14,10 +14,11 @@
 // delivered at most once. A client that has made only queries opens no session.
 // Once a cluster has responded, the client treats the members of any other as unavailable.
 //
-// Callbacks run inside call(), wait(), poll() and close(). They may use call_async(), but not
-// those. Their exceptions leave through those calls, and the unfinished calls go on. Thread safety:
-// any thread. The calls of several threads are in flight together. Callbacks never overlap, but can
-// run on any of those threads. Spec: chapter 54.
+// Callbacks run inside call(), wait(), poll() and close(). They may use call_async(), but not those
+// four. Their exceptions leave through those calls, and the unfinished calls go on.
+//
+// Thread safety: any thread. The calls of several threads are in flight together. Callbacks never
+// overlap, but can run on any of those threads. Spec: chapter 54.
 
 #include <cstddef>
 #include <memory>
