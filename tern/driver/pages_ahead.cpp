@@ -7,9 +7,20 @@
 #include "tern/logbuffer/position.hpp"
 
 namespace tern::driver {
+namespace {
+constexpr std::int64_t kPage = 4096;
+}  // namespace
+
+std::int64_t PagesAhead::wanted_end() const noexcept {
+    return std::min(align_up(seen_ + lead_, kPage), end_);
+}
+
+std::int64_t PagesAhead::bytes_left() const noexcept {
+    return std::max<std::int64_t>(pending_end_ - ready_, 0) +
+           std::max<std::int64_t>(wanted_end() - std::max(ready_, batch_end_), 0);
+}
 
 int PagesAhead::go_on(std::int64_t position) {
-    constexpr std::int64_t kPage = 4096;
     constexpr std::int64_t kStridesAhead = 8;  // a stride: from one look to the next
     const std::int64_t log_length = logbuffer::kPartitionCount * term_length_;
     // Other processes write positions: they may say anything.
@@ -21,7 +32,7 @@ int PagesAhead::go_on(std::int64_t position) {
         end_ = is_endless_ ? INT64_MAX : ready_ + log_length;
     }
     // By the look before this one: a message that has just come is not kept waiting.
-    const std::int64_t wanted = std::min(align_up(seen_ + lead_, kPage), end_);
+    const std::int64_t wanted = wanted_end();
     const std::int64_t stride = std::min(position - std::exchange(seen_, position), kMaxLead);
     lead_ = std::clamp(kStridesAhead * stride, lead_,
                        is_endless_ ? std::min(kMaxStep, term_length_) : kMaxLead);
@@ -30,7 +41,7 @@ int PagesAhead::go_on(std::int64_t position) {
         ready_ = std::max(ready_, batch_end_);
         if (ready_ >= wanted) {
             if (ready_ >= end_) mapping_ = nullptr;
-            return is_endless_ && stride > kPage ? 1 : 0;  // The next look will have work.
+            return bytes_left() > kPage ? 1 : 0;
         }
         pending_end_ = batch_end_ = wanted;
     }
@@ -41,7 +52,8 @@ int PagesAhead::go_on(std::int64_t position) {
     mapping_->bring_in(mapping_->bytes().subspan(static_cast<std::size_t>(end_offset - length),
                                                  static_cast<std::size_t>(length)));
     pending_end_ -= length;
-    return length > kPage ? 1 : 0;  // a slow stream is no reason to stay awake
+    // A slow stream is no reason to stay awake.
+    return length > kPage || bytes_left() > kPage ? 1 : 0;
 }
 
 }  // namespace tern::driver

@@ -35,11 +35,14 @@ class PagesAhead {
         return pages;
     }
 
-    /// The stream has come so far. Returns work done.
+    /// The stream has come so far. Returns work done, which is 0 only if at most a page is left.
     int follow(std::int64_t position) { return mapping_ == nullptr ? 0 : go_on(position); }
 
   private:
     int go_on(std::int64_t position);
+    [[nodiscard]] std::int64_t wanted_end() const noexcept;
+    /// What later calls will pre-fault, even if the stream stops here.
+    [[nodiscard]] std::int64_t bytes_left() const noexcept;
 
     platform::Mapping* mapping_ = nullptr;  // null: nothing is left to do
     std::int64_t term_length_ = 0;

@@ -82,6 +82,27 @@ TEST_F(PagesOfALog, have_no_gap_after_a_burst_near_the_end_of_the_file) {
     }
 }
 
+TEST_F(PagesOfALog, report_work_until_at_most_one_is_left) {
+    std::int64_t position = 0;
+    for (std::int64_t i = 0; position < kLog; ++i) {
+        position += (i * 7919) % (i % 50 == 0 ? 40 * kPage : 3 * kPage);
+        // The stream sometimes moves on before a batch is complete.
+        if (ahead_.follow(position) > 0 && i % 3 == 0) continue;
+        while (ahead_.follow(position) > 0) continue;
+        ASSERT_EQ(ahead_.follow(position), 0) << position;
+    }
+}
+
+TEST_F(PagesOfALog, report_work_while_a_batch_wraps_around_the_end_of_the_file) {
+    for (std::int64_t stride = kPage; stride < 9 * kPage; stride += kPage / 2) {
+        auto pages = PagesAhead::endless(*this, kTerm, nullptr);
+        for (std::int64_t position = kLog - 100 * kPage; position < kLog; position += stride) {
+            while (pages.follow(position) > 0) continue;
+            ASSERT_EQ(pages.follow(position), 0) << stride << ' ' << position;
+        }
+    }
+}
+
 TEST_F(PagesOfALog, whose_position_is_garbage_are_left_alone) {
     for (const std::int64_t position : {INT64_MIN, INT64_MAX, INT64_MIN, INT64_MAX}) {
         ahead_.follow(position);
