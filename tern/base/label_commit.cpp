@@ -8,16 +8,23 @@
 namespace tern {
 namespace {
 
-/// It is never freed, because other threads may read it while the process exits.
-constinit std::atomic<const std::string*> label_commit_text{nullptr};
+struct Label {
+    std::string text;
+    const Label* previous;
+};
+
+/// No label is ever freed, because other threads may read it while the process exits.
+constinit std::atomic<const Label*> latest_label{nullptr};
 
 }  // namespace
 
 std::string_view label_commit() {
-    const std::string* const text = label_commit_text.load();
-    return text == nullptr ? kCommit : std::string_view(*text);
+    const Label* const label = latest_label.load();
+    return label == nullptr ? kCommit : std::string_view(label->text);
 }
 
-void set_label_commit(std::string text) { label_commit_text = new std::string(std::move(text)); }
+void set_label_commit(std::string text) {
+    latest_label = new Label{std::move(text), latest_label.load()};
+}
 
 }  // namespace tern
