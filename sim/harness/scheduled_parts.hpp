@@ -33,7 +33,7 @@ class ScheduledParts final : public Agent {
             bit <<= 1U;
         }
         int work = 0;
-        std::optional<std::int64_t> committed;  // when the parts first ran out of work
+        std::optional<cluster::ConsensusModuleStatus> before;  // when the work first ran out
         for (int i = 0; i < kMaxPasses; ++i) {
             const int passed = pass();
             work += passed;
@@ -42,11 +42,11 @@ class ScheduledParts final : public Agent {
             const std::int64_t now_ns = clock_.nano_time();
             // A thread can be paused while it reads the clock, and the node may close meanwhile.
             if (is_closed()) return work;
-            if (!committed) committed = commit_position();
+            if (!before) before = node_.module()->status();
             if (ticks_.begin_sleep(now_ns) <= now_ns) continue;
             // A part whose output was blocked is about to try again.
             if (ticks_.deadline_ns() <= now_ns + platform::Ticks::kRetryNs) break;
-            if (const auto loss = find_loss(*committed);
+            if (const auto loss = find_loss(*before);
                 !loss.empty() && clock_.nano_time() == begin_ns && !has_new_client())
                 on_lost_(loss);
             break;
@@ -82,8 +82,10 @@ class ScheduledParts final : public Agent {
         ticks_ = own;
         return has_any;
     }
-    [[nodiscard]] std::int64_t commit_position() const {
-        return node_.module()->status().commit_position;
+    /// An only voter can commit within one tick what that tick logs, such as a new session.
+    [[nodiscard]] bool has_committed_late(const cluster::ConsensusModuleStatus& before) const {
+        return node_.module()->status().commit_position != before.commit_position &&
+               (before.voter_count > 1 || before.append_position > before.commit_position);
     }
 
     int pass() {
@@ -94,8 +96,8 @@ class ScheduledParts final : public Agent {
     }
 
     /// It runs each part as between ticks, and leaves the member's ticks as they were.
-    [[nodiscard]] std::string find_loss(std::int64_t committed) {
-        if (commit_position() != committed) return "a command has waited for a tick";
+    [[nodiscard]] std::string find_loss(const cluster::ConsensusModuleStatus& before) {
+        if (has_committed_late(before)) return "a command has waited for a tick";
         const platform::Ticks own = std::exchange(ticks_, platform::Ticks());
         const std::int64_t now_ns = clock_.nano_time();
         ticks_.note_activity();
