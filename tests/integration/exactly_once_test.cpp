@@ -2,9 +2,11 @@
 
 #include <gmock/gmock.h>
 
+#include <atomic>
 #include <memory>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "tern/client/aeron.hpp"
@@ -139,6 +141,33 @@ TEST_F(ExactlyOnceInNode, EveryWaitEndsWithAResult) {
     }
     while (client->pending() > 0) ASSERT_TRUE(wait());
     EXPECT_EQ(results, 2 * kRequests);
+}
+
+TEST_F(ExactlyOnceInNode, SeveralThreadsWaitThroughARestart) {
+    constexpr int kCallsPerPhase = 2000;
+    start_machine(true);
+    std::atomic<int> calls = 0;
+    std::atomic<int> results = 0;
+    const auto on_result = [&](const cluster::CallResult& result) {
+        EXPECT_EQ(as_text(result.reply), std::to_string(++results)) << result.error;
+    };
+    const auto client = node::exactly_once_client(
+        context(), {.on_result = on_result, .timeout_ns = support::kPatienceNs, .max_calls = 10});
+    const auto call_until = [&](const std::stop_token& stop) {
+        for (; !stop.stop_requested(); ++calls) {
+            while (!client->call_async("count")) client->wait();
+        }
+        while (client->pending() > 0) client->wait();
+    };
+    std::vector<std::jthread> threads(4);
+    for (auto& thread : threads) thread = std::jthread(call_until);
+    node_.await([&] { return results > kCallsPerPhase; }, "results");
+    node_.close();
+    const int before = results;
+    start_machine(true);
+    node_.await([&] { return results > before + kCallsPerPhase; }, "results after the restart");
+    threads.clear();
+    EXPECT_EQ(results, calls);
 }
 
 TEST_F(ExactlyOnceInNode, RepliesKeepArrivingWhileTheCallerIsBusy) {
