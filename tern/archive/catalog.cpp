@@ -280,7 +280,8 @@ void Catalog::refresh_checksum_ranges() {
         const bool is_wanted = (is_damaged || options_.frame_checksums) &&
                                !checksums_.contains(id) && has_record_checksum(at);
         if (is_wanted || checksums_.is_outdated(id, record_stamp(at))) {
-            notes_.push_back(checksums_.rebuild(record_summary(at), record_stamp(at)));
+            notes_.push_back(checksums_.rebuild(record_summary(at), record_stamp(at),
+                                                matches_record_checksum(at)));
         }
         if (is_wanted && is_damaged && options_.is_replicated) require_checksums(at);
     }

@@ -61,6 +61,14 @@ bool has_record_checksum(const std::byte* record) {
     return load<std::int32_t>(record + layout::kRecordChecksum) != 0;
 }
 
+bool matches_record_checksum(const std::byte* record) {
+    const auto length = load<std::uint32_t>(record + layout::kRecordLength);
+    const ConstBytes body{record + layout::kRecordHeaderLength, length};
+    const auto stored = load<std::int32_t>(record + layout::kRecordChecksum);
+    return stored != 0 && (stored == compute_checksum(Checksum::crc32c, body) ||
+                           stored == compute_checksum(Checksum::crc32, body));
+}
+
 std::optional<std::vector<std::byte>> without_flipped_bit(const std::byte* record, Checksum kind) {
     constexpr std::int32_t kMaxSearchedLength = 2048;  // The search takes quadratic time.
     const auto length = load<std::int32_t>(record + layout::kRecordLength);

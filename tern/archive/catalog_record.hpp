@@ -25,6 +25,9 @@ namespace tern::archive {
 [[nodiscard]] std::int32_t record_stamp(const std::byte* record);
 /// Whether an archive that records checksums was the last one to give the record its own checksum.
 [[nodiscard]] bool has_record_checksum(const std::byte* record);
+/// Whether such an archive was also the last one to change it. The record's length must have been
+/// checked.
+[[nodiscard]] bool matches_record_checksum(const std::byte* record);
 
 /// If the record differs from its checksum by exactly one bit: a copy with that bit restored. The
 /// record's length must have been checked.

@@ -45,9 +45,11 @@ bool ChecksumFile::is_outdated(std::int64_t recording_id, std::int32_t stamp) co
     return found != table_.end() && found->second.stamp != stamp;
 }
 
-std::string ChecksumFile::rebuild(const RecordingSummary& recording, std::int32_t stamp) {
+std::string ChecksumFile::rebuild(const RecordingSummary& recording, std::int32_t stamp,
+                                  bool record_matches_checksum) {
     const auto id = recording.recording_id;
-    auto found = survey_checksums(storage_, archive_directory_, recording, ranges(id));
+    auto found = survey_checksums(storage_, archive_directory_, recording, ranges(id),
+                                  record_matches_checksum);
     std::int64_t covered = 0;
     for (const auto& range : found.all()) covered += range.end - range.begin;
     table_[id] = {stamp, std::move(found)};

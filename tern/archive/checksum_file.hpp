@@ -41,7 +41,8 @@ class ChecksumFile {
     /// Whether the recording has an entry that was stored for another state of its catalog record.
     [[nodiscard]] bool is_outdated(std::int64_t recording_id, std::int32_t stamp) const noexcept;
     /// Rebuilds the entry from the frames, and returns a line for the operator.
-    std::string rebuild(const RecordingSummary& recording, std::int32_t stamp);
+    std::string rebuild(const RecordingSummary& recording, std::int32_t stamp,
+                        bool record_matches_checksum);
     /// A recording gets an entry only once it has a range.
     void update(std::int64_t recording_id, ChecksumEntry entry);
     /// Notes that every data frame in this segment of a stopped recording now has a checksum.

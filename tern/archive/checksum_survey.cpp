@@ -96,10 +96,18 @@ class ChecksumSurvey {
     std::int64_t whole_frames_end_ = -1;  // where the last frame with a whole-frame checksum ends
 };
 
+bool has_new_kind(const ChecksumRanges& found, const ChecksumRanges& outdated) {
+    const auto kind_of = [](const ChecksumRange& range) { return range.mode.checksum; };
+    return std::ranges::any_of(found.all(), [&](const ChecksumRange& range) {
+        return std::ranges::count(outdated.all(), kind_of(range), kind_of) == 0;
+    });
+}
+
 }  // namespace
 
 ChecksumRanges survey_checksums(platform::Storage& storage, const std::string& archive_directory,
-                                const RecordingSummary& recording, const ChecksumRanges& outdated) {
+                                const RecordingSummary& recording, const ChecksumRanges& outdated,
+                                bool record_matches_checksum) {
     ChecksumSurvey survey(recording, outdated);
     const SegmentGeometry geometry = recording.geometry();
     for (const auto base : list_segments(storage, archive_directory, recording.recording_id)) {
@@ -113,7 +121,13 @@ ChecksumRanges survey_checksums(platform::Storage& storage, const std::string& a
         SegmentFrames frames(*file, recording, base);
         survey.read(frames);
     }
-    return survey.finish();
+    ChecksumRanges found = survey.finish();
+    if (!record_matches_checksum || has_new_kind(found, outdated)) return found;
+    ChecksumRanges kept;
+    kept.copy_from(outdated, recording.start_position,
+                   recording.is_live() ? ChecksumRange::kOpen : recording.stop_position);
+    for (const auto& range : found.all()) kept.assign(range);
+    return kept;
 }
 
 }  // namespace tern::archive

@@ -7,6 +7,9 @@
 // frames with whole-frame checksums within one of the `outdated` ranges. Other software can only
 // have replaced the beginning or the end of such a range.
 //
+// If the catalog record matches its checksum and no frame has a new kind of checksum, no other
+// software was at work. A crash outdated the ranges, so all frames in them must have checksums.
+//
 // Errors: platform::StorageError. Thread safety: none.
 
 #include <string>
@@ -20,6 +23,7 @@ namespace tern::archive {
 [[nodiscard]] ChecksumRanges survey_checksums(platform::Storage& storage,
                                               const std::string& archive_directory,
                                               const RecordingSummary& recording,
-                                              const ChecksumRanges& outdated);
+                                              const ChecksumRanges& outdated,
+                                              bool record_matches_checksum);
 
 }  // namespace tern::archive

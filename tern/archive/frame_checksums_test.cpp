@@ -420,6 +420,42 @@ TEST_F(FrameChecksums, FindDamageFromWhileOtherSoftwareHadTheArchive) {
     EXPECT_EQ(replay(positions_[4]).error, "");
 }
 
+TEST_F(FrameChecksums, FindAnyDamageAfterACrashBetweenTheCatalogAndTheirFile) {
+    for (const int count : {1, 3}) {
+        for (const int damaged : {0, count - 1}) {
+            for (const int offset : {8, 40}) {  // the term offset, and the payload
+                open();
+                begin();
+                const auto position = write(Write(static_cast<std::size_t>(count))) + damaged * 128;
+                stop();
+                const auto outdated = test::read_file(ranges_path());
+                extend();
+                stop();
+                test::write_file(ranges_path(), outdated);
+                change(position + offset, 4, [](std::byte old) { return ~old; });
+                open();
+                expect_damage_at(position);
+            }
+        }
+    }
+}
+
+TEST_F(FrameChecksums, AreNotExpectedOfOtherSoftwareThatLaterTurnedThemOn) {
+    open();
+    begin();
+    write({{}, {}});
+    as_other_software(Checksum::none, [&] {
+        for (const auto algorithm : {Checksum::none, Checksum::crc32c}) {
+            open(algorithm, false);
+            extend();
+            write({{}, {}});
+            stop();
+        }
+    });
+    open();
+    expect_intact();
+}
+
 TEST_F(FrameChecksums, MayBeReplacedByAnArchiveTool) {
     open();
     begin();

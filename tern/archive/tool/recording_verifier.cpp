@@ -169,7 +169,8 @@ void RecordingVerifier::refresh_checksum_ranges(const CatalogEntry& entry, Verif
     const bool is_damaged = !checksums_.damage().empty();
     if (is_damaged) report.notes.push_back(checksums_.damage());
     if (is_damaged || checksums_.is_outdated(entry.id(), stamp)) {
-        (void)checksums_.rebuild(entry.summary, stamp);
+        (void)checksums_.rebuild(entry.summary, stamp,
+                                 matches_record_checksum(catalog_.record(entry).data()));
     }
 }
 

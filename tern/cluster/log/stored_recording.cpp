@@ -42,12 +42,6 @@ const archive::CatalogEntry& find_catalog_entry(const archive::CatalogFile& cata
     return *entry;
 }
 
-bool is_entry_intact(const archive::CatalogFile& catalog, const archive::CatalogEntry& entry) {
-    return entry.checksum == 0 ||
-           entry.checksum == catalog.compute_checksum(entry, archive::Checksum::crc32c) ||
-           entry.checksum == catalog.compute_checksum(entry, archive::Checksum::crc32);
-}
-
 /// Aeron and earlier releases do not store the ranges. Then the frames have to be surveyed,
 /// unless that was done for `same`, an earlier look at this state of the recording.
 void find_checksums(platform::Storage& storage, StoredRecording& recording,
@@ -58,10 +52,12 @@ void find_checksums(platform::Storage& storage, StoredRecording& recording,
     recording.are_checksums_surveyed =
         file.contains(id) ? file.is_outdated(id, recording.stamp) : has_record_checksum;
     if (!recording.are_checksums_surveyed) return;
-    recording.checksums = same != nullptr
-                              ? same->checksums
-                              : archive::survey_checksums(storage, recording.archive_directory,
-                                                          recording.summary, recording.checksums);
+    const bool matches_checksum = has_record_checksum && recording.is_catalog_entry_intact;
+    recording.checksums =
+        same != nullptr
+            ? same->checksums
+            : archive::survey_checksums(storage, recording.archive_directory, recording.summary,
+                                        recording.checksums, matches_checksum);
 }
 
 /// Whether the last frame of a recording that has not been stopped was written completely.
@@ -117,7 +113,8 @@ StoredRecording read_catalog_entry(platform::Storage& storage, const std::string
     recording.archive_directory = archive_directory;
     recording.summary = entry.summary;
     recording.stamp = archive::record_stamp(catalog.record(entry).data());
-    recording.is_catalog_entry_intact = is_entry_intact(catalog, entry);
+    recording.is_catalog_entry_intact =
+        entry.checksum == 0 || archive::matches_record_checksum(catalog.record(entry).data());
     const bool is_same = earlier != nullptr && earlier->stamp == recording.stamp &&
                          earlier->summary.stop_position == entry.summary.stop_position &&
                          earlier->start() == recording.start() && earlier->end > earlier->start();

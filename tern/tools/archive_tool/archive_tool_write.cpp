@@ -140,7 +140,8 @@ int ArchiveTool::checksum(Arguments words) {
         const auto path =
             platform::join_path(directory_.path(), archive::segment_file_name(entry->id(), base));
         if (recorded.is_outdated(entry->id(), stamp_of(*entry))) {
-            (void)recorded.rebuild(entry->summary, stamp_of(*entry));
+            // The record has just been given a checksum, which therefore proves nothing.
+            (void)recorded.rebuild(entry->summary, stamp_of(*entry), false);
         }
         // A new checksum over a damaged frame would hide the damage.
         auto fault = archive::check_recorded_checksums(platform_.storage, entry->summary, path,
