@@ -69,6 +69,21 @@ TEST(FullDisks, AreClearedOfDataThatTheOthersHaveLeftBehind) {
     });
 }
 
+TEST(FullDisks, AreClearedIfTheMemberCouldOtherwiseNeverTakeItsSnapshot) {
+    expect_to_depend_on(Fault::outdated_data_fills_disk, [](sim::Run& run) {
+        BusyTrio trio(run, {{"aeron.archive.low.storage.space.threshold", "256k"},
+                            {"tern.cluster.retention.snapshots", "1"}});
+        trio.write(3 * kMebibyte);
+        for (auto& client : trio.clients()) client->set_max_value_length(10);
+        auto& disk = trio.second->host->disk();
+        trio.second->node->set_may_fail(true);
+        disk.options().capacity = disk.used_space("/") + 200'000;
+        trio.snapshot(run);
+        trio.stop(*trio.second);
+        trio.end();
+    });
+}
+
 TEST(FullDisks, MakeTheClusterRefuseCommandsUntilThereIsRoom) {
     expect_to_depend_on(Fault::full_disk_takes_commands, [](sim::Run& run) {
         BusyTrio trio(run, {{"tern.cluster.retention.snapshots", "0"}});

@@ -183,17 +183,25 @@ void MemberStartup::begin_load() {
     step_ = Step::load;
 }
 
-/// Data that the member must replace in any case may be what fills its disk. Deleting it first is
-/// like losing the disk, so the others must be able to do without this member.
+/// What fills the disk may be data that the member must replace in any case, or a log that it could
+/// delete only after a snapshot, for which it has no room. Deleting its data is like losing the
+/// disk, so the others must be able to do without this member.
 void MemberStartup::await_space() {
     if (core_.now_ns() < next_explanation_ns_) return;
     if (core_.files.listed_recordings().empty()) stores_.remove_stores();
     auto& standing = core_.standing;
+    const auto would_make_room = [&](const PeerStatus& peer) {
+        if (core_.ctx.retained_snapshots <= 0 || peer.snapshot.empty()) return false;
+        const auto position = std::min(snapshot_end(peer).position, log_end_->position).value();
+        DiskSpace space = core_.fitness.space();
+        space.free += position - core_.log_extent.get().start_position;
+        return position > core_.latest_snapshot_position() && !space.is_full();
+    };
     const auto has_moved_on = [&](const PeerStatus& peer) {
         return peer.identity == standing.state().identity &&
                peer.testimony.office == rules::Office::leader &&
                condition_of(peer).may(rules::Permission::supply) &&
-               is_before_log_of(peer, *log_end_);
+               (is_before_log_of(peer, *log_end_) || would_make_room(peer));
     };
     if (!core_.files.listed_recordings().empty() && !retention_.is_deleting() &&
         standing.peers().count(has_moved_on) > 0 && do_others_serve() &&
