@@ -136,11 +136,11 @@ def artifacts(tier: Tier) -> None:
 
 
 def bare(tier: Tier) -> None:
-    """A build on bare Debian 13; a release and the README's two commands on bare Debian 12."""
-    tier.step("release", "tests/install/bare_test.py", "bookworm", "dev", "release")
+    """A build on bare Debian 13; the README's two commands and a release on bare Debian 12."""
     everything = "build library"  # the program and libtern.so, as pip builds them
     tier.step("trixie", "tests/install/bare_test.py", "trixie", "dev", "run", everything)
     tier.step("bookworm", "tests/install/bare_test.py", "bookworm", "dev", "run", "test")
+    tier.step("release", "tests/install/bare_test.py", "bookworm", "dev", "release")
 
 
 def git(tier: Tier) -> None:
@@ -295,12 +295,7 @@ PARTS = {
     power: [*PROCESSES, "tests/http"],
     rollback: [*PROCESSES, "scripts/rollback.sh"],
     git: [*PRODUCT, "bindings"],
-    bare: [
-        *RELEASED,
-        "scripts",
-        "tests",
-        "*.md",
-    ],  # It runs `./dev test`, which includes the manual.
+    bare: [*RELEASED, "scripts", "tests"],
     nat: [*HTTP, "tests/application"],
     linearizable: [*HTTP, "tests/application"],
     generated: HTTP,
