@@ -7,9 +7,11 @@
 #include <gtest/gtest.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 
 #include <atomic>
+#include <bit>
 #include <cerrno>
 #include <numeric>
 #include <thread>
@@ -90,6 +92,27 @@ TEST_P(Trains, ArriveAsOrdinaryDatagrams) {
     EXPECT_EQ(result.error, 0);
     EXPECT_EQ(result.bytes, std::ssize(bytes));
     EXPECT_EQ(receive(*receiver_, 11), segments_of(bytes, 1408));
+}
+
+TEST_P(Trains, TakeNoMemoryOnceTheirSocketIsClosed) {
+    const auto bytes = pattern(40'000);
+    const auto page_length = static_cast<std::uintptr_t>(::getpagesize());
+    // An allocator may return only its first large blocks to the kernel.
+    for (int i = 0; i < 3; ++i) {
+        receiver_ = open_socket(network_);
+        to_ = receiver_->local_address();
+        const Train train{bytes, 40'000, &to_};
+        ASSERT_EQ(sender_->send({&train, 1}).bytes, std::ssize(bytes));
+        Datagram datagram;
+        const std::int64_t deadline_ns = PosixClock().nano_time() + kDeadlineNs;
+        while (receiver_->receive({&datagram, 1}) == 0)
+            ASSERT_LT(PosixClock().nano_time(), deadline_ns);
+        const auto middle = std::bit_cast<std::uintptr_t>(&datagram.bytes[20'000]);
+        receiver_.reset();
+        unsigned char residency = 0;
+        ::mincore(std::bit_cast<void*>(middle - (middle % page_length)), 1, &residency);
+        EXPECT_EQ(residency % 2, 0) << i;
+    }
 }
 
 TEST_P(Trains, LongerThanTheKernelTakesAtOnce) {

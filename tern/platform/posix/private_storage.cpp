@@ -11,6 +11,7 @@
 
 #include "tern/platform/posix/huge_page.hpp"
 #include "tern/platform/posix/page_release.hpp"
+#include "tern/platform/posix/private_pages.hpp"
 
 namespace tern::platform::posix {
 namespace {
@@ -23,12 +24,11 @@ namespace {
 /// Copies share the memory. A page takes memory only once it has been written.
 class PrivateMapping final : public Mapping {
   public:
-    PrivateMapping(std::string path, std::size_t size) : path_(std::move(path)), size_(size) {
-        void* const memory = ::mmap(huge_page_hint(size), size, PROT_READ | PROT_WRITE,
-                                    MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-        if (memory == MAP_FAILED) fail_to_map(path_, errno);
-        memory_.reset(memory, [size](void* unused) { ::munmap(unused, size); });
-        ::madvise(memory, size, MADV_NOHUGEPAGE);
+    PrivateMapping(std::string path, std::size_t size)
+        : path_(std::move(path)),
+          size_(size),
+          memory_(map_private_pages(size, huge_page_hint(size))) {
+        if (!memory_) fail_to_map(path_, errno);
     }
 
     PrivateMapping(std::string path, const PrivateMapping& other)

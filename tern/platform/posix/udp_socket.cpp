@@ -9,10 +9,12 @@
 #include <cerrno>
 #include <cstring>
 #include <ctime>
+#include <new>
 #include <system_error>
 
 #include "tern/base/assert.hpp"
 #include "tern/base/duration.hpp"
+#include "tern/platform/posix/private_pages.hpp"
 #include "tern/platform/posix/sockaddr.hpp"
 #include "tern/platform/posix/socket_poller.hpp"
 
@@ -149,8 +151,7 @@ struct PosixUdpSocket::ReceiveBuffers {
     std::array<std::size_t, kReceiveBatch> segment_lengths;
     std::array<std::int64_t, kReceiveBatch> timestamps_ns;
     // Not touched before use: a slot takes the pages that datagrams really filled.
-    std::unique_ptr<std::byte[]> memory =
-        std::make_unique_for_overwrite<std::byte[]>(kReceiveBatch * kReceiveSlotLength);
+    std::shared_ptr<void> memory = map_private_pages(kReceiveBatch * kReceiveSlotLength);
 };
 
 std::expected<std::unique_ptr<PosixUdpSocket>, SocketFailure> PosixUdpSocket::open(
@@ -219,8 +220,10 @@ PosixUdpSocket::PosixUdpSocket(FileDescriptor fd, Offload offload)
       coalescing_(offload.coalescing),
       out_(std::make_unique<SendBuffers>()),
       in_(std::make_unique<ReceiveBuffers>()) {
+    auto* const memory = static_cast<std::byte*>(in_->memory.get());
+    if (memory == nullptr) throw std::bad_alloc();
     for (std::size_t i = 0; i < kReceiveBatch; ++i) {
-        in_->slots[i] = {in_->memory.get() + i * kReceiveSlotLength, kReceiveSlotLength};
+        in_->slots[i] = {memory + i * kReceiveSlotLength, kReceiveSlotLength};
         msghdr& header = in_->messages[i].msg_hdr;
         header = {};
         header.msg_name = &in_->sources[i];
