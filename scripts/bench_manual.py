@@ -58,7 +58,7 @@ SECTIONS = {
         "store-size", "--megabytes 50 5000", "--megabytes=1 --seconds=1", tables.printed
     ),
     "links": Section(
-        "links", "--rounds=5 --seconds=0.7", "--rounds=1 --seconds=0.1", tables.printed
+        "links", "--rounds=5 --seconds=2", "--rounds=1 --seconds=0.1", tables.printed
     ),
     "defaults": Section(
         "defaults",
@@ -91,25 +91,25 @@ SECTIONS = {
     "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),
     "transport": Section(
         "transport --json",
-        "--rounds=3 --warm-up=2 --seconds=0.3",
+        "--rounds=3 --warm-up=2 --seconds=1",
         "--rounds=1 --warm-up=0 --seconds=0.1",
         tables.by_row,
     ),
     "network": Section(
         "network --json",
-        "--rounds=3 --messages=10000 --warm-up=30000",
+        "--rounds=5 --messages=50000 --warm-up=30000",
         "--rounds=1 --messages=10 --warm-up=0",
         tables.by_row,
     ),
     "archive": Section(
         "archive --dir=/var/tmp --json",
-        "--rounds=3 --volume=256m --recordings=1000",
+        "--rounds=5 --volume=512m --recordings=1000",
         "--rounds=1 --volume=4m --recordings=10 --messages=10",
         tables.by_row,
     ),
     "chart": Section(
         "cluster --sync --only=rate --column=upstream --column=tern",
-        "--rounds=3 --seconds=0.25",
+        "--rounds=3 --seconds=1",
         "--rounds=1 --seconds=0.1 --warm-up=0",
         None,
     ),

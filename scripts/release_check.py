@@ -136,10 +136,10 @@ def artifacts(tier: Tier) -> None:
 
 
 def bare(tier: Tier) -> None:
-    """A build on bare Debian 13; the README's two commands and a release on bare Debian 12."""
+    """The README's two commands and a release on bare Debian 12; a build on bare Debian 13."""
+    tier.step("bookworm", "tests/install/bare_test.py", "bookworm", "dev", "run", "test")
     everything = "build library"  # the program and libtern.so, as pip builds them
     tier.step("trixie", "tests/install/bare_test.py", "trixie", "dev", "run", everything)
-    tier.step("bookworm", "tests/install/bare_test.py", "bookworm", "dev", "run", "test")
     tier.step("release", "tests/install/bare_test.py", "bookworm", "dev", "release")
 
 
