@@ -57,9 +57,7 @@ SECTIONS = {
     "store-size": Section(
         "store-size", "--megabytes 50 5000", "--megabytes=1 --seconds=1", tables.printed
     ),
-    "links": Section(
-        "links", "--rounds=5 --seconds=2", "--rounds=1 --seconds=0.1", tables.printed
-    ),
+    "links": Section("links", "--rounds=5 --seconds=2", "--rounds=1 --seconds=0.1", tables.printed),
     "defaults": Section(
         "defaults",
         "--rounds=5 --seconds=2",
