@@ -69,7 +69,7 @@ constexpr auto kFaultSearches = std::to_array<FaultSearch>({
     {Fault::revoked_publication_kept, "channels", 1},
     {Fault::segment_ends_late, "persistent", 1},
     {Fault::service_reads_past_commit, "members", 1},
-    {Fault::session_cools_down_for_ever, "streams", 85},
+    {Fault::session_cools_down_for_ever, "intruder", 513},
     {Fault::setup_elicited_only_once, "channels", 1},
     {Fault::silent_group_member_never_dropped, "streams", 5},
     {Fault::snapshot_misses_service_messages, "accidents", 3},

@@ -20,8 +20,7 @@ static_assert(kHostNames.size() == kStreamHosts);
 // Bounds. A driver takes over from a dead one after 10 s, clients give a dead driver up after 10 s,
 // images that timed out are let in again after 10 s, an abandoned claim is passed after 15 s.
 constexpr std::int64_t kFlowTimeoutNs = 40 * kNanosPerSecond;
-constexpr std::int64_t kDrainTimeoutNs = 10 * kNanosPerSecond;
-/// Longer than images live without a heartbeat.
+/// Longer than images live without a heartbeat, and than a killed subscriber holds its streams up.
 constexpr std::int64_t kIdleNs = 12 * kNanosPerSecond;
 constexpr std::int64_t kResumeTimeoutNs = 5 * kNanosPerSecond;
 /// A stream that ended is repaired for 5 s.
@@ -252,13 +251,12 @@ void StreamStage::flow(std::int64_t timeout_ns) {
 void StreamStage::rest() {
     traffic_.is_sending = false;
     run_.tell("the streams are idle");
-    run_.pass(kDrainTimeoutNs);
+    run_.pass(kIdleNs);
     ledger_.for_each([](std::uint64_t, std::int32_t, StreamSession& session) {
         session.mark = session.writer.sent();
     });
     const std::string missing = what_does_not_flow(/*is_all=*/false);
     if (!missing.empty()) run_.violation("the streams are idle, but still waiting for " + missing);
-    run_.pass(kIdleNs - kDrainTimeoutNs);
     traffic_.is_sending = true;
     flow(kResumeTimeoutNs + 20 * kNanosPerSecond);
 }

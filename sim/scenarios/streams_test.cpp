@@ -15,6 +15,10 @@ TEST(Streams, flow_in_runs_that_nobody_has_seen) {
     for (int i = 0; i < 3; ++i) kShortStreams.expect_good(further_seed(i));
 }
 
+TEST(Streams, drain_once_a_subscriber_that_was_just_killed_has_timed_out) {
+    TestRuns("streams", 15'000'000'000).expect_good(512);
+}
+
 TEST(Streams, are_the_same_for_the_same_seed) {
     EXPECT_EQ(kShortStreams.play(7).hash, kShortStreams.play(7).hash);
 }
