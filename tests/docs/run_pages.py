@@ -2,6 +2,7 @@
 """Runs the commands of the manual as they stand there, and follows its links: README.md and docs/*.md.
 
     python3 tests/docs/run_pages.py build/debug/bin [--print] [PAGE...]
+    python3 tests/docs/run_pages.py --as-reader PAGE...
 
 Of each page all blocks of the language "bash" run in order, in one shell, in an empty directory. The
 page has a machine of its own: network, processes, /dev/shm, /run and /var/lib are private (unshare),
@@ -10,6 +11,10 @@ alpha, beta, gamma and delta have a name, a home, /dev/shm and /var/lib of their
 the language "output" says has to be in the output of the block before it, line by line in this order;
 "..." stands for anything. If a page needs something that it does not start itself, such as a running
 cluster, the script tests/docs/setup/PAGE.sh runs before its first block.
+
+With --as-reader, the pages run one after another in the checkout itself, without namespaces or setup
+scripts, and build their own programs. This needs no root, but uses the pages' real ports and
+directories. tests/install/bare_test.py does it on a bare Debian system.
 
 With --print, the commands and their output are printed, so that an author can copy real output.
 Timestamps in it are never compared. Comments on a line of their own, which readers do not see, give
@@ -22,6 +27,8 @@ the runner further instructions:
                              and so may the widths of columns.
     <!-- run -->             Runs the next block, a transcript in the language "console". Its lines
                              that begin with "$ " are commands, and the others are their output.
+    <!-- reader -->          Runs such a transcript only with --as-reader, because it builds programs.
+    <!-- reader: & -->       The same, but its command keeps running, as in a terminal of its own.
 
 A command that cannot run here is in a block of another language, such as "console" or "text". Each
 block has to name one, so that nobody leaves a command out by mistake.
@@ -44,10 +51,11 @@ from dataclasses import dataclass, field
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
 SETUP = ROOT / "tests" / "docs" / "setup"
 FENCE = re.compile(r"^```(\S*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-INSTRUCTION = re.compile(r"^<!-- (wait|repeat|varies|run)(?:: ([^\n]*))? -->$", re.MULTILINE)
+INSTRUCTION = re.compile(r"^<!-- (wait|repeat|varies|run|reader)(?:: ([^\n]*))? -->$", re.MULTILINE)
 FENCE_OR_INSTRUCTION = re.compile(f"{FENCE.pattern}|{INSTRUCTION.pattern}", FENCE.flags)
 TIMESTAMP = re.compile(r"\d{4}-\d\d-\d\dT[\d:.]+Z")
 PAGE_SECONDS = 300  # a busy machine may need much of it
+BUILD_SECONDS = 3600
 REPEAT_SECONDS = 120
 OUTPUT_SECONDS = 30  # for what a process in the background still has to say
 SKIPPED = 77  # exit code
@@ -84,6 +92,10 @@ until [ -s alpha.pid -a -s beta.pid -a -s gamma.pid -a -s delta.pid ]; do sleep 
 logged() { local file; for file in "${@:2}"; do grep -q -- "$1" "$file" || return; done; }
 cd page
 """
+IN_CHECKOUT = f"""
+cd {shlex.quote(str(ROOT))}
+trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
+"""
 
 
 @dataclass
@@ -91,6 +103,7 @@ class Block:
     commands: str
     expected: list[str] = field(default_factory=list)
     repeats: bool = False
+    builds: bool = False
 
 
 def patterns(shown: list[str], varies: str | None) -> list[str]:
@@ -115,10 +128,13 @@ def read_page(text: str) -> list[Block]:
         lines = body.splitlines()
         if not language:
             raise ValueError(f"a block names no language: {lines[0]}")
-        if language == "console" and pending.pop("run", None) is not None:
-            commands = "".join(f"{line[2:]}\n" for line in lines if line.startswith("$ "))
+        if language == "console" and pending.keys() & {"run", "reader"}:
+            builds = "reader" in pending
+            suffix = pending.pop("reader" if builds else "run")
+            commands = "".join(f"{line[2:]}{suffix}\n" for line in lines if line.startswith("$ "))
             shown = [line for line in lines if not line.startswith("$ ")]
-            blocks.append(Block(commands, patterns(shown, pending.pop("varies", None))))
+            expected = patterns(shown, pending.pop("varies", None))
+            blocks.append(Block(commands, expected, builds=builds))
         if language == "bash":
             blocks.append(Block(body, repeats=pending.pop("repeat", None) is not None))
         if language == "output":
@@ -187,16 +203,16 @@ def await_output(directory: pathlib.Path, seconds: float) -> int:
     return 0
 
 
-def script(blocks: list[Block], directory: pathlib.Path) -> str:
+def script(blocks: list[Block], directory: pathlib.Path, prologue: str) -> str:
     """Runs the blocks; what each prints goes to a file of its own."""
-    lines = ["set -e", f"cd {directory}", OWN_MACHINE]
+    lines = ["set -e", f"cd {directory}", prologue]
     for number, block in enumerate(blocks):
         place = directory / str(number)
         place.mkdir()
         (place / "commands").write_text(block.commands)
         (place / "expected").write_text("\n".join(block.expected))
         run = f"exec >{place}/output 2>&1 </dev/null; . {place}/commands"
-        seconds = 0 if block.repeats else OUTPUT_SECONDS
+        seconds = 0 if block.repeats else BUILD_SECONDS if block.builds else OUTPUT_SECONDS
         this = shlex.join([sys.executable, __file__, "--await", str(place), str(seconds)])
         check = f"{this} 2>{place}/missing" if block.expected else "true"
         if block.repeats:
@@ -223,19 +239,28 @@ def run_page(page: pathlib.Path, programs: pathlib.Path, *, prints: bool) -> str
     if errors := compiler_errors(page):
         return errors
     try:
-        blocks = read_page(page.read_text())
+        blocks = [block for block in read_page(page.read_text()) if not block.builds]
     except ValueError as error:
         return str(error)
     if not blocks:
         return ""
     if (setup := SETUP / f"{page.stem}.sh").exists():
         blocks.insert(0, Block(setup.read_text()))
+    return run_blocks(blocks, programs, prints=prints)
+
+
+def run_blocks(blocks: list[Block], programs: pathlib.Path | None, *, prints: bool) -> str:
+    """Returns what went wrong, if anything. Without programs, the blocks run as for a reader."""
     with tempfile.TemporaryDirectory(prefix="tern-docs-") as name:
         directory = pathlib.Path(name)
         environment = {k: v for k, v in os.environ.items() if not k.startswith(("AERON_", "TERN_"))}
-        environment["PATH"] = f"{programs}:{environment['PATH']}"
-        environment["CHECKOUT"] = str(ROOT)
-        command = [*ON_OWN_MACHINE, "bash", "-c", script(blocks, directory)]
+        if programs:
+            environment["PATH"] = f"{programs}:{environment['PATH']}"
+            environment["CHECKOUT"] = str(ROOT)
+            command = [*ON_OWN_MACHINE, "bash", "-c", script(blocks, directory, OWN_MACHINE)]
+        else:
+            command = ["bash", "-c", script(blocks, directory, IN_CHECKOUT)]
+        seconds = PAGE_SECONDS + BUILD_SECONDS * sum(block.builds for block in blocks)
         try:
             result = subprocess.run(
                 command,
@@ -243,7 +268,7 @@ def run_page(page: pathlib.Path, programs: pathlib.Path, *, prints: bool) -> str
                 env=environment,
                 capture_output=True,
                 text=True,
-                timeout=PAGE_SECONDS,
+                timeout=seconds,
             )
             if result.returncode == 0:
                 if prints:
@@ -251,13 +276,23 @@ def run_page(page: pathlib.Path, programs: pathlib.Path, *, prints: bool) -> str
                 return ""
             reason = f"exit code {result.returncode} {result.stderr}"
         except subprocess.TimeoutExpired:
-            reason = f"not done after {PAGE_SECONDS} s"
+            reason = f"not done after {seconds} s"
         return f"{reason}\n{transcript(directory)}"
+
+
+def run_as_reader(pages: list[pathlib.Path]) -> int:
+    for page in pages:
+        if wrong := run_blocks(read_page(page.read_text()), None, prints=True):
+            print(f"FAILED {page.name}\n{wrong}")
+            return 1
+    return 0
 
 
 def main() -> int:
     if sys.argv[1] == "--await":
         return await_output(pathlib.Path(sys.argv[2]), float(sys.argv[3]))
+    if sys.argv[1] == "--as-reader":
+        return run_as_reader([pathlib.Path(name) for name in sys.argv[2:]])
     programs = pathlib.Path(sys.argv[1]).resolve()
     prints = "--print" in sys.argv
     pages = [pathlib.Path(name) for name in sys.argv[2:] if name != "--print"]

@@ -3,6 +3,9 @@
 
 bare_test.py CODENAME install DIST   uses what `./dev release` has built, without a compiler
 bare_test.py CODENAME dev COMMAND... runs each `./dev COMMAND` in a clone, as a user with sudo
+
+The README's two commands are `run test`. Between them, that user also follows the rest of the README
+and the tutorial. The COMMAND `tutorial` does only that.
 """
 
 import os
@@ -82,13 +85,25 @@ def install(root: pathlib.Path, codename: str, dist: str) -> None:
             as_user(root, "ada", "tern demo", BUILD_S, network)
 
 
+def follow_tutorial(root: pathlib.Path) -> None:
+    """The pages use fixed ports, so they run in their own network once the downloads are done."""
+    downloads = f"sudo {APT_INSTALL} curl sqlite3\n./dev example --help"
+    as_user(root, "ada", f"cd tern\n{downloads}", BUILD_S)
+    pages = "python3 tests/docs/run_pages.py --as-reader README.md docs/first-cluster.md"
+    with Network() as network:
+        as_user(root, "ada", f"cd tern\n{pages}", BUILD_S, network)
+
+
 def develop(root: pathlib.Path, codename: str, *commands: str) -> None:
     prepare(root, codename, "sudo")
     (root / "etc/sudoers.d/ada").write_text("ada ALL=(ALL) NOPASSWD: ALL\n")
     run("git", "clone", "--quiet", ROOT.as_uri(), root / "home/ada/tern")
     as_user(root, "root", "chown --recursive ada: /home/ada", BUILD_S)
     for command in commands:
-        as_user(root, "ada", f"cd tern\n./dev {command}", BUILD_S)
+        if command in ("tutorial", "test"):  # The tests would install what the pages might forget.
+            follow_tutorial(root)
+        if command != "tutorial":
+            as_user(root, "ada", f"cd tern\n./dev {command}", BUILD_S)
 
 
 def main(codename: str, step: str, *arguments: str) -> int:
