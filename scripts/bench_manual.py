@@ -77,7 +77,7 @@ SECTIONS = {
         tables.http,
     ),
     "failover": Section(
-        "failover --disk --overload=1 --json", "--rounds=3", "--rounds=1", tables.waits
+        "failover --disk --overload=1 --json", "--rounds=7", "--rounds=1", tables.waits
     ),
     "kill": Section(
         "cluster --sync --only=kill --column=tern --json",
@@ -85,11 +85,11 @@ SECTIONS = {
         "--rounds=1",
         lambda output: tables.without(tables.by_column(output), "memory"),
     ),
-    "transfer": Section("transfer --json", "--rounds=5", "--rounds=1", tables.waits),
-    "join": Section("join", "--rounds=3 --state=50m", "--rounds=1 --state=2m", tables.first_values),
+    "transfer": Section("transfer --json", "--rounds=101", "--rounds=1", tables.waits),
+    "join": Section("join", "--rounds=9 --state=50m", "--rounds=1 --state=2m", tables.first_values),
     "transport": Section(
         "transport --json",
-        "--rounds=3 --warm-up=2 --seconds=1",
+        "--rounds=5 --warm-up=2 --seconds=1",
         "--rounds=1 --warm-up=0 --seconds=0.1",
         tables.by_row,
     ),
@@ -101,7 +101,7 @@ SECTIONS = {
     ),
     "archive": Section(
         "archive --dir=/var/tmp --json",
-        "--rounds=5 --volume=512m --recordings=1000",
+        "--rounds=11 --volume=512m --recordings=1000",
         "--rounds=1 --volume=4m --recordings=10 --messages=10",
         tables.by_row,
     ),
@@ -110,9 +110,6 @@ SECTIONS = {
         "--rounds=3 --seconds=1",
         "--rounds=1 --seconds=0.1 --warm-up=0",
         None,
-    ),
-    "writes": Section(
-        "snapshot --only=bare_writing_ms", "--rounds=5", "--rounds=1 --state=2m", tables.printed
     ),
     "snapshot": Section(
         "snapshot --only=in_background_ms --only=bare_quorum_ms",
