@@ -110,8 +110,10 @@ def await_forgetting():
             member.request("POST", "/v1/call", b"", headers)
             return member.getresponse()
 
-    now = call("0").headers["Tern-Stamp"]
-    wait_for("the keys to expire", lambda: call(now).status == http.HTTPStatus.CONFLICT)
+    # A stamp is rounded down to a millisecond, so a key can have been used after its time.
+    cluster, now_ms = call("0").headers["Tern-Stamp"].split("-")
+    later = f"{cluster}-{int(now_ms) + 1}"
+    wait_for("the keys to expire", lambda: call(later).status == http.HTTPStatus.CONFLICT)
 
 
 def address(member):

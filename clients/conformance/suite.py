@@ -4,6 +4,7 @@ import contextlib
 import functools
 import http
 import os
+import threading
 import unittest
 
 import proxy
@@ -278,16 +279,24 @@ class Direct(Conformance):
 
     def test_does_not_refresh_the_stamp_of_a_request_that_may_have_been_applied(self):
         def forget(exchange):
-            if exchange.forward()[0] == http.HTTPStatus.OK:
+            response = exchange.forward()
+            if response[0] == http.HTTPStatus.OK:
                 await_forgetting()
+                through.seen.clear()
+                is_forgotten.set()
             else:
                 through.faults.append(forget)
-                relay(exchange)
+                exchange.send(*response)
 
+        name, is_forgotten = next(ids), threading.Event()
         through = self.enterContext(proxy.Proxy(forgetful_member(), forget))
-        name = next(ids)
-        call = self.client(through, timeout=2).call(f"add {name}")
-        self.assertEqual(call.error(), UNKNOWN)
+        client = self.client(through)
+        call = client.call(f"add {name}")
+        self.assertTrue(is_forgotten.wait(PATIENCE_SECONDS))
+        # The first retry brings a fresh stamp, and the third shows that the second was refused too.
+        wait_for("three retries", lambda: len(through.seen) >= 3 or call.future.done())
+        client.close().value()
+        self.assertEqual(call.error(), ("closed", "outcome_unknown"), call.result())
         self.assertEqual(self.client(forgetful_member()).query(f"get {name}").reply(), f"{name}=1")
 
     def test_accepts_no_answer_from_another_cluster(self):
