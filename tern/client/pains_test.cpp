@@ -100,10 +100,14 @@ TEST_F(Pains, pain_1752) {
             std::this_thread::yield();
         }
     });
-    const auto churn = [this] {
+    const auto deadline = platform_.clock.nano_time() + 30 * kNanosPerSecond;
+    const auto churn = [&] {
         for (int round = 0; round < 100; ++round) {
             const auto publication = aeron_->add_exclusive_publication("aeron:ipc", kStream);
             for (int i = 0; i < 20; ++i) EXPECT_GT(publication->offer(as_bytes("x")), 0);
+            // On a busy machine, the churn could otherwise end before the polling thread starts.
+            while (received == 0 && platform_.clock.nano_time() < deadline)
+                std::this_thread::yield();
         }
     };
     std::thread one(churn);
