@@ -17,26 +17,26 @@ const maxResponse = 256 << 20
 
 // attempt returns a result for each request. If a reused connection breaks, net/http sends the
 // request again by itself, and the results then say nothing about the first copy.
-func (c *Client) attempt(member string, batch []*request, l *lane, stamp string) (results []result, wasResent bool) {
-	ctx, cancel := context.WithTimeout(c.lifetime, c.config.AttemptTimeout+batch[0].longPoll)
+func (c *Client) attempt(member string, b *batch, requests []*request, l *lane, stamp string) (results []result, wasResent bool) {
+	ctx, cancel := context.WithTimeout(c.lifetime, c.config.AttemptTimeout+b.longPoll)
 	defer cancel()
 	var copies atomic.Int32
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 		GotConn: func(httptrace.GotConnInfo) { copies.Add(1) },
 	})
-	response, body, err := c.exchange(ctx, member, batch, l, stamp)
+	response, body, err := c.exchange(ctx, member, b, requests, l, stamp)
 	// The caller's transport need not report its connections.
 	isUnsent := copies.Load() == 0 && c.config.Transport == nil
 	switch {
 	case err == nil:
-		if results, err = decodeResponse(response, body, batch); err != nil {
-			results = failAll(batch, foreignError(response.StatusCode, member))
+		if results, err = decodeResponse(response, body, b, requests, l); err != nil {
+			results = failAll(requests, foreignError(response.StatusCode, member))
 		}
 	case isUnsent:
-		results = failAll(batch, connectionError(err, member))
+		results = failAll(requests, connectionError(err, member))
 	default:
 		c.closeIdleConnections() // If the host has died, each of them would cost a timeout.
-		results = failAll(batch, unavailable(OutcomeUnknown, "%v", err))
+		results = failAll(requests, unavailable(OutcomeUnknown, "%v", err))
 	}
 	return results, copies.Load() != 1 && !isUnsent
 }
@@ -51,35 +51,27 @@ func connectionError(err error, member string) *Error {
 	return unavailable(NotApplied, "%v", err)
 }
 
-func (c *Client) exchange(ctx context.Context, member string, batch []*request, l *lane, stamp string) (*http.Response, []byte, error) {
-	first, body, header := batch[0], batch[0].body, http.Header{"Tern-Stamp": {stamp}}
-	for name, value := range first.headers {
+func (c *Client) exchange(ctx context.Context, member string, b *batch, requests []*request, l *lane, stamp string) (*http.Response, []byte, error) {
+	header := http.Header{"Tern-Stamp": {stamp}}
+	for name, value := range b.headers {
 		header.Set(name, value)
 	}
 	if l.key != "" {
 		header.Set("Idempotency-Key", l.key)
 		header.Set("Tern-Sequence", strconv.FormatUint(l.sequence, 10))
 	}
-	path := first.path
+	path := b.path
 	if l.key != "" && l.isRepeating {
-		positions := make([]string, len(batch))
-		for i, r := range batch {
-			positions[i] = strconv.Itoa(r.position)
+		positions := make([]string, len(requests))
+		for i, r := range requests {
+			positions[i] = strconv.Itoa(int(r.position))
 		}
 		path += "?positions=" + strings.Join(positions, ",")
 	}
-	if len(batch) > 1 {
+	if len(requests) > 1 {
 		header.Set("Content-Type", batchType)
-		size := 0
-		for _, r := range batch {
-			size += itemHeader + len(r.body)
-		}
-		body = make([]byte, 0, size)
-		for _, r := range batch {
-			body = appendItem(body, r.body)
-		}
 	}
-	outgoing, err := http.NewRequestWithContext(ctx, first.method, member+path, bytes.NewReader(body))
+	outgoing, err := http.NewRequestWithContext(ctx, b.method, member+path, bytes.NewReader(b.bodyOf(requests)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -93,6 +85,7 @@ func (c *Client) exchange(ctx context.Context, member string, batch []*request, 
 	}
 	defer response.Body.Close()
 	c.stamps.learn(response.Header.Get("Tern-Stamp"))
+	var body []byte
 	if length := response.ContentLength; length >= 0 && length <= maxBody {
 		body = make([]byte, length)
 		_, err = io.ReadFull(response.Body, body)
@@ -102,23 +95,23 @@ func (c *Client) exchange(ctx context.Context, member string, batch []*request, 
 	return response, body, err
 }
 
-func decodeResponse(response *http.Response, body []byte, batch []*request) (_ []result, err error) {
+func decodeResponse(response *http.Response, body []byte, b *batch, requests []*request, l *lane) (_ []result, err error) {
 	if response.StatusCode/100 != 2 || response.Header.Get("Tern-Status") != "ok" {
 		failure, err := decodeError(body)
-		return failAll(batch, failure), err
+		return failAll(requests, failure), err
 	}
-	if len(batch) > 1 {
-		return decodeResults(body, len(batch))
+	if len(requests) > 1 {
+		return decodeResults(body, l.emptyResults(len(requests)))
 	}
 	single := result{body: body, cursor: Cursor(response.Header.Get("Tern-Cursor"))}
-	if batch[0].decode != nil {
-		single.value, err = batch[0].decode(single)
+	if b.decode != nil {
+		single.value, err = b.decode(single)
 	}
 	return []result{single}, err
 }
 
-func failAll(batch []*request, err *Error) []result {
-	results := make([]result, len(batch))
+func failAll(requests []*request, err *Error) []result {
+	results := make([]result, len(requests))
 	for i := range results {
 		results[i].err = err
 	}

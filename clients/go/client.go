@@ -9,7 +9,6 @@
 package ternhttp
 
 import (
-	"container/list"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -55,8 +54,6 @@ type Client struct {
 	singleCalls             queue
 	preferred               int
 	lastFailure             string
-	watched                 list.List // the unfinished requests whose contexts have no deadline
-	hasTimer                bool
 }
 
 // New returns a client, which connects when it is first used.
@@ -147,8 +144,8 @@ func (c *Client) closeIdleConnections() {
 
 // Call applies a command once and returns its reply. Concurrent calls travel in batches.
 func (c *Client) Call(ctx context.Context, command []byte) ([]byte, error) {
-	r, err := c.run(ctx, &c.calls, &callRoute, command)
-	return r.body, err
+	reply, _, err := c.run(ctx, &c.calls, &callRoute, command)
+	return reply, err
 }
 
 // CallWithKey is Call with an idempotency key, and is not batched. Of all calls with the same key,
@@ -159,21 +156,21 @@ func (c *Client) CallWithKey(ctx context.Context, key string, command []byte) ([
 	}
 	keyed := callRoute
 	keyed.headers = map[string]string{"Idempotency-Key": key}
-	r, err := c.run(ctx, &c.singles, &keyed, command)
-	return r.body, err
+	reply, _, err := c.run(ctx, &c.singles, &keyed, command)
+	return reply, err
 }
 
 // Query makes a linearizable read. Concurrent queries travel in batches.
 func (c *Client) Query(ctx context.Context, query []byte) ([]byte, error) {
-	r, err := c.run(ctx, &c.queries, &queryRoute, query)
-	return r.body, err
+	reply, _, err := c.run(ctx, &c.queries, &queryRoute, query)
+	return reply, err
 }
 
 // Read makes a query, and also returns the cursor from which Events follows its reply. The cursor
 // is empty if the service has no events.
 func (c *Client) Read(ctx context.Context, query []byte) ([]byte, Cursor, error) {
-	r, err := c.run(ctx, &c.singles, &queryRoute, query)
-	return r.body, r.cursor, err
+	reply, r, err := c.run(ctx, &c.singles, &queryRoute, query)
+	return reply, r.cursor, err
 }
 
 var (

@@ -1,6 +1,6 @@
 package ternhttp
 
-// This file batches requests and retries them across members. ../README.md states the rules.
+// This file queues batches and retries them across members. ../README.md states the rules.
 
 import (
 	"container/list"
@@ -16,6 +16,7 @@ import (
 const (
 	batchLanes   = 4
 	singleLanes  = 256
+	maxSpareBody = 128 << 10
 	firstPause   = 20 * time.Millisecond
 	longestPause = 500 * time.Millisecond
 )
@@ -29,54 +30,33 @@ type route struct {
 	decode       func(result) (any, error)
 }
 
-type request struct {
-	*route
-	queue *queue
-	body  []byte
-	done  chan struct{}
-
-	// The client's mutex guards these.
-	position int  // in its batch
-	inDoubt  bool // An attempt may have applied it, or may yet do so.
-	isDone   bool
-	result   result
-	place    *list.Element // in its queue
-	deadline time.Time     // This and the next two are set by watch.
-	watched  *list.Element
-	watchers *list.List
-}
-
-// finish keeps only the first result.
-func (r *request) finish(with result) {
-	if r.isDone {
-		return
-	}
-	if with.err != nil {
-		own := *with.err
-		if own.isRefusal() && r.writes && r.inDoubt {
-			own.Status = OutcomeUnknown
-		}
-		with.err = &own
-	}
-	if r.watched != nil {
-		r.watchers.Remove(r.watched)
-	}
-	r.result, r.isDone = with, true
-	close(r.done)
-}
-
 type lane struct {
 	key         string
 	sequence    uint64
-	isRepeating bool // It asks again for replies that were left out of a response.
+	isRepeating bool     // It asks again for replies that were left out of a response.
+	results     []result // It keeps its memory from one attempt to the next.
 }
 
-// A queue holds only requests whose callers are waiting, which bounds its length.
+// emptyResults returns count results, which are valid until its next call.
+func (l *lane) emptyResults(count int) []result {
+	for i := range l.results {
+		l.results[i] = result{}
+	}
+	if count > cap(l.results) {
+		l.results = make([]result, count)
+	}
+	l.results = l.results[:count]
+	return l.results
+}
+
+// A queue holds only batches for which a caller is waiting, which bounds its length.
 type queue struct {
 	maxLanes           int
 	maxItems           int // It is lower while the replies are long.
 	isKeyed, isBatched bool
 	waiting            list.List
+	spareBody          []byte // A batch grows in these two, and then gets copies of the right size.
+	spareRequests      []request
 	idleLanes          []*lane
 	busyLanes          int
 }
@@ -96,16 +76,25 @@ func (q *queue) takeLane() (*lane, error) {
 	return taken, nil
 }
 
-func (q *queue) takeBatch() (batch []*request) {
-	for size := 0; q.waiting.Len() > 0 && len(batch) < q.maxItems; {
-		next := q.waiting.Front().Value.(*request)
-		if size += itemHeader + len(next.body); size > maxBody && batch != nil {
-			break
+// batchFor returns the newest batch if it has room for an item of this size, and otherwise a new one.
+func (q *queue) batchFor(to *route, size int) *batch {
+	if newest := q.waiting.Back(); newest != nil {
+		if b := newest.Value.(*batch); len(b.requests) < q.maxItems && len(b.body)+size <= maxBody {
+			return b
 		}
-		q.waiting.Remove(q.waiting.Front())
-		batch = append(batch, next)
 	}
-	return batch
+	b := &batch{route: to, queue: q, changed: make(chan struct{}), body: q.spareBody, requests: q.spareRequests}
+	q.spareBody, q.spareRequests, b.place = nil, nil, q.waiting.PushBack(b)
+	return b
+}
+
+func (q *queue) take(place *list.Element) *batch {
+	b := q.waiting.Remove(place).(*batch)
+	if cap(b.body) <= maxSpareBody {
+		q.spareBody, b.body = b.body[:0], append([]byte(nil), b.body...)
+		q.spareRequests, b.requests = b.requests[:0], append([]request(nil), b.requests...)
+	}
+	return b
 }
 
 // fitBatches sizes the next batches by the longest of these replies.
@@ -123,62 +112,50 @@ func (q *queue) fitBatches(results []result) {
 	}
 }
 
-func (c *Client) run(ctx context.Context, q *queue, to *route, body []byte) (result, error) {
-	if len(body) > to.maxBody {
-		return result{}, invalid("the request has %d bytes, and the limit is %d", len(body), to.maxBody)
+// run returns the reply. If the queue is not batched, it also returns the rest of the result.
+func (c *Client) run(ctx context.Context, q *queue, to *route, body []byte) ([]byte, *result, error) {
+	t, err := c.submit(ctx, q, to, body)
+	if err != nil {
+		return nil, &result{}, err
 	}
-	if _, ok := ctx.Deadline(); !ok && to.longPoll > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, c.config.Timeout+to.longPoll)
-		defer cancel()
-	}
-	// A batch may be repeated after this caller has left and has reused its buffer.
-	r := &request{route: to, queue: q, body: append([]byte(nil), body...), done: make(chan struct{})}
-	if err := c.submit(ctx, r); err != nil {
-		return result{}, err
-	}
-	if cancelled := ctx.Done(); cancelled == nil {
-		<-r.done
+	sleep(ctx, t.changed)
+	var r *request
+	if t.batch.isDone.Load() {
+		r = &t.batch.requests[t.index]
 	} else {
-		select {
-		case <-r.done:
-		case <-cancelled:
-			c.mutex.Lock()
-			c.abandon(r, ctx.Err())
-			c.mutex.Unlock()
-		}
+		r = c.awaitAlone(ctx, &t)
 	}
-	if r.result.err != nil {
-		return result{}, r.result.err
+	if r.err != nil {
+		return nil, &result{}, r.err
 	}
-	return r.result, nil
+	return r.reply, &t.batch.single, nil
 }
 
-func (c *Client) submit(ctx context.Context, r *request) error {
-	_, hasDeadline := ctx.Deadline()
+func (c *Client) submit(ctx context.Context, q *queue, to *route, body []byte) (ticket, error) {
+	if len(body) > to.maxBody {
+		return ticket{}, invalid("the request has %d bytes, and the limit is %d", len(body), to.maxBody)
+	}
+	var deadline time.Time
+	if _, ok := ctx.Deadline(); !ok {
+		deadline = time.Now().Add(c.config.Timeout + to.longPoll)
+	}
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if err := ctx.Err(); err != nil {
-		return c.interruption(err)
+		return ticket{}, c.interruption(err)
 	}
-	if q := r.queue; q.busyLanes < q.maxLanes {
+	if q.busyLanes < q.maxLanes {
 		l, err := q.takeLane()
 		if err != nil {
-			return err
+			return ticket{}, err
 		}
 		go c.drain(q, l)
 	}
-	r.place = r.queue.waiting.PushBack(r)
-	if !hasDeadline {
-		c.watch(r)
+	b := q.batchFor(to, itemHeader+len(body))
+	if !deadline.IsZero() {
+		c.wakeAt(b, deadline)
 	}
-	return nil
-}
-
-// abandon needs the mutex.
-func (c *Client) abandon(r *request, cause error) {
-	r.queue.waiting.Remove(r.place)
-	r.finish(result{err: c.interruption(cause)})
+	return ticket{b, b.add(body), b.changed, deadline}, nil
 }
 
 // interruption says why a request ends without a result. The mutex must be held.
@@ -198,11 +175,14 @@ func (c *Client) drain(q *queue, l *lane) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	for q.waiting.Len() > 0 {
-		if q.busyLanes > 1 && q.waiting.Len() < q.maxItems {
+		if q.busyLanes > 1 && len(q.waiting.Front().Value.(*batch).requests) < q.maxItems {
 			c.unlocked(runtime.Gosched) // Callers that have just been woken can then join this batch.
 		}
-		c.deliver(q, q.takeBatch(), l)
+		if oldest := q.waiting.Front(); oldest != nil {
+			c.deliver(q.take(oldest), l)
+		}
 	}
+	l.emptyResults(0) // An idle lane keeps no replies alive.
 	q.busyLanes--
 	q.idleLanes = append(q.idleLanes, l)
 }
@@ -214,46 +194,57 @@ func (c *Client) unlocked(wait func()) {
 }
 
 // deliver finishes every request of a batch. It holds the mutex except while it waits.
-func (c *Client) deliver(q *queue, batch []*request, l *lane) {
-	begin := time.Now()
-	l.isRepeating = false
-	c.send(q, batch, l, begin)
-	l.isRepeating = true
-	for rest := unfinished(batch); len(rest) > 0; rest = unfinished(batch) {
-		if len(rest) > q.maxItems {
-			rest = rest[:q.maxItems]
+func (c *Client) deliver(b *batch, l *lane) {
+	all := make([]*request, len(b.requests))
+	for i := range all {
+		all[i] = &b.requests[i]
+	}
+	// There are several parts only if the replies have become longer since the batch was filled.
+	for part := b.queue.next(all); len(part) > 0; part = b.queue.next(all) {
+		begin := time.Now()
+		l.isRepeating = false
+		for rest := part; len(rest) > 0; rest = b.queue.next(part) {
+			c.send(b, rest, l, begin)
+			l.isRepeating = true
 		}
-		c.send(q, rest, l, begin)
 	}
 }
 
-// send finishes every request, except those whose replies are left out of the response.
-func (c *Client) send(q *queue, batch []*request, l *lane, begin time.Time) {
+// next returns as many of the unfinished requests as one attempt may have.
+func (q *queue) next(requests []*request) []*request {
+	if requests = unfinished(requests); len(requests) > q.maxItems {
+		return requests[:q.maxItems]
+	}
+	return requests
+}
+
+// send finishes the requests, except those whose replies are left out of the response.
+func (c *Client) send(b *batch, requests []*request, l *lane, begin time.Time) {
 	pause, isPinned, isRestamped := firstPause, l.isRepeating, false
 	for attempts, refusals := 1, 0; c.mayAttempt(begin); attempts++ {
-		wanted := unfinished(batch)
+		wanted := unfinished(requests)
 		if len(wanted) == 0 {
 			return
 		}
 		if !isPinned {
-			batch = wanted
+			requests = wanted
 			l.sequence++
-			for i, r := range batch {
-				r.position, r.inDoubt = i, true
+			for i, r := range requests {
+				r.position, r.inDoubt = int32(i), true
 			}
 		}
 		member := c.preferred
 		var results []result
 		var wasResent bool
-		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], batch, l, c.stamps.before(begin)) })
+		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], b, requests, l, c.stamps.before(begin)) })
 		if first := results[0].err; first == nil || !first.isFromProxy {
 			refusals = 0
 		} else if refusals++; refusals == len(c.members) {
 			first.isFromProxy = false // All members are refused, so the error is final.
 		}
-		q.fitBatches(results)
+		b.queue.fitBatches(results)
 		var failure *Error
-		if failure, isPinned = settle(batch, results, isPinned || wasResent); failure == nil {
+		if failure, isPinned = b.settle(requests, results, isPinned || wasResent); failure == nil {
 			c.lastFailure = ""
 			return
 		}
@@ -272,18 +263,28 @@ func (c *Client) send(q *queue, batch []*request, l *lane, begin time.Time) {
 			}
 		}
 	}
-	for _, r := range batch {
-		r.finish(result{err: c.interruption(nil)})
+	for _, r := range requests {
+		b.finish(r, &result{err: c.interruption(nil)})
 	}
+	b.wake()
 }
 
 func (c *Client) mayAttempt(begin time.Time) bool {
 	return c.lifetime.Err() == nil && age(begin) <= c.config.KeyLifetime/2
 }
 
-func unfinished(batch []*request) []*request {
-	wanted := make([]*request, 0, len(batch))
-	for _, r := range batch {
+func unfinished(requests []*request) []*request {
+	count := 0
+	for _, r := range requests {
+		if !r.isDone {
+			count++
+		}
+	}
+	if count == len(requests) {
+		return requests
+	}
+	wanted := make([]*request, 0, count)
+	for _, r := range requests {
 		if !r.isDone {
 			wanted = append(wanted, r)
 		}
@@ -292,7 +293,7 @@ func unfinished(batch []*request) []*request {
 }
 
 // settle hands out the results that are final, and returns the reason for a retry if there is one.
-func settle(batch []*request, results []result, wasPinned bool) (failure *Error, isPinned bool) {
+func (b *batch) settle(requests []*request, results []result, wasPinned bool) (failure *Error, isPinned bool) {
 	allRefused := true
 	for _, each := range results {
 		allRefused = allRefused && each.err.isRefusal()
@@ -301,11 +302,16 @@ func settle(batch []*request, results []result, wasPinned bool) (failure *Error,
 		}
 	}
 	isPinned = wasPinned || failure != nil && !allRefused
-	for i, each := range results {
-		batch[i].inDoubt = isPinned || each.isLeftOut
+	waiting := b.waiting
+	for i := range results {
+		each := &results[i]
+		requests[i].inDoubt = isPinned || each.isLeftOut
 		if !each.isLeftOut && (failure == nil || !each.err.needsRetry() && !each.err.isRefusal()) {
-			batch[i].finish(each)
+			b.finish(requests[i], each)
 		}
+	}
+	if b.waiting < waiting {
+		b.wake()
 	}
 	return failure, isPinned
 }

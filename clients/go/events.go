@@ -94,7 +94,7 @@ func (c *Client) readEvents(ctx context.Context, after Cursor) ([]Event, Cursor,
 		}
 		to.path += "?after=" + string(after)
 	}
-	r, err := c.run(ctx, &c.singles, &to, nil)
+	_, r, err := c.run(ctx, &c.singles, &to, nil)
 	events, _ := r.value.([]Event)
 	switch {
 	case len(events) > 0:
@@ -115,7 +115,7 @@ func (c *Client) EventStatus(ctx context.Context) (EventStatus, error) {
 		}
 		return status, status.Newest.check()
 	}
-	r, err := c.run(ctx, &c.singles, &to, nil)
+	_, r, err := c.run(ctx, &c.singles, &to, nil)
 	status, _ := r.value.(EventStatus)
 	return status, err
 }
@@ -147,8 +147,8 @@ func (c *Client) CallAndAcknowledge(ctx context.Context, command []byte, name st
 	}
 	to := callRoute
 	to.path += "?consumer=" + name + "&cursor=" + string(cursor)
-	r, err := c.run(ctx, &c.singleCalls, &to, command)
-	return r.body, err
+	reply, _, err := c.run(ctx, &c.singleCalls, &to, command)
+	return reply, err
 }
 
 // RemoveConsumer removes a consumer if it exists.
@@ -168,6 +168,6 @@ func (c *Client) changeConsumer(ctx context.Context, method, name string, body [
 		return err
 	}
 	to := route{method: method, path: "/v1/consumers/" + name, maxBody: maxBody, writes: true}
-	_, err := c.run(ctx, &c.singles, &to, body)
+	_, _, err := c.run(ctx, &c.singles, &to, body)
 	return err
 }

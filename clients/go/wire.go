@@ -77,8 +77,8 @@ func cutRecord(body []byte, header, lengthOffset int) (data, rest []byte, ok boo
 	return body[header:end:end], body[end:], true
 }
 
-func decodeResults(body []byte, count int) (results []result, err error) {
-	results = make([]result, count)
+// decodeResults fills the results, which must be empty.
+func decodeResults(body []byte, results []result) (_ []result, err error) {
 	for i := range results {
 		data, rest, ok := cutRecord(body, resultHeader, 0)
 		if !ok {

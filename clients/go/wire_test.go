@@ -10,7 +10,7 @@ func FuzzDecoders(f *testing.F) {
 	f.Add(make([]byte, eventHeader))
 	f.Add(make([]byte, eventHeader+1))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		results, err := decodeResults(body, 1)
+		results, err := decodeResults(body, make([]result, 1))
 		if err == nil && results[0].err == nil && cap(results[0].body) != len(body)-resultHeader {
 			t.Errorf("decoded the reply %q from %q", results[0].body, body)
 		}
