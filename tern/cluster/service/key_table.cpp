@@ -12,7 +12,9 @@ namespace {
 // These approximate the memory used. They decide which commands are refused, so they never change.
 constexpr std::size_t kKeyOverhead = 160;
 constexpr std::size_t kKeyResultOverhead = 64;
-/// A result's status in a snapshot, besides 0 for applied and 1 for failed.
+// These are the statuses of a result.
+constexpr std::uint32_t kKeyApplied = 0;
+constexpr std::uint32_t kKeyFailed = 1;
 constexpr std::uint32_t kKeyReplyLost = 2;
 /// In place of a name's length, it begins the record of the keys in the store.
 constexpr std::uint32_t kStoredKeysMark = UINT32_MAX;
@@ -81,26 +83,34 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     if (attributes.key_sequence > key.sequence || planted(Fault::key_forgotten)) clear_results(key);
     key.sequence = attributes.key_sequence;
     admitted_ = {crc64(call.command), attributes.key_index};
-    const auto earlier = std::ranges::lower_bound(key.results, admitted_.index, {}, &Result::index);
+    const auto earlier = key.place_of(admitted_.index);
     if (earlier != key.results.end() && earlier->index == admitted_.index) {
-        return earlier->digest == admitted_.digest ? Decision{.earlier = &*earlier}
-                                                   : Decision{CallRefusal::key_reused};
+        if (earlier->digest != admitted_.digest) return {CallRefusal::key_reused};
+        earlier_ = {earlier->digest, earlier->index, earlier->status == kKeyFailed,
+                    std::string(key.reply_of(*earlier)), earlier->status == kKeyReplyLost};
+        return {.earlier = &earlier_};
     }
     return {was_full && is_full() ? CallRefusal::keys_full : CallRefusal::none};
 }
 
 void KeyTable::store(bool has_failed, ConstBytes reply) {
     const bool is_lost = is_shared_ && !reply.empty() && all_reply_bytes() >= max_bytes_;
-    insert({admitted_.digest, admitted_.index, has_failed,
-            std::string(is_lost ? "" : as_text(reply)), is_lost});
+    if (is_lost) return insert(kKeyReplyLost, {});
+    insert(has_failed ? kKeyFailed : kKeyApplied, reply);
 }
 
-void KeyTable::insert(Result result) {
+std::vector<KeyTable::Entry>::const_iterator KeyTable::Key::place_of(std::uint32_t index) const {
+    if (results.empty() || results.back().index < index) return results.end();
+    return std::ranges::lower_bound(results, index, {}, &Entry::index);
+}
+
+void KeyTable::insert(std::uint32_t status, ConstBytes reply) {
     bytes_ += kKeyResultOverhead;
-    reply_bytes_ += result.reply.size();
-    auto& results = keys_.back().results;
-    const auto place = std::ranges::lower_bound(results, result.index, {}, &Result::index);
-    results.insert(place, std::move(result));
+    reply_bytes_ += reply.size();
+    Key& key = keys_.back();
+    key.results.insert(key.place_of(admitted_.index), {admitted_.digest, admitted_.index, status,
+                                                       key.replies.size(), reply.size()});
+    key.replies += as_text(reply);
 }
 
 void KeyTable::add(Key key) {
@@ -110,10 +120,8 @@ void KeyTable::add(Key key) {
 }
 
 void KeyTable::clear_results(Key& key) {
-    for (const Result& result : std::exchange(key.results, {})) {
-        bytes_ -= kKeyResultOverhead;
-        reply_bytes_ -= result.reply.size();
-    }
+    bytes_ -= kKeyResultOverhead * std::exchange(key.results, {}).size();
+    reply_bytes_ -= std::exchange(key.replies, {}).size();
 }
 
 void KeyTable::move_to_store() {
@@ -147,14 +155,13 @@ bool KeyTable::recall() {
 void KeyTable::append_state(std::string& record, const Key& key) {
     append_packed(record, key.used_ns);
     append_packed(record, key.sequence);
-    for (const Result& result : key.results) {
+    for (const Entry& result : key.results) {
         if (planted(Fault::keys_not_in_snapshot)) break;
         append_packed(record, result.digest);
         append_packed(record, result.index);
-        append_packed(record, result.is_reply_lost ? kKeyReplyLost
-                                                   : static_cast<std::uint32_t>(result.has_failed));
-        append_packed(record, std::uint64_t{result.reply.size()});
-        record += result.reply;
+        append_packed(record, result.status);
+        append_packed(record, std::uint64_t{result.reply_length});
+        record += key.reply_of(result);
     }
 }
 
@@ -190,9 +197,8 @@ void KeyTable::add_state(std::string_view name, PackedReader& reader) {
         reader.require(results.empty() || results.back().index < admitted_.index,
                        "its results are out of order");
         const auto status = reader.value<std::uint32_t>();
-        insert({admitted_.digest, admitted_.index, status != 0 && status != kKeyReplyLost,
-                std::string(as_text(reader.bytes(reader.value<std::uint64_t>()))),
-                status == kKeyReplyLost});
+        insert(status > kKeyReplyLost ? kKeyFailed : status,
+               reader.bytes(reader.value<std::uint64_t>()));
     }
 }
 

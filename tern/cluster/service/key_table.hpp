@@ -29,7 +29,7 @@ class KeyTable {
     /// With neither a refusal nor an earlier result, the command is new.
     struct Decision {
         CallRefusal refusal = CallRefusal::none;
-        const Result* earlier = nullptr;
+        const Result* earlier = nullptr;  ///< It is valid until the next decision.
     };
 
     /// Throws ConfigurationError.
@@ -70,11 +70,26 @@ class KeyTable {
     void load(ConstBytes record);
 
   private:
+    /// A result whose reply is a part of its key's replies, so that a batch needs few allocations.
+    struct Entry {
+        std::uint64_t digest = 0;
+        std::uint32_t index = 0;
+        std::uint32_t status = 0;  // as in a snapshot
+        std::size_t reply_offset = 0;
+        std::size_t reply_length = 0;
+    };
     struct Key {
         std::string name;  // the key as a short text, and the principal
         std::int64_t used_ns = 0;
         std::uint64_t sequence = 0;
-        std::vector<Result> results{};  // in the order of their indexes
+        std::vector<Entry> results{};  // in the order of their indexes
+        std::string replies{};
+
+        /// The first result whose index is not lower.
+        [[nodiscard]] std::vector<Entry>::const_iterator place_of(std::uint32_t index) const;
+        [[nodiscard]] std::string_view reply_of(const Entry& entry) const {
+            return std::string_view(replies).substr(entry.reply_offset, entry.reply_length);
+        }
     };
 
     [[nodiscard]] std::size_t all_reply_bytes() const noexcept {
@@ -84,7 +99,8 @@ class KeyTable {
     void add_state(std::string_view name, PackedReader& reader);
     [[nodiscard]] bool recall();
     void remove_oldest();
-    void insert(Result result);
+    /// Adds the result of admitted_ to the most recently used key.
+    void insert(std::uint32_t status, ConstBytes reply);
     void add(Key key);
     void clear_results(Key& key);
 
@@ -97,7 +113,8 @@ class KeyTable {
     std::size_t reply_bytes_ = 0;
     bool is_shared_ = false;
     std::string name_;  // scratch
-    Result admitted_;
+    Entry admitted_;
+    Result earlier_;
 };
 
 }  // namespace tern::cluster
