@@ -20,7 +20,7 @@ class HugePages {
     static constexpr std::int64_t kLength = platform::Mapping::kHugePageLength;
     static constexpr std::int64_t kMinTermLength = 4 * kLength;
     /// A stream is fast if it fills a huge page within this time.
-    static constexpr std::int64_t kFastNs = 100 * kNanosPerMilli;
+    static constexpr std::int64_t kFastNs = 400 * kNanosPerMilli;
 
     HugePages(platform::Mapping& mapping, std::int32_t term_length, PageWorker& worker,
               const platform::Clock& clock) noexcept
