@@ -27,7 +27,12 @@ struct ExtendedCallHeader {
 }  // namespace
 
 std::optional<ExtendedCall> ExtendedCall::read(ConstBytes payload) noexcept {
-    if (payload.size() < sizeof(ExtendedCallHeader)) return std::nullopt;
+    ExtendedCall call;
+    return call.assign(payload) ? std::optional(call) : std::nullopt;
+}
+
+bool ExtendedCall::assign(ConstBytes payload) noexcept {
+    if (payload.size() < sizeof(ExtendedCallHeader)) return false;
     const auto header = load<ExtendedCallHeader>(payload.data());
     const bool has_consumer = header.operation == kAcknowledgingCommand;
     const bool has_cursor = has_consumer || header.operation == CallOperation::acknowledge;
@@ -35,28 +40,30 @@ std::optional<ExtendedCall> ExtendedCall::read(ConstBytes payload) noexcept {
     const std::size_t cursor_offset = key_offset + header.key_length;
     const std::size_t name_offset =
         cursor_offset + (has_cursor ? sizeof(EventCursor) : 0) + (has_consumer ? 1 : 0);
-    if (payload.size() < name_offset) return std::nullopt;
+    if (payload.size() < name_offset) return false;
     const std::size_t end =
         name_offset + (has_consumer ? std::to_integer<std::size_t>(payload[name_offset - 1]) : 0);
     const bool is_stamped = (header.flags & ~kTrustedCall) == kStampedCall;
     const std::size_t stamp_length = is_stamped ? sizeof(std::int64_t) : 0;
     if (payload.size() < end + stamp_length || header.key_length > kMaxKeyLength ||
         header.key_index > kMaxKeyIndex || header.operation > kAcknowledgingCommand)
-        return std::nullopt;
-    ExtendedCall call{{.key = as_text(payload.subspan(key_offset, header.key_length)),
-                       .key_sequence = header.key_sequence,
-                       .key_index = header.key_index,
-                       .operation = has_consumer ? CallOperation::command : header.operation,
-                       .consumer = as_text(payload.subspan(name_offset, end - name_offset))},
-                      (is_stamped ? header.flags & kTrustedCall : header.flags) != std::byte{},
-                      payload.subspan(end, payload.size() - end - stamp_length)};
-    if (has_consumer && !is_consumer_name(call.attributes.consumer)) return std::nullopt;
-    if (is_stamped) call.sent_ms = load<std::int64_t>(payload.last(stamp_length).data());
+        return false;
+    attributes.key = as_text(payload.subspan(key_offset, header.key_length));
+    attributes.key_sequence = header.key_sequence;
+    attributes.key_index = header.key_index;
+    attributes.principal.reset();
     if (header.has_principal != 0)
-        call.attributes.principal =
-            as_text(payload.subspan(sizeof header, header.principal_length));
-    if (has_cursor) call.attributes.cursor = load<EventCursor>(payload.data() + cursor_offset);
-    return call;
+        attributes.principal = as_text(payload.subspan(sizeof header, header.principal_length));
+    attributes.operation = has_consumer ? CallOperation::command : header.operation;
+    attributes.cursor =
+        has_cursor ? load<EventCursor>(payload.data() + cursor_offset) : EventCursor{};
+    attributes.stamp.reset();
+    attributes.consumer = as_text(payload.subspan(name_offset, end - name_offset));
+    is_trusted = (is_stamped ? header.flags & kTrustedCall : header.flags) != std::byte{};
+    command = payload.subspan(end, payload.size() - end - stamp_length);
+    sent_ms.reset();
+    if (is_stamped) sent_ms = load<std::int64_t>(payload.last(stamp_length).data());
+    return !has_consumer || is_consumer_name(attributes.consumer);
 }
 
 void ExtendedCall::append(std::string& message, const CallAttributes& attributes) {

@@ -20,6 +20,8 @@ struct ExtendedCall {
 
     /// Returns nothing if the payload of the envelope is malformed.
     [[nodiscard]] static std::optional<ExtendedCall> read(ConstBytes payload) noexcept;
+    /// Does the same in place, which is several times faster. After false, the fields are invalid.
+    [[nodiscard]] bool assign(ConstBytes payload) noexcept;
     /// Appends nothing for default attributes. Throws CallError if they exceed their limits.
     static void append(std::string& message, const CallAttributes& attributes);
 

@@ -54,24 +54,23 @@ std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
 
 std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& request,
                                                          ConstBytes payload) {
-    const auto call = ExtendedCall::read(payload);
-    if (!call) return settle(request, CallRefusal::invalid);
-    const CallAttributes& attributes = call->attributes;
+    if (!call_.assign(payload)) return settle(request, CallRefusal::invalid);
+    const CallAttributes& attributes = call_.attributes;
     const CallOperation operation = attributes.operation;
     // An earlier release finds such a command malformed, and all members must agree.
     if (!attributes.consumer.empty() && !tables_.has_current_rules())
         return settle(request, CallRefusal::invalid);
-    if (attributes.needs_trust() && !call->is_trusted)
+    if (attributes.needs_trust() && !call_.is_trusted)
         return settle(request, CallRefusal::forbidden);
     if (operation != CallOperation::command) {
         EventTable* const table = events();
         return settle(request, table == nullptr ? CallRefusal::unsupported
-                                                : table->apply(operation, as_text(call->command),
+                                                : table->apply(operation, as_text(call_.command),
                                                                attributes.cursor));
     }
     if (!attributes.key.empty()) {
         const auto [refusal, earlier] = tables_.keys().decide(
-            attributes.principal.value_or(as_text(caller_->encoded_principal())), *call,
+            attributes.principal.value_or(as_text(caller_->encoded_principal())), call_,
             tables_.age_clock_ns(now_ns()), tables_.forgotten_until_ns());
         if (refusal != CallRefusal::none) return settle(request, refusal);
         if (earlier != nullptr) {
@@ -87,7 +86,7 @@ std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& req
     has_key_ = !attributes.key.empty();
     if (attributes.principal)
         caller_->swap_principal(own_principal_.emplace(*attributes.principal));
-    return call->command;
+    return call_.command;
 }
 
 /// A command that throws has been applied too, so its acknowledgement can come first.

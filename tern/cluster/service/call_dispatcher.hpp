@@ -91,6 +91,7 @@ class CallDispatcher {
     bool has_key_ = false;
     std::optional<std::string> own_principal_;  // the caller's, while it acts for another
     std::vector<std::byte> response_;           // room for the envelope, and the reply so far
+    ExtendedCall call_;                         // scratch
 };
 
 }  // namespace tern::cluster
