@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include <array>
 #include <deque>
 #include <map>
 
@@ -137,6 +138,13 @@ class SimulatedGateway {
         while (!rest.empty() && !rest.starts_with("Tern-Stamp:")) http::take_item(rest, '\n');
         http::take_item(rest, ':');
         return std::string(http::take_item(rest, '\r'));
+    }
+    /// The elapsed time in the stamp of the response to the request that was sent last.
+    [[nodiscard]] std::int64_t await_elapsed_ns() {
+        run_.await("a response", kStoryPatienceNs, [&] { return !response_.empty(); });
+        const auto stamp = cluster::ClusterStamp::parse(last_stamp());
+        if (!stamp) run_.violation("no stamp in " + response_);
+        return stamp.value_or(cluster::ClusterStamp{}).elapsed_ms * kNanosPerMilli;
     }
     void kill() {
         program_.kill();
@@ -386,6 +394,43 @@ TEST(Gateway, ARequestThatHasOutlivedItsKeyIsRefused) {
         }
         edge.use_stamp(edge.last_stamp());
         edge.expect(kCall, "fourth", "ada:4");
+    });
+}
+
+/// A client stamps a retry with a later response's time, less the retry's age and 250 ms. If the
+/// key were older than that, the service could forget it and still accept the retry.
+TEST(Gateway, AKeyIsNotDatedBeforeItsRequestWhereverTheLeaderStalls) {
+    expect_to_depend_on(Fault::key_dated_before_stall, [](sim::Run& run) {
+        CountingCluster members(run, 1);
+        std::array edges{SimulatedGateway(members, "east"), SimulatedGateway(members, "west")};
+        NodeActor& leader = members.start();
+        for (auto& edge : edges) edge.expect(kCall, "connect", "200 OK");
+        auto& schedule = run.world().scheduler().options();
+        schedule.preempt_ns = {kNanosPerMicro, kNanosPerMicro};
+        for (std::size_t round = 0; round < 240; ++round) {
+            auto& early = edges[round % 2];
+            auto& late = edges[1 - round % 2];
+            // A call waits for the module, which then takes a microsecond for each system call.
+            leader.stall_module(20 * kNanosPerMilli);
+            const std::int64_t stall_ns = run.now_ns() + 20 * kNanosPerMilli +
+                                          static_cast<std::int64_t>(round / 4) * kNanosPerMicro;
+            early.send(kCall, fmt::format("early-{}", round));
+            run.pass(18 * kNanosPerMilli);
+            schedule.preempt_ppm = virtual_world::kPpm;
+            run.pass(stall_ns - run.now_ns());
+            schedule.preempt_ppm = 0;
+            leader.stall_module(450 * kNanosPerMilli);
+            run.pass(400 * kNanosPerMilli);
+
+            const std::int64_t sent_ns = run.now_ns();
+            late.send(kCall, fmt::format("late-{}", round));
+            const std::int64_t key_ns = late.await_elapsed_ns();
+            static_cast<void>(early.await_elapsed_ns());
+            late.send(kCall, fmt::format("fresh-{}", round));
+            const std::int64_t fresh_ns = late.await_elapsed_ns();
+            if (key_ns < fresh_ns - (run.now_ns() - sent_ns) - 250 * kNanosPerMilli)
+                run.violation("a key is older than the stamp that its retry would have");
+        }
     });
 }
 

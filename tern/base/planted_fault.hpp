@@ -360,6 +360,7 @@
     X(consumer_owner_unchecked, "cluster", "any client may acknowledge for a consumer")            \
     X(event_reader_unchecked, "cluster", "any client may read restricted events")                  \
     X(old_request_applied, "cluster", "a request is applied after its key was forgotten")          \
+    X(key_dated_before_stall, "cluster", "a key has the time from before its leader stalled")      \
     X(other_cluster_followed, "cluster", "a client accepts the answers of another cluster")        \
     X(outage_unreported, "cluster", "a leader that serves nobody says that it serves")             \
     X(damaged_range_not_repaired, "cluster", "a member gives up its vote for one damaged frame")   \

@@ -8,7 +8,6 @@
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/caller_notice.hpp"
-#include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/consensus/log_channels.hpp"
 #include "tern/cluster/control/request.hpp"
 #include "tern/cluster/reading_turn.hpp"
@@ -223,9 +222,14 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
         return ControlledAction::continue_;
     }
+    // This thread may have stalled since it read the clock. A key that is dated before its call was
+    // sent could be forgotten while a retry still counts as recent (HTP-7).
+    const bool is_extended = ExtendedCall::needs_decision(payload);
+    if (is_extended && arrival_ && !planted(Fault::key_dated_before_stall))
+        arrival_->monotonic_ns = core_.now_ns();
     if (!core_.outcomes.prepare_for(payload, arrival().monotonic_ns, arrival().cluster_time))
         return ControlledAction::abort;
-    if (ExtendedCall::needs_decision(payload) && core_.versions.has_calls() && session != nullptr) {
+    if (is_extended && core_.versions.has_calls() && session != nullptr) {
         payload = decide_on_call(payload, *session, header);
         if (payload.empty()) return ControlledAction::abort;
     }
@@ -249,12 +253,12 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
             std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls),
         is_sender_trusted, core_.outcomes.is_logged());
     if (is_accepted && !core_.log_publisher.ensure_fence(arrival().cluster_time)) return {};
-    const auto extended = ExtendedCall::read(call.subspan(CallEnvelope::kLength));
-    if (!is_accepted || !extended) return decided_call_;
-    const auto& forwarded = extended->attributes.principal;
-    const std::string_view consumer = extended->attributes.operation == CallOperation::acknowledge
-                                          ? as_text(extended->command)
-                                          : extended->attributes.consumer;
+    if (!is_accepted || !extended_.assign(call.subspan(CallEnvelope::kLength)))
+        return decided_call_;
+    const auto& forwarded = extended_.attributes.principal;
+    const std::string_view consumer = extended_.attributes.operation == CallOperation::acknowledge
+                                          ? as_text(extended_.command)
+                                          : extended_.attributes.consumer;
     if (consumer.empty() || (is_sender_trusted && !forwarded) ||
         !core_.event_rights.has_owner(consumer))
         return decided_call_;

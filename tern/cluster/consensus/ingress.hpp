@@ -22,6 +22,7 @@
 #include "tern/base/retry_delay.hpp"
 #include "tern/client/async_resource.hpp"
 #include "tern/client/fragment_assembler.hpp"
+#include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/reads/readers.hpp"
 #include "tern/cluster/consensus/unread_poller.hpp"
@@ -107,6 +108,7 @@ class Ingress {
     ModuleCore& core_;
     Readers& readers_;
     std::vector<std::byte> decided_call_;
+    ExtendedCall extended_;  // scratch
     client::FragmentHandler on_status_request_;
     std::optional<Arrival> arrival_;  // empty until it is asked for
     Entrance network_;
