@@ -33,20 +33,26 @@ TEST(DirectWrites, KeepEveryAcknowledgedCommandThroughAPowerFailure) {
     });
 }
 
+void lose_power_with_long_blocks(sim::Run& run) {
+    run.make_world({});
+    MembersStage stage(run,
+                       {.clients = 16,
+                        .sync_level = 1,
+                        .max_unanswered = 16,
+                        .settings = {{"aeron.cluster.log.channel", "aeron:udp?term-length=1m"}}});
+    for (auto& client : stage.clients()) {
+        client->set_max_value_length(7'000);
+        client->never_rest();
+    }
+    lose_power_three_times(stage, 25 * kNanosPerMilli, 3);
+}
+
 TEST(DirectWrites, OfLongBlocksAreSyncedToo) {
-    expect_to_depend_on(Fault::long_direct_write_not_synced, [](sim::Run& run) {
-        run.make_world({});
-        MembersStage stage(
-            run, {.clients = 16,
-                  .sync_level = 1,
-                  .max_unanswered = 16,
-                  .settings = {{"aeron.cluster.log.channel", "aeron:udp?term-length=1m"}}});
-        for (auto& client : stage.clients()) {
-            client->set_max_value_length(7'000);
-            client->never_rest();
-        }
-        lose_power_three_times(stage, 25 * kNanosPerMilli, 3);
-    });
+    expect_to_depend_on(Fault::long_direct_write_not_synced, lose_power_with_long_blocks);
+}
+
+TEST(DirectWrites, IntoReservedSpaceAreAwaited) {
+    expect_to_depend_on(Fault::direct_write_not_awaited, lose_power_with_long_blocks);
 }
 
 }  // namespace

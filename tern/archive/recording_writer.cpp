@@ -175,9 +175,15 @@ std::int32_t RecordingWriter::write_staged(bool may_be_direct) {
     // With this fault, each block is synced only when the next one is written.
     if (planted(Fault::position_told_before_sync)) file_->sync(false);
     // After a direct write, an ordinary one would first have to read its first page from the disk.
-    const bool is_long = std::ssize(staged_) > platform::DirectAppender::kMaxLength;
-    write(staged_, staged_, may_be_direct && (is_long || appender_) ? find_appender() : nullptr);
-    advance(staged_length_, have_unit_of_zeros(staged_, position_ - segment_base_, kPageLength));
+    const bool is_long = std::ssize(staged_) >= SegmentPrefill::kLargeWrite;
+    auto* const appender = may_be_direct && (is_long || appender_) ? find_appender() : nullptr;
+    write(staged_, staged_, appender);
+    const std::int64_t offset = position_ - segment_base_;
+    if (appender != nullptr && is_long) {
+        prefill_.reserve(*appender, staged_length_, offset + staged_length_,
+                         options_.geometry.segment_length);
+    }
+    advance(staged_length_, have_unit_of_zeros(staged_, offset, kPageLength));
     return static_cast<std::int32_t>(staged_.size());
 }
 
@@ -208,7 +214,7 @@ void RecordingWriter::advance(std::int64_t length, bool has_page_of_zeros) {
     const std::int64_t next = position_ + length;
     const bool is_late = planted(Fault::position_told_before_sync) ||
                          (planted(Fault::long_direct_write_not_synced) && appender_ &&
-                          length > platform::DirectAppender::kMaxLength);
+                          length >= SegmentPrefill::kLargeWrite);
     if (options_.file_sync_level > 0 && !planted(Fault::recording_not_synced) && !is_late) {
         prefill_.after_write(*file_, length, next - segment_base_,
                              options_.geometry.segment_length);

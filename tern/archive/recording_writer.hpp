@@ -76,7 +76,7 @@ class RecordingWriter {
     std::int32_t write_staged(bool may_be_direct = false);
 
     /// Starts a direct write of the staged block. It returns false if the block needs more than one
-    /// write into prefilled space, and so must be left to write_staged().
+    /// write into prepared space, and so must be left to write_staged().
     [[nodiscard]] bool start_direct();
     [[nodiscard]] bool is_writing_directly() noexcept { return appender_ && appender_->is_busy(); }
     /// Waits for that write, and returns the number of bytes written.

@@ -78,12 +78,15 @@ class Mapping {
 class DirectAppender {
   public:
     static constexpr std::int64_t kPageLength = 4096;
-    static constexpr std::int64_t kMaxLength = 32 << 10;
+    static constexpr std::int64_t kMaxLength = 256 << 10;
 
     virtual ~DirectAppender() = default;
     /// Writes any number of bytes, and waits for that. It does not sync them. If it returns false,
     /// it may have written a part, and the caller writes all of them in the ordinary way.
     [[nodiscard]] virtual bool write(std::int64_t offset, ConstBytes bytes) = 0;
+    /// Has the file system allocate the blocks of a range within the file, and waits for that. The
+    /// content stays. It returns false if that is not possible, as on a full disk.
+    [[nodiscard]] virtual bool reserve(std::int64_t offset, std::int64_t length) = 0;
     /// Copies at most kMaxLength bytes, and starts to write and sync them. It suits blocks that the
     /// file system has already allocated. If it returns false, nothing was written.
     [[nodiscard]] virtual bool start(std::int64_t offset, ConstBytes bytes) = 0;

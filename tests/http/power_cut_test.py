@@ -41,7 +41,8 @@ class PowerCutTest(unittest.TestCase):
     program = f"{BIN}/http_member"
 
     def command(self) -> bytes:
-        is_long = self.acknowledged % 10 == 0  # The writer thread takes such a block.
+        # The first long block goes to the writer thread, and the next ones into reserved space.
+        is_long = self.acknowledged % 20 < 4
         return b"x" * (self.acknowledged * 37 % 3000 + (40_000 if is_long else 0))
 
     def count_applied(self, api: Caller) -> int:

@@ -108,6 +108,10 @@ class AioAppender final : public DirectAppender {
         return true;
     }
 
+    bool reserve(std::int64_t offset, std::int64_t length) override {
+        return ::fallocate(buffered_, FALLOC_FL_KEEP_SIZE, offset, length) == 0;
+    }
+
     bool start(std::int64_t offset, ConstBytes bytes) override {
         TERN_ASSERT(std::ssize(bytes) <= kMaxLength, "a write in the background is short");
         const std::int64_t length = fill_buffer(offset, bytes);

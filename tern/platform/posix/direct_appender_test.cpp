@@ -51,7 +51,7 @@ class DirectAppenderTest : public testing::Test {
 
 TEST_F(DirectAppenderTest, MixesWithBufferedWritesAndReads) {
     while (end_ < kFileLength / 6) {
-        const std::size_t longest = random_() % 4 == 0 ? DirectAppender::kMaxLength : 3000;
+        const std::size_t longest = random_() % 4 == 0 ? 32 << 10 : 3000;
         const std::int64_t offset = end();
         const ConstBytes bytes = next(1 + random_() % longest);
         if (random_() % 4 == 0) {
@@ -76,6 +76,21 @@ TEST_F(DirectAppenderTest, WritesLongBlocksIntoAHole) {
         ASSERT_TRUE(appender_->write(offset, next(length)));
         ASSERT_TRUE(is_as_expected()) << "after " << length << " bytes at " << offset;
     }
+}
+
+TEST_F(DirectAppenderTest, StartsLongBlocksInReservedSpace) {
+    file_->truncate(0);
+    file_->truncate(kFileLength);
+    ASSERT_TRUE(appender_->write(0, next(100)));
+    ASSERT_TRUE(appender_->reserve(end(), 1 << 20));
+    EXPECT_GE(storage_.allocated_size(path_), 1 << 20);
+    for (const std::int64_t length : {DirectAppender::kMaxLength, 32L, 70'001L}) {
+        ASSERT_TRUE(is_as_expected());
+        const std::int64_t offset = end();
+        ASSERT_TRUE(appender_->start(offset, next(static_cast<std::size_t>(length))));
+        appender_->finish();
+    }
+    EXPECT_TRUE(is_as_expected());
 }
 
 TEST_F(DirectAppenderTest, WakesTheThreadThatAsksForItsWrite) {

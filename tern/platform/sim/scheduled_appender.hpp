@@ -27,6 +27,12 @@ class ScheduledAppender final : public DirectAppender {
         if (error.error_number() != ENOSPC) throw;
         return false;
     }
+    bool reserve(std::int64_t offset, std::int64_t length) override try {
+        file_.allocate(offset + length);
+        return true;
+    } catch (const StorageError&) {
+        return false;
+    }
     bool start(std::int64_t offset, ConstBytes bytes) override {
         copy_to_pages(offset, bytes);
         if (!worker_) worker_.emplace(process_, scheduler_, [this] { write_and_sync(); });
