@@ -94,7 +94,7 @@ def first_values(output: str) -> Table:
 
 def http(output: str) -> Table:
     rounds = json.loads(output)["rounds"]
-    systems = ["Tern native", "Tern HTTP", "etcd", "JetStream"]
+    systems = ["Tern native", "Tern HTTP", "bare HTTP", "etcd", "JetStream"]
     rows = {
         "write p50, us": ["call p50, us", "put p50, us"],
         "linearizable read p50, us": ["query p50, us", "read p50, us"],

@@ -48,7 +48,7 @@ func run() (err error) {
 		return err
 	}
 	var systems []system
-	starts := []func(context.Context, *servers) (system, error){startTern, startEtcd, startNATS}
+	starts := []func(context.Context, *servers) (system, error){startTern, startBare, startEtcd, startNATS}
 	if *baseline != "" {
 		starts = append(starts[:1], startBaseline)
 	}

@@ -10,6 +10,7 @@ import (
 
 const conditions = `Each system has three members on this machine, and default settings. Clients use the leader, without TLS.
 Tern and etcd fsync their logs on a majority before they reply, and their reads are linearizable.
+The bare program logs, syncs and applies each call on three threads, without sessions or idempotency keys.
 JetStream has three replicas in files. It replies without an fsync, and syncs on a timer.
 Commands, values and events have 32 bytes. HTTP and etcd rates are of %d Go callers; other rates have 4096 requests in flight.
 One consumer reads live events while they are produced, one for each command, and stored events afterwards.
@@ -28,6 +29,7 @@ var peerTargets = []target{
 	{"Tern HTTP call p50, us", "Tern native call p50, us", "<=", 1.4},
 	{"Tern HTTP call p50, us", "etcd put p50, us", "<=", 1},
 	{"Tern HTTP calls/s", "etcd puts/s", ">=", 15},
+	{"bare HTTP calls/s", "etcd puts/s", ">=", 15},
 	{"Tern native live events/s", "JetStream live events/s", ">=", 3},
 	{"Tern native stored events/s", "JetStream stored events/s", ">=", 3},
 	{"Tern HTTP call p50 beside idle connections, us", "Tern HTTP call p50, us", "<=", 1.1},

@@ -33,6 +33,26 @@ func startBaseline(ctx context.Context, s *servers) (system, error) {
 	}, err
 }
 
+// startBare starts the bare quorum behind an HTTP server, which gets Tern's callers and client.
+func startBare(ctx context.Context, s *servers) (system, error) {
+	address := s.addresses("")[0]
+	if err := s.start("bare", *ternProgram, "bench", "bare-http", "--dir", s.data, "--http", address); err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, f figures) error {
+		client, err := ternhttp.New(ternhttp.Config{Members: []string{address}})
+		if err != nil {
+			return err
+		}
+		defer client.Close()
+		call := requests(ctx, "add", client.Call)
+		return f.measure([]measurement{
+			{"bare HTTP call p50, us", latency, call},
+			{"bare HTTP calls/s", throughput, call},
+		})
+	}, nil
+}
+
 func baselineName(name string) string { return strings.Replace(name, "Tern", "baseline", 1) }
 
 func startMembers(ctx context.Context, s *servers, program, prefix string) (system, error) {
@@ -81,6 +101,17 @@ func measureNative(ctx context.Context, f figures, program, leader string) error
 	return err
 }
 
+func requests(ctx context.Context, verb string, send func(context.Context, []byte) ([]byte, error)) request {
+	var bodies [keys][]byte
+	for key := range bodies {
+		bodies[key] = fmt.Appendf(nil, "%s %0*d", verb, messageSize-len(verb)-1, key)
+	}
+	return func(key int) error {
+		_, err := send(ctx, bodies[key])
+		return err
+	}
+}
+
 func measureHTTP(ctx context.Context, f figures, leader, follower string) error {
 	var clients []*ternhttp.Client
 	for _, member := range []string{leader, follower} {
@@ -91,20 +122,10 @@ func measureHTTP(ctx context.Context, f figures, leader, follower string) error 
 		defer client.Close()
 		clients = append(clients, client)
 	}
-	requests := func(verb string, send func(context.Context, []byte) ([]byte, error)) request {
-		var bodies [keys][]byte
-		for key := range bodies {
-			bodies[key] = fmt.Appendf(nil, "%s %0*d", verb, messageSize-len(verb)-1, key)
-		}
-		return func(key int) error {
-			_, err := send(ctx, bodies[key])
-			return err
-		}
-	}
-	call, query := requests("add", clients[0].Call), requests("get", clients[0].Query)
+	call, query := requests(ctx, "add", clients[0].Call), requests(ctx, "get", clients[0].Query)
 	crowded := func(do request) (float64, error) { return latencyBesideIdle(ctx, leader, do) }
 	return f.measure([]measurement{
-		{"Tern HTTP call p50 at a follower, us", latency, requests("add", clients[1].Call)},
+		{"Tern HTTP call p50 at a follower, us", latency, requests(ctx, "add", clients[1].Call)},
 		{"Tern HTTP call p50, us", latency, call},
 		{"Tern HTTP call p50 beside idle connections, us", crowded, call},
 		{"Tern HTTP calls/s", throughput, call},

@@ -2,9 +2,13 @@
 // What any implementation of Aeron's protocols must do for each exactly-once call, beyond
 // forwarding and syncing it.
 
+#include <fmt/format.h>
+
 #include <cstdint>
 #include <cstring>
 #include <memory>
+#include <string>
+#include <unordered_map>
 #include <vector>
 
 #include "tern/archive/frame_checksum.hpp"
@@ -62,13 +66,43 @@ class BareRetryCopies {
     std::size_t end_ = 0;
 };
 
+/// The work of `tern bench tally-member` for an `add`. The names take turns.
+class BareTally {
+  public:
+    explicit BareTally(std::size_t name_count) {
+        for (std::size_t name = 0; name < name_count; ++name) names_ += fmt::format("{:028}", name);
+    }
+
+    /// Returns the reply. If there are no names, that is the command.
+    ConstBytes apply(ConstBytes command) {
+        if (names_.empty()) return command;
+        const auto name = std::string_view(names_).substr(next_, kNameLength);
+        next_ = (next_ + kStride * kNameLength) % names_.size();
+        reply_ = fmt::format("{}={}", name, ++counts_[std::string(name)]);
+        return as_bytes(reply_);
+    }
+
+  private:
+    static constexpr std::size_t kNameLength = 28;
+    static constexpr std::size_t kStride = 389;  // Callers do not arrive in the order of the names.
+
+    std::string names_;
+    std::size_t next_ = 0;
+    std::unordered_map<std::string, std::int64_t> counts_;
+    std::string reply_;
+};
+
 /// A member copies each entry into its log buffer, gives it a checksum, echoes it, keeps the reply,
 /// and hashes the outcome for the comparison between members. The leader also has a log buffer for
 /// ingress and one for egress.
 class BareCallWork {
   public:
-    BareCallWork(platform::Storage& storage, bool is_leader)
-        : is_leader_(is_leader), ingress_(storage), log_(storage), egress_(storage) {}
+    BareCallWork(platform::Storage& storage, bool is_leader, std::size_t counted_names)
+        : is_leader_(is_leader),
+          tally_(counted_names),
+          ingress_(storage),
+          log_(storage),
+          egress_(storage) {}
 
     /// Takes the entries of one datagram, and puts them into `block` for the next write.
     void take(ConstBytes entries, std::size_t length, Bytes block) {
@@ -81,8 +115,8 @@ class BareCallWork {
                   archive::frame_checksum(archive::FrameChecksum::whole_frame, {},
                                           entry.subspan(wire::kDataHeaderLength)));
             written_ += length;
-            outcomes_ =
-                cluster::mix_bytes(outcomes_, replies_.keep(entry.subspan(kBareLogHeaders)));
+            outcomes_ = cluster::mix_bytes(
+                outcomes_, replies_.keep(tally_.apply(entry.subspan(kBareLogHeaders))));
             if (is_leader_) egress_.append(entry);
         }
         store(block.data(), outcomes_);
@@ -90,6 +124,7 @@ class BareCallWork {
 
   private:
     bool is_leader_;
+    BareTally tally_;
     BareLogBuffer ingress_;
     BareLogBuffer log_;
     BareLogBuffer egress_;

@@ -109,9 +109,9 @@ class QuorumSocket {
 class BareMember {
   public:
     BareMember(std::size_t id, const std::vector<std::string>& endpoints,
-               const BenchDirectory& directory, platform::Platform platform, bool works_like_calls)
+               const BenchDirectory& directory, platform::Platform platform, BareLoad load)
         : socket_(endpoints.at(id)), file_(create_bare_file(directory, id, platform)) {
-        if (works_like_calls) calls_.emplace(platform.storage, id == 0);
+        if (load.works_like_calls) calls_.emplace(platform.storage, id == 0, load.counted_names);
         for (const auto& each : endpoints) endpoints_.push_back(QuorumSocket::parse(each));
         thread_ = platform.storage.make_worker("bare-member", [id, this] {
             try {
@@ -215,8 +215,7 @@ class BareQuorum final : public LoadClient {
           leader_(QuorumSocket::parse(endpoints.front())) {
         for (std::size_t id = 0; id < kBareMembers; ++id) {
             if (hosts.empty()) {
-                members_.push_back(
-                    start_bare_member(id, endpoints, directory, platform, load.works_like_calls));
+                members_.push_back(start_bare_member(id, endpoints, directory, platform, load));
             } else {
                 const std::int64_t member = hosts[id]->ask({"bare-member", id, endpoints});
                 remote_members_.emplace_back(hosts[id].get(), member);
@@ -334,8 +333,8 @@ std::unique_ptr<LoadClient> start_bare_quorum(const BenchDirectory& directory,
 std::shared_ptr<BareMember> start_bare_member(std::size_t id,
                                               const std::vector<std::string>& endpoints,
                                               const BenchDirectory& directory,
-                                              platform::Platform platform, bool works_like_calls) {
-    return std::make_shared<BareMember>(id, endpoints, directory, platform, works_like_calls);
+                                              platform::Platform platform, BareLoad load) {
+    return std::make_shared<BareMember>(id, endpoints, directory, platform, load);
 }
 
 }  // namespace tern::tools::bench

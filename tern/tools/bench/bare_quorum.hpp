@@ -21,6 +21,8 @@ struct BareLoad {
     int idle_sessions = 0;
     /// Local members do BareCallWork, and write their log to new disk blocks.
     bool works_like_calls = false;
+    /// With that, they also count one of so many names for each command.
+    std::size_t counted_names = 0;
 };
 
 /// Starts the members and returns their client, whose destructor stops them.
@@ -34,6 +36,6 @@ class BareMember;
 /// followers and the client.
 [[nodiscard]] std::shared_ptr<BareMember> start_bare_member(
     std::size_t id, const std::vector<std::string>& endpoints, const BenchDirectory& directory,
-    platform::Platform platform, bool works_like_calls = false);
+    platform::Platform platform, BareLoad load = {});
 
 }  // namespace tern::tools::bench

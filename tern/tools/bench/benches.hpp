@@ -8,7 +8,11 @@
 
 namespace tern::tools::bench {
 
+/// The calls of `./dev bench http` count this many names.
+inline constexpr std::size_t kTallyKeys = 1000;
+
 void add_archive_bench(Command& bench);
+void add_bare_http(Command& bench);
 void add_bench_agent(Command& bench);
 void add_calls_bench(Command& bench);
 void add_checksums_bench(Command& bench);

@@ -116,8 +116,6 @@ class TallyLoad {
     }
 
   private:
-    static constexpr std::size_t kTallyKeys = 1000;
-
     const std::string& next(const std::vector<std::string>& requests) {
         return requests[next_key_++ % kTallyKeys];
     }
@@ -207,6 +205,7 @@ void add_tally_member(Command& bench) {
 
 void add_http_bench(Command& bench) {
     add_tally_member(bench);
+    add_bare_http(bench);
     auto options = std::make_shared<TallyLoadOptions>();
     Command command = bench.add_command("tally-load", "Run the native client of ./dev bench http");
     command.add_option("--endpoints", options->members, "The list of members").required();

@@ -31,6 +31,8 @@ class LoadClient {
     /// These two count messages since the start.
     [[nodiscard]] virtual std::int64_t sent() const noexcept = 0;
     [[nodiscard]] virtual std::int64_t answered() const noexcept = 0;
+    /// Adds one message, which the next poll() sends. Returns false under back pressure.
+    [[nodiscard]] bool try_send(std::size_t length) { return offer(length); }
     /// Sends what is buffered and takes the replies that have arrived.
     virtual void poll() = 0;
 
