@@ -10,7 +10,7 @@ import (
 
 const conditions = `Each system has three members on this machine, and default settings. Clients use the leader, without TLS.
 Tern and etcd fsync their logs on a majority before they reply, and their reads are linearizable.
-The bare program logs, syncs and applies each call on three threads, without sessions or idempotency keys.
+The bare program logs, syncs and applies each call on three threads of one process, without sessions or checks.
 JetStream has three replicas in files. It replies without an fsync, and syncs on a timer.
 Commands, values and events have 32 bytes. HTTP and etcd rates are of %d Go callers; other rates have 4096 requests in flight.
 One consumer reads live events while they are produced, one for each command, and stored events afterwards.

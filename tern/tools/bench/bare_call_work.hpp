@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "tern/archive/frame_checksum.hpp"
+#include "tern/cluster/service/crc64.hpp"
 #include "tern/cluster/word_hash.hpp"
 #include "tern/platform/posix/private_storage.hpp"
 #include "tern/tools/bench/bare_syncs.hpp"
@@ -66,7 +67,8 @@ class BareRetryCopies {
     std::size_t end_ = 0;
 };
 
-/// The work of `tern bench tally-member` for an `add`. The names take turns.
+/// The work of `tern bench tally-member` for an `add` with an idempotency key, under which a
+/// service keeps the command's digest and its reply (ONC-8). The names take turns.
 class BareTally {
   public:
     explicit BareTally(std::size_t name_count) {
@@ -79,7 +81,9 @@ class BareTally {
         const auto name = std::string_view(names_).substr(next_, kNameLength);
         next_ = (next_ + kStride * kNameLength) % names_.size();
         reply_ = fmt::format("{}={}", name, ++counts_[std::string(name)]);
-        return as_bytes(reply_);
+        const std::uint64_t digest = cluster::crc64(as_bytes(name));
+        results_.keep(std::as_bytes(std::span(&digest, 1)));
+        return results_.keep(as_bytes(reply_));
     }
 
   private:
@@ -90,6 +94,7 @@ class BareTally {
     std::size_t next_ = 0;
     std::unordered_map<std::string, std::int64_t> counts_;
     std::string reply_;
+    BareRetryCopies results_;
 };
 
 /// A member copies each entry into its log buffer, gives it a checksum, echoes it, keeps the reply,

@@ -1,6 +1,6 @@
 // The bare quorum behind an HTTP server that takes batches of calls, for `./dev bench http`. Each
 // call is one log entry of the size that it has in Tern, and every member counts a name for it. The
-// program has no sessions, idempotency keys, flow control or checks.
+// program has no sessions, flow control or checks, and never looks up a key.
 
 #include <fmt/format.h>
 

@@ -111,7 +111,10 @@ class BareMember {
     BareMember(std::size_t id, const std::vector<std::string>& endpoints,
                const BenchDirectory& directory, platform::Platform platform, BareLoad load)
         : socket_(endpoints.at(id)), file_(create_bare_file(directory, id, platform)) {
-        if (load.works_like_calls) calls_.emplace(platform.storage, id == 0, load.counted_names);
+        if (load.works_like_calls) {
+            calls_.emplace(platform.storage, id == 0, load.counted_names);
+            appender_ = file_->make_appender(false);
+        }
         for (const auto& each : endpoints) endpoints_.push_back(QuorumSocket::parse(each));
         thread_ = platform.storage.make_worker("bare-member", [id, this] {
             try {
@@ -185,7 +188,8 @@ class BareMember {
         const std::size_t segment = offset_ / kBareFileLength;
         if (calls_ && (offset_ + bytes.size()) / kBareFileLength != segment)
             file_->truncate(static_cast<std::int64_t>((segment + 2) * kBareFileLength));
-        file_->write_at(static_cast<std::int64_t>(offset_), bytes);
+        const auto offset = static_cast<std::int64_t>(offset_);
+        if (!appender_ || !appender_->write(offset, bytes)) file_->write_at(offset, bytes);
         file_->sync(false);
         offset_ += bytes.size();
         if (!calls_) offset_ %= kBareFileLength - kMaxBareWrite;
@@ -195,6 +199,7 @@ class BareMember {
     std::vector<QuorumSocket::Endpoint> endpoints_;
     std::size_t offset_ = 0;
     std::unique_ptr<platform::File> file_;
+    std::unique_ptr<platform::DirectAppender> appender_;  // It may be null.
     std::optional<BareCallWork> calls_;
     std::exception_ptr error_;
     std::atomic<bool> has_failed_ = false;

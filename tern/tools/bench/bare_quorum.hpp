@@ -19,7 +19,7 @@ struct BareLoad {
     bool is_batching = false;
     /// Another thread exchanges the heartbeats and status messages of these with a local leader.
     int idle_sessions = 0;
-    /// Local members do BareCallWork, and write their log to new disk blocks.
+    /// Local members do BareCallWork, and write their log directly to new disk blocks.
     bool works_like_calls = false;
     /// With that, they also count one of so many names for each command.
     std::size_t counted_names = 0;
