@@ -295,7 +295,7 @@ PARTS = {
     power: [*PROCESSES, "tests/http"],
     rollback: [*PROCESSES, "scripts/rollback.sh"],
     git: [*PRODUCT, "bindings"],
-    bare: [*RELEASED, "scripts", "tests"],
+    bare: [*RELEASED, "scripts", "tests", "docs/first-cluster.md"],
     nat: [*HTTP, "tests/application"],
     linearizable: [*HTTP, "tests/application"],
     generated: HTTP,
