@@ -412,10 +412,7 @@ int ConsensusModule::Impl::slow_tick() {
     }
     if (election_ == nullptr) {
         if (leader_) {
-            // The archive must be woken for whatever the housekeeping appends to the log.
-            const auto appended = core_.log_publisher.position();
             work += leader_->slow_tick(now);
-            if (core_.log_publisher.position() > appended) ++work;
         } else {
             core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
             follower_->check_leader();
