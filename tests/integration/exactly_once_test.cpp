@@ -262,7 +262,9 @@ TEST_F(ExactlyOnceInNode, AServiceOptsInWithItsOldSnapshotAndKeepsItsClients) {
     };
     node_.start();
     node_.await([&] { return node_.node().ended(); }, "the service to refuse the snapshot");
-    EXPECT_THAT(node_.node().failure(), ::testing::HasSubstr("must call enable_exactly_once()"));
+    // The module can report its failure before the service's explanation replaces that.
+    node_.await([&] { return node_.node().failure().contains("must call enable_exactly_once()"); },
+                "the service's explanation");
 }
 
 TEST_F(ExactlyOnceInNode, CallsEndWhenThereIsNoCluster) {
