@@ -11,8 +11,8 @@ import (
 )
 
 type request struct {
-	start, end int32 // of its body in the batch's
-	position   int32 // among the requests of an attempt
+	start, end int32 // These locate its body within the batch's body.
+	position   int32 // It is the request's index in an attempt.
 	inDoubt    bool  // An attempt may have applied it, or may yet do so.
 	isDone     bool
 	reply      []byte
