@@ -68,6 +68,7 @@ constexpr Regression kRegressions[] = {
     {"persistent", 1190000213},
     {"persistent", 2210000474},
     {"persistent", 2220000049},
+    {"queries", 443443656},
     {"queries", 2127030310},
     {"replication", 1130000366},
     {"replication", 2200000510},

@@ -412,7 +412,13 @@ int ConsensusModule::Impl::slow_tick() {
     }
     if (election_ == nullptr) {
         if (leader_) {
+            // The archive must be woken for whatever the housekeeping appends to the log.
+            const auto appended = [&log = core_.log_publisher] {
+                return log.is_connected() ? log.position() : 0;
+            };
+            const auto before = appended();
             work += leader_->slow_tick(now);
+            if (appended() > before) ++work;
         } else {
             core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
             follower_->check_leader();
