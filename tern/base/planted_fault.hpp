@@ -361,6 +361,10 @@
     X(event_reader_unchecked, "cluster", "any client may read restricted events")                  \
     X(old_request_applied, "cluster", "a request is applied after its key was forgotten")          \
     X(key_dated_before_stall, "cluster", "a key has the time from before its leader stalled")      \
+    X(batch_without_fence, "cluster", "an earlier release would skip a batch of calls")            \
+    X(batch_shares_position, "cluster", "the calls of a batch have the same log position")         \
+    X(batch_begun_again, "cluster", "after a slow call, a service sees its batch's start again")   \
+    X(batched_replies_overtaken, "cluster", "a plain message overtakes earlier replies")           \
     X(other_cluster_followed, "cluster", "a client accepts the answers of another cluster")        \
     X(outage_unreported, "cluster", "a leader that serves nobody says that it serves")             \
     X(damaged_range_not_repaired, "cluster", "a member gives up its vote for one damaged frame")   \

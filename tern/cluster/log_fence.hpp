@@ -11,11 +11,13 @@
 
 namespace tern::cluster {
 
-/// Format 1 adds extended calls, and format 2 the entries of outcome_messages.hpp.
+/// Format 1 adds extended calls, format 2 the entries of outcome_messages.hpp, and format 3 that of
+/// batch_entry.hpp.
 inline constexpr std::int32_t kExtendedCallsFormat = 1;
 inline constexpr std::int32_t kOutcomesFormat = 2;
+inline constexpr std::int32_t kBatchesFormat = 3;
 /// The newest log format that this release reads.
-inline constexpr std::int32_t kLogFormat = kOutcomesFormat;
+inline constexpr std::int32_t kLogFormat = kBatchesFormat;
 inline constexpr std::int32_t kFenceLeaderId = -2;
 
 [[nodiscard]] constexpr bool is_fence(const wire::cluster::NewLeadershipTermEvent& event) {

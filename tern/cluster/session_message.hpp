@@ -19,12 +19,14 @@ namespace tern::cluster {
 // wire::decode() does, in registers; readers have them in their loop, and all else out of line.
 
 /// False for other messages, and for malformed ones.
-[[nodiscard]] inline bool is_session_message(ConstBytes message) noexcept {
+[[nodiscard]] inline bool is_session_message(
+    ConstBytes message,
+    std::uint16_t template_id = wire::cluster::SessionMessageHeader::kId.id) noexcept {
     constexpr wire::Template kId = wire::cluster::SessionMessageHeader::kId;
     if (message.size() < kSessionHeaderLength) return false;
     const auto header = load<wire::MessageHeader>(message.data());
     const std::size_t end = wire::MessageHeader::kLength + header.block_length;
-    return header.schema_id == kId.schema.id && header.template_id == kId.id &&
+    return header.schema_id == kId.schema.id && header.template_id == template_id &&
            end >= kSessionHeaderLength && end <= message.size();
 }
 

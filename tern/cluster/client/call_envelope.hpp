@@ -13,6 +13,8 @@ namespace tern::cluster {
 struct CallEnvelope {
     static constexpr std::size_t kLength = 32;
     static constexpr std::uint8_t kVersion = 1;
+    /// The envelope of the first message in a batch (call_batch.hpp).
+    static constexpr std::uint8_t kBatchVersion = 2;
     /// The `sequence` of a `table_full` response that refuses only this id.
     static constexpr std::uint64_t kIdInUse = 1;
 
@@ -69,6 +71,16 @@ struct CallEnvelope {
         store(message.data() + kClientOffset, client);
         store(message.data() + kRegistrationOffset, registration);
         store(message.data() + kUnansweredOffset, unanswered);
+    }
+
+    static void set_version(Bytes message, std::uint8_t version) noexcept {
+        store(message.data() + kTagOffset + kVersionShift / 8, version);
+    }
+    /// Turns the envelope of a command, or of its response, into that of the next command.
+    static void advance(Bytes message, bool is_response) noexcept {
+        store(message.data(), load<std::uint64_t>(message.data()) + 1);
+        std::byte* const unanswered = message.data() + kUnansweredOffset;
+        if (!is_response) store(unanswered, load<std::uint32_t>(unanswered) + 1);
     }
 
     [[nodiscard]] bool is_response() const noexcept { return kind >= Kind::supported; }

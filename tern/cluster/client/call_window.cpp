@@ -115,35 +115,45 @@ ConstBytes CallWindow::next_message() {
         return {};
     if (phase_ == Phase::probing) return request(Kind::probe);
     if (phase_ == Phase::registering) return request(Kind::register_client);
-    const Bytes call = calls_[next_id_ - first_id_];
+    const ConstBytes first = needs_probe_ ? ConstBytes{} : message_of(next_id_);
+    needs_probe_ = first.empty();
+    if (needs_probe_) return request(Kind::probe);
+    batch_.clear();
+    // A cluster without a stamp has a log format that knows no batches.
+    if (next_id_ + 1 == end_id() || stamp_.cluster == 0 || is_batch_declined_ || !batch_.add(first))
+        return first;
+    for (CallId id = next_id_ + 1; id < end_id() && batch_.add(message_of(id)); ++id) {
+    }
+    return batch_.count() > 1 ? batch_.bytes() : first;
+}
+
+ConstBytes CallWindow::message_of(CallId id) {
+    const Bytes call = calls_[id - first_id_];
     Bytes message = call.subspan(kCallPrefixLength);
-    if (!needs_probe_ && has_call_flag(call, kHasTrailer)) {
-        needs_probe_ = next_id_ >= sent_end_ && !stamp(call);
+    if (has_call_flag(call, kHasTrailer)) {
+        if (id >= sent_end_ && !stamp(id, call)) return {};
         const std::size_t sent = has_call_flag(call, kSendsStamp) ? sizeof CallTrailer::sent_ms : 0;
         message = message.first(message.size() - sizeof(CallTrailer) + sent);
     }
-    if (needs_probe_) return request(Kind::probe);
-    const bool is_cancelled = !cancelled_.empty() && cancelled_.contains(next_id_);
+    const bool is_cancelled = !cancelled_.empty() && cancelled_.contains(id);
     const bool is_extended = has_call_flag(call, kHasAttributes);
-    CallEnvelope{.sequence = next_id_,
+    CallEnvelope{.sequence = id,
                  .kind = is_cancelled || is_extended ? Kind::cancel : Kind::command,
                  .client = client_,
                  .registration = registration_,
-                 .unanswered = static_cast<std::uint32_t>(next_id_ - first_id_)}
+                 .unanswered = static_cast<std::uint32_t>(id - first_id_)}
         .write(message);
     return is_cancelled ? message.first(CallEnvelope::kLength) : message;
 }
 
-bool CallWindow::stamp(Bytes call) {
+bool CallWindow::stamp(CallId id, Bytes call) {
     std::byte* const place = call.last(sizeof(CallTrailer)).data();
     const auto trailer = load<CallTrailer>(place);
     if (!ClusterStamp{trailer.cluster}.is_for(stamp_.cluster)) {
         // The cluster may have got its identity since the last probe, so it is asked once more.
-        if (std::exchange(asked_again_for_, next_id_) != next_id_ && stamp_.cluster == 0)
-            return false;
+        if (std::exchange(asked_again_for_, id) != id && stamp_.cluster == 0) return false;
         constexpr auto kRefusal = CallRefusal::other_cluster;
-        cancelled_.try_emplace(next_id_,
-                               Cancellation{kRefusal, std::string(describe_refusal(kRefusal))});
+        cancelled_.try_emplace(id, Cancellation{kRefusal, std::string(describe_refusal(kRefusal))});
     } else if (stamp_.cluster != 0 && has_call_flag(call, kHasKey)) {
         if (!has_call_flag(call, kHasGivenStamp)) {
             if (is_stamp_stale_) return false;
@@ -166,7 +176,8 @@ ConstBytes CallWindow::farewell() {
 
 void CallWindow::on_sent() noexcept {
     if (phase_ == Phase::registered && !needs_probe_) {
-        sent_end_ = std::max(sent_end_, ++next_id_);
+        next_id_ += std::max<std::size_t>(batch_.count(), 1);
+        sent_end_ = std::max(sent_end_, next_id_);
     } else {
         is_request_sent_ = true;
     }
@@ -178,8 +189,13 @@ void CallWindow::resend() noexcept {
     resend_ns_ = grace_end_ns_ = kNever;
 }
 
+void CallWindow::on_new_leader() noexcept {
+    is_batch_declined_ = false;
+    resend();
+}
+
 void CallWindow::on_new_session() noexcept {
-    is_foreign_ = false;
+    is_foreign_ = is_batch_declined_ = false;
     if (*options_.cluster == 0) return;
     needs_probe_ = phase_ == Phase::registered;
     if (!needs_probe_) enter(Phase::probing);
@@ -204,26 +220,54 @@ bool CallWindow::on_message(ConstBytes message) {
         if (phase_ == Phase::probing && is_request_sent_) has_plain_response_ = true;
         return false;
     }
-    if (response->client != client_ || response->version != CallEnvelope::kVersion) return true;
-    const ConstBytes payload = message.subspan(CallEnvelope::kLength);
-    const bool has_stamp = response->kind == Kind::supported || response->kind == Kind::registered;
-    if (has_stamp && !on_probe_reply(payload)) return true;
+    if (response->version == CallEnvelope::kVersion) {
+        on_response(*response, message.subspan(CallEnvelope::kLength));
+    } else {
+        on_replies(*response, message);
+    }
+    return true;
+}
+
+void CallWindow::on_replies(CallEnvelope response, ConstBytes batch) {
+    CallBatchReader replies(batch);
+    try {
+        for (ConstBytes reply = replies.next(); !reply.empty(); reply = replies.next()) {
+            on_response(response, reply.subspan(CallEnvelope::kLength));
+            ++response.sequence;
+        }
+    } catch (...) {
+        interrupted_replies_ = as_text(batch);
+        throw;
+    }
+}
+
+/// The replies that were delivered before are ignored, like any repeated response.
+void CallWindow::resume() {
+    if (!interrupted_replies_.empty())
+        on_message(as_bytes(std::exchange(interrupted_replies_, {})));
+}
+
+void CallWindow::on_response(const CallEnvelope& response, ConstBytes payload) {
+    if (response.client != client_) return;
+    const bool has_stamp = response.kind == Kind::supported || response.kind == Kind::registered;
+    if (has_stamp && !on_probe_reply(payload)) return;
     if (phase_ != Phase::registered) {
-        on_handshake(*response);
-    } else if (response->kind == Kind::supported ||
-               (response->kind == Kind::unsupported && needs_probe_)) {
+        on_handshake(response);
+    } else if (response.kind == Kind::unsupported && response.sequence != 0) {
+        if (!std::exchange(is_batch_declined_, true)) resend();
+    } else if (response.kind == Kind::supported ||
+               (response.kind == Kind::unsupported && needs_probe_)) {
         has_response_ = true;
         needs_probe_ = is_request_sent_ = false;
-    } else if (response->kind == Kind::unknown_client) {
+    } else if (response.kind == Kind::unknown_client) {
         renew_client();
         fail_before(
             sent_end_,
             "the service has evicted this client, which it had not heard from for too long");
-    } else if (response->sequence == first_id_ && first_id_ < sent_end_) {
-        on_elapsed(response->unanswered);
-        on_outcome(response->kind, payload);
+    } else if (response.sequence == first_id_ && first_id_ < sent_end_) {
+        on_elapsed(response.unanswered);
+        on_outcome(response.kind, payload);
     }
-    return true;
 }
 
 bool CallWindow::on_probe_reply(ConstBytes reply) {

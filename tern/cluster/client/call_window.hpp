@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 
+#include "tern/cluster/client/call_batch.hpp"
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/call_options.hpp"
 #include "tern/cluster/client/message_queue.hpp"
@@ -41,18 +42,24 @@ class CallWindow {
     /// Starts and checks the timeouts. Call it before sending. `obstacle` explains a timeout, and
     /// is empty while the client is connected.
     void advance(std::int64_t now_ns, std::string_view obstacle = {});
-    /// Returns an empty view if there is nothing to send. It is valid until the next call.
+    /// Returns an empty view if there is nothing to send. It is valid until the next call. Calls
+    /// that are waiting together become one batch, but none waits for others.
     [[nodiscard]] ConstBytes next_message();
     /// The result of next_message() has been sent.
     void on_sent() noexcept;
     /// The leader or the session has changed, so whatever was sent may be lost.
     void resend() noexcept;
+    /// Resends, and tries batches again if the previous leader has declined them.
+    void on_new_leader() noexcept;
     /// The session is new, so it may lead to another cluster.
     void on_new_session() noexcept;
     /// Whether it does. Nothing more is sent until the next session.
     [[nodiscard]] bool is_foreign() const noexcept { return is_foreign_; }
     /// Returns false for a plain message, which is the application's.
     bool on_message(ConstBytes message);
+    /// Delivers the rest of a batch of replies in which the result callback has thrown. Call it
+    /// before the next on_message().
+    void resume();
 
     /// Messages of this length or more cannot reach the log. Their calls are cancelled.
     void refuse(std::size_t length, std::string_view reason);
@@ -75,8 +82,12 @@ class CallWindow {
 
     [[nodiscard]] CallId end_id() const noexcept { return first_id_ + calls_.size(); }
     [[nodiscard]] ConstBytes request(Kind kind);
+    /// Returns an empty view if a fresh stamp must come first.
+    [[nodiscard]] ConstBytes message_of(CallId id);
     /// Prepares a call's first transmission. Returns false if a fresh stamp must come first.
-    [[nodiscard]] bool stamp(Bytes call);
+    [[nodiscard]] bool stamp(CallId id, Bytes call);
+    void on_replies(CallEnvelope response, ConstBytes batch);
+    void on_response(const CallEnvelope& response, ConstBytes payload);
     /// Returns false if the reply is from another cluster.
     [[nodiscard]] bool on_probe_reply(ConstBytes reply);
     void on_elapsed(std::uint32_t low_bits) noexcept;
@@ -104,6 +115,9 @@ class CallWindow {
     std::string doom_;       // the reason for that
     CallRefusal doom_refusal_ = CallRefusal::none;
     std::map<CallId, Cancellation> cancelled_;
+    CallBatch batch_;  // of the calls from next_id_ on, as next_message() has last found them
+    bool is_batch_declined_ = false;
+    std::string interrupted_replies_;
 
     Phase phase_ = Phase::probing;
     std::uint64_t client_;

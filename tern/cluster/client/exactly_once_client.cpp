@@ -178,7 +178,7 @@ void ExactlyOnceClient::Impl::intercept(EgressListener& listener) {
         if (!window_.on_message(message.payload) && next) next(message);
     };
     listener.on_new_leader = [this, next = listener.on_new_leader](const auto& event) {
-        window_.resend();
+        window_.on_new_leader();
         is_reconnecting_ = true;
         is_role_in_doubt_ = withholds_certificate_ || context_.credentials.encoded_credentials;
         if (next) next(event);
@@ -291,6 +291,7 @@ void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
 int ExactlyOnceClient::Impl::poll() {
     const Busy busy(*this);
     if (is_closed_) return 0;
+    window_.resume();
     const std::int64_t now_ns = platform_.clock.nano_time();
     int work = aeron_.do_work();
     if (queries_) work += queries_->poll(now_ns);

@@ -102,9 +102,29 @@ void ExtendedCall::mark_stamped(Bytes message) noexcept {
     message[CallEnvelope::kLength] = kStampedCall;
 }
 
-bool ExtendedCall::needs_decision(ConstBytes message) noexcept {
+std::optional<BatchLayout> ExtendedCall::batch_layout(ConstBytes message) noexcept {
+    constexpr std::size_t kNamesOffset = CallEnvelope::kLength + sizeof(ExtendedCallHeader);
+    if (message.size() < kNamesOffset) return std::nullopt;
+    const auto header = load<ExtendedCallHeader>(message.data() + CallEnvelope::kLength);
+    const BatchLayout layout{
+        .head_length = kNamesOffset + header.principal_length + header.key_length,
+        .stamp_length = (header.flags & kStampedCall) != std::byte{} ? sizeof(std::int64_t) : 0,
+        .has_key = header.key_length > 0};
+    if (header.operation != CallOperation::command ||
+        message.size() < layout.head_length + layout.stamp_length)
+        return std::nullopt;
+    return layout;
+}
+
+void ExtendedCall::advance_key_index(Bytes message) noexcept {
+    std::byte* const index =
+        message.data() + CallEnvelope::kLength + offsetof(ExtendedCallHeader, key_index);
+    store(index, static_cast<std::uint16_t>(load<std::uint16_t>(index) + 1));
+}
+
+bool ExtendedCall::needs_decision(ConstBytes message, std::uint8_t version) noexcept {
     const auto envelope = CallEnvelope::read(message);
-    return envelope && envelope->version == CallEnvelope::kVersion &&
+    return envelope && envelope->version == version &&
            (envelope->kind == CallEnvelope::Kind::cancel ||
             envelope->kind == CallEnvelope::Kind::extended);
 }

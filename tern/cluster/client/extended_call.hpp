@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 
+#include "tern/cluster/client/call_batch.hpp"
 #include "tern/cluster/client/call_options.hpp"
 
 namespace tern::cluster {
@@ -28,8 +29,15 @@ struct ExtendedCall {
     /// Marks a whole message as one whose last eight bytes are `sent_ms`.
     static void mark_stamped(Bytes message) noexcept;
 
+    /// Returns nothing if the whole message is malformed or does anything with a consumer, because
+    /// the leader checks the right to do that for each call.
+    [[nodiscard]] static std::optional<BatchLayout> batch_layout(ConstBytes message) noexcept;
+    static void advance_key_index(Bytes message) noexcept;
+
     /// Whether the leader must call decide() for this whole message, before it goes into the log.
-    [[nodiscard]] static bool needs_decision(ConstBytes message) noexcept;
+    /// One decision covers all the calls in a batch.
+    [[nodiscard]] static bool needs_decision(
+        ConstBytes message, std::uint8_t version = CallEnvelope::kVersion) noexcept;
     /// Returns whether the message is now an extended call.
     static bool decide(Bytes message, bool is_supported, bool is_trusted,
                        bool takes_stamps = false) noexcept;

@@ -209,8 +209,8 @@ struct ConsensusModuleContext {
     /// sets it.
     std::function<std::optional<PeerRole>(std::string_view name)> role_of_peer{};
     /// The newest log format that this member lets its cluster begin. With 1, the cluster keeps the
-    /// rules of Tern 1.0 and can be rolled back to it.
-    std::int32_t log_format = 2;
+    /// rules of Tern 1.0 and can be rolled back to it. With 2, each call has its own log entry.
+    std::int32_t log_format = 3;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

@@ -222,9 +222,14 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
         return ControlledAction::continue_;
     }
+    const auto envelope = CallEnvelope::read(payload);
+    const std::size_t batched = envelope && envelope->version == CallEnvelope::kBatchVersion
+                                    ? count_batched_calls(payload)
+                                    : 0;
     // This thread may have stalled since it read the clock. A key that is dated before its call was
     // sent could be forgotten while a retry still counts as recent (HTP-7).
-    const bool is_extended = ExtendedCall::needs_decision(payload);
+    const bool is_extended = ExtendedCall::needs_decision(
+        payload, batched > 0 ? CallEnvelope::kBatchVersion : CallEnvelope::kVersion);
     if (is_extended && arrival_ && !planted(Fault::key_dated_before_stall))
         arrival_->monotonic_ns = core_.now_ns();
     if (!core_.outcomes.prepare_for(payload, arrival().monotonic_ns, arrival().cluster_time))
@@ -233,11 +238,27 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         payload = decide_on_call(payload, *session, header);
         if (payload.empty()) return ControlledAction::abort;
     }
-    const auto appended = core_.log_publisher.append_message(
-        request.cluster_session_id, core_.term().value(), arrival().cluster_time, payload);
+    const msg::SessionMessageHeader entry{.leadership_term_id = core_.term().value(),
+                                          .cluster_session_id = request.cluster_session_id,
+                                          .timestamp = arrival().cluster_time};
+    auto& log = core_.log_publisher;
+    const auto appended =
+        batched > 0 ? log.append_batch(entry, payload, batched)
+                    : log.append_message(entry.cluster_session_id, entry.leadership_term_id,
+                                         entry.timestamp, payload);
     if (!appended) return ControlledAction::abort;
     if (session != nullptr) session->time_of_last_activity_ns = arrival().monotonic_ns;
     return ControlledAction::continue_;
+}
+
+/// Any other batch goes into the log as it is. Every release responds to it with `unsupported`, and
+/// the client then sends its calls one by one.
+[[gnu::noinline]] std::size_t Ingress::count_batched_calls(ConstBytes payload) const {
+    const bool is_allowed =
+        core_.outcomes.is_logged() && core_.ctx.log_format >= kBatchesFormat &&
+        std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_batches) &&
+        core_.log_publisher.takes_batch(payload.size());
+    return is_allowed ? CallBatchReader(payload).count() : 0;
 }
 
 /// Returns nothing under back pressure, or if it has closed the session.

@@ -8,6 +8,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/math.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/batch_entry.hpp"
 #include "tern/cluster/consensus/cluster_session.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/session_message.hpp"
@@ -69,11 +70,29 @@ std::optional<std::int64_t> LogPublisher::append_message(std::int64_t session_id
     return std::nullopt;
 }
 
+std::optional<std::int64_t> LogPublisher::append_batch(const msg::SessionMessageHeader& header,
+                                                       ConstBytes batch, std::size_t count) {
+    if (fence_format_ < kBatchesFormat && !planted(Fault::batch_without_fence) &&
+        !append_fence(header.timestamp, kBatchesFormat))
+        return std::nullopt;
+    scratch_.resize(kSessionHeaderLength);
+    (void)wire::encode(scratch_, header);
+    set_template_id(scratch_, template_id::kCallBatch);
+    scratch_.insert(scratch_.end(), batch.begin(), batch.end());
+    const auto position = append_scratch();
+    if (position) command_count_ += static_cast<std::int64_t>(count);
+    return position;
+}
+
 template <typename Message>
 std::optional<std::int64_t> LogPublisher::append(Message message, std::int64_t reserved_value) {
-    if (publication_ == nullptr) return std::nullopt;
     scratch_.resize(wire::encoded_length(message));
     (void)wire::encode(scratch_, message);
+    return append_scratch(reserved_value);
+}
+
+std::optional<std::int64_t> LogPublisher::append_scratch(std::int64_t reserved_value) {
+    if (publication_ == nullptr) return std::nullopt;
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
         const auto result =
             publication_->offer(ConstBytes(scratch_), [&](Bytes) { return reserved_value; });
@@ -136,7 +155,7 @@ std::optional<std::int64_t> LogPublisher::append_cluster_action(msg::ClusterActi
                                                                 std::int64_t leadership_term_id,
                                                                 std::int64_t term_base_log_position,
                                                                 std::int64_t timestamp) {
-    if (!planted(Fault::fence_not_repeated)) has_fence_ = false;
+    if (!planted(Fault::fence_not_repeated)) fence_format_ = 0;
     return append_with_position(
         msg::ClusterActionRequest{.leadership_term_id = leadership_term_id,
                                   .timestamp = timestamp,
@@ -148,17 +167,18 @@ std::optional<std::int64_t> LogPublisher::append_cluster_action(msg::ClusterActi
 std::optional<std::int64_t> LogPublisher::append_new_leadership_term(
     msg::NewLeadershipTermEvent event) {
     term_ = event;
-    has_fence_ = false;
+    fence_format_ = 0;
     return append_with_position(event);
 }
 
 bool LogPublisher::ensure_fence(std::int64_t timestamp) {
-    return has_fence_ || append_fence(timestamp, kExtendedCallsFormat);
+    return fence_format_ > 0 || append_fence(timestamp, kExtendedCallsFormat);
 }
 
 bool LogPublisher::append_fence(std::int64_t timestamp, std::int32_t format) {
     if (!append_with_position(make_fence(term_, timestamp, format))) return false;
-    return has_fence_ = true;
+    fence_format_ = std::max(fence_format_, format);
+    return true;
 }
 
 std::optional<std::int64_t> LogPublisher::append_outcome_entry(const OutcomeEntry& entry) {

@@ -48,6 +48,13 @@ class LogPublisher {
     std::optional<std::int64_t> append_message(std::int64_t session_id,
                                                std::int64_t leadership_term_id,
                                                std::int64_t timestamp, ConstBytes payload);
+    /// Whether a batch of this length fits one frame, as its entry must.
+    [[nodiscard]] bool takes_batch(std::size_t length) const {
+        return fits_frame(*publication_, length);
+    }
+    /// Appends a batch of `count` calls, after a fence if it needs one.
+    std::optional<std::int64_t> append_batch(const wire::cluster::SessionMessageHeader& header,
+                                             ConstBytes batch, std::size_t count);
     std::optional<std::int64_t> append_session_open(const ClusterSession& session,
                                                     std::int64_t leadership_term_id,
                                                     std::int64_t timestamp);
@@ -75,6 +82,7 @@ class LogPublisher {
   private:
     template <typename Message>
     std::optional<std::int64_t> append(Message message, std::int64_t reserved_value = 0);
+    std::optional<std::int64_t> append_scratch(std::int64_t reserved_value = 0);
     /// `message.log_position` is set to the position after its own frame, anew for each attempt.
     template <typename Message>
     std::optional<std::int64_t> append_with_position(Message message);
@@ -83,7 +91,7 @@ class LogPublisher {
     std::vector<std::byte> scratch_;
     std::int64_t command_count_ = 0;
     wire::cluster::NewLeadershipTermEvent term_;
-    bool has_fence_ = false;  // since the last new term or cluster action
+    std::int32_t fence_format_ = 0;  // the highest since the last new term or cluster action
 };
 
 }  // namespace tern::cluster

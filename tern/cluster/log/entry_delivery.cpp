@@ -55,6 +55,8 @@ void deliver_entry(OfflineHost& host, const StoredMessage& entry, const StoredRe
         case events::SessionMessageHeader::kId:
             deliver_session_message(host, entry, log, site);
             break;
+        case template_id::kCallBatch:  // StoredLogReader has unpacked every well-formed one.
+            refuse_entry(entry, log);
         case events::TimerEvent::kId: {
             const auto timer = decode_entry<events::TimerEvent>(entry, log);
             site = {"on_timer_event", "timer", timer.correlation_id};

@@ -2,6 +2,7 @@
 
 #include <initializer_list>
 
+#include "tern/cluster/batch_entry.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
 #include "tern/cluster/consensus/retention/delegation_flags.hpp"
 #include "tern/cluster/log_fence.hpp"
@@ -98,7 +99,7 @@ std::string_view to_string(LogEntryType type) noexcept {
 
 LogEntry decode_log_entry(ConstBytes bytes) {
     namespace events = wire::cluster;
-    if (is_session_message(bytes)) return message_entry(bytes);
+    if (is_session_message(bytes) || is_batch_entry(bytes)) return message_entry(bytes);
     if (const auto timer = wire::decode<events::TimerEvent>(bytes)) {
         return log_entry_of(LogEntryType::timer, *timer, {{"timer", timer->correlation_id}});
     }

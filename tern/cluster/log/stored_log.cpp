@@ -175,10 +175,26 @@ StoredLogReader::LastEntry StoredLogReader::identify(const StoredMessage& entry)
     return {entry.end, decoded.term, decoded.timestamp};
 }
 
+std::optional<StoredMessage> StoredLogReader::read(std::int64_t limit) {
+    if (calls_.empty()) {
+        const std::int64_t from = last_ ? last_->position + 1 : from_;
+        if (const auto entry = messages_->next(limit)) {
+            calls_ = calls_in_batch(*entry, from);
+            if (calls_.empty()) return entry;
+        } else if (const auto part = batch_up_to(*messages_, limit)) {
+            calls_ = calls_in_batch(part->view(), from);
+        }
+    }
+    if (calls_.empty() || calls_.front().end > limit) return std::nullopt;
+    call_ = std::move(calls_.front());
+    calls_.pop_front();
+    return call_.view();
+}
+
 std::optional<StoredMessage> StoredLogReader::next(std::int64_t limit) {
     if (!messages_) return std::nullopt;
     try {
-        auto entry = messages_->next(limit);
+        auto entry = read(limit);
         if (entry) last_ = identify(*entry);
         return entry;
     } catch (const DamagedRecording&) {
@@ -196,16 +212,17 @@ std::optional<StoredMessage> StoredLogReader::next(std::int64_t limit) {
 
 void StoredLogReader::check_continuity(const StoredLog& later) const {
     if (!messages_) return;
-    const std::int64_t next = std::max({messages_->position(), from_ - 1, log_.start()});
+    const std::int64_t unread = calls_.empty() ? messages_->position() : calls_.front().begin;
+    const std::int64_t next = std::max({unread, from_ - 1, log_.start()});
     if (later.start() > next) {
         throw LogChanged(fmt::format(
             "the member deleted the entries from position {} to {} before they could be read", next,
             later.start()));
     }
     if (!last_ || last_->position <= later.start()) return;
-    if (const auto& recording = later.recording(); recording && later.end() >= last_->position) {
-        StoredMessageReader again(later.storage(), *recording, last_->position);
-        if (const auto entry = again.next(); entry && identify(*entry) == last_) return;
+    if (later.recording() && later.end() >= last_->position) {
+        StoredLogReader again(later, last_->position);
+        if (const auto entry = again.read(INT64_MAX); entry && identify(*entry) == last_) return;
     }
     throw LogChanged(fmt::format(
         "the member truncated its log: the entry at position {}, and perhaps others after position "
@@ -221,6 +238,7 @@ void StoredLogReader::update(StoredLog log) {
     } else {
         check_continuity(log);
         messages_.reset();
+        calls_.clear();
         if (last_) from_ = last_->position + 1;
         if (after) messages_.emplace(log.storage(), *after, from_);
     }

@@ -16,6 +16,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/cluster/log/stored_batch.hpp"
 #include "tern/cluster/log/stored_recording.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/recording_log.hpp"
@@ -83,6 +84,7 @@ class LogChanged : public Error {
     using Error::Error;
 };
 
+/// Returns each call of a batch as an entry of its own.
 class StoredLogReader {
   public:
     /// Starts at the first entry whose position is at least `from`.
@@ -105,12 +107,15 @@ class StoredLogReader {
         bool operator==(const LastEntry&) const = default;
     };
     [[nodiscard]] static LastEntry identify(const StoredMessage& entry);
+    [[nodiscard]] std::optional<StoredMessage> read(std::int64_t limit);
     void check_continuity(const StoredLog& later) const;
 
     StoredLog log_;
     std::int64_t from_;
     std::optional<StoredMessageReader> messages_;
     std::optional<LastEntry> last_;
+    std::deque<CopiedMessage> calls_;  // the rest of a batch
+    CopiedMessage call_;               // the one that was returned last
 };
 
 }  // namespace tern::cluster

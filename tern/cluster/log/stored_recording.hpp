@@ -78,6 +78,7 @@ class StoredMessageReader {
     void update(StoredRecording recording);
     /// Where the next message, or the padding before it, begins.
     [[nodiscard]] std::int64_t position() const noexcept { return position_; }
+    [[nodiscard]] std::int64_t end() const noexcept { return recording_.end; }
 
     struct Frame {
         wire::DataHeader header;

@@ -187,6 +187,14 @@ void Assessor::read_log() {
                                   .timestamp = timestamp});
         }
     }
+    if (auto batch = log.to < limit ? batch_up_to(reader, limit) : std::nullopt) {
+        const auto timestamp = decode_log_entry(as_bytes(batch->bytes)).timestamp.value_or(0);
+        if (!is_omitted(batch->end, timestamp)) {
+            log.add(batch->view());
+            plan.timestamp = timestamp;
+            plan.shortened_batch = std::move(batch);
+        }
+    }
     result_.has_point = point_.before_position <= log.recording.end;
     if (!result_.has_point && log.recording.has_partial_frame)
         plan.warnings.push_back(log.recording.describe_partial_frame());

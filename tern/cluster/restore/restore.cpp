@@ -42,9 +42,11 @@ std::vector<std::int64_t> copy_restored_parts(platform::Platform platform, const
     for (const auto& part : plan.parts) {
         RecordingCopy copy(platform, catalog, directory, part.recording, part.from);
         std::int64_t done = 0;
-        copy.copy_up_to(part.to, [&](std::int64_t bytes) {
+        const auto batch = ids.empty() ? plan.shortened_batch : std::nullopt;
+        copy.copy_up_to(batch ? batch->begin : part.to, [&](std::int64_t bytes) {
             progress("copying", done += bytes, part.to - part.from);
         });
+        if (batch) copy.append(as_bytes(batch->bytes));
         if (ids.empty()) close_restored_sessions(copy, plan);
         ids.push_back(copy.finish());
     }

@@ -37,6 +37,8 @@ struct RestorePlan {
     };
 
     std::vector<Part> parts;  ///< the log, and then one for each of `snapshots`
+    /// If the restore point lies within a batch, the log ends with this shorter copy of it.
+    std::optional<CopiedMessage> shortened_batch;
     std::vector<RecordingLogEntry> snapshots;
     std::vector<Store> stores;  ///< of those snapshots
     std::vector<RecordingLogEntry> terms;

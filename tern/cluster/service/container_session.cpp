@@ -8,11 +8,38 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/client/peer_channels.hpp"
 #include "tern/cluster/service/held_effects.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/sbe.hpp"
 
 namespace tern::cluster {
+
+ContainerSession::BatchedReplies::BatchedReplies(ContainerSession* session, Cluster& cluster,
+                                                 CallBatch& batch) noexcept
+    : session_(session), cluster_(cluster), batch_(batch) {
+    batch_.clear();
+    if (session_ != nullptr) session_->batched_ = this;
+}
+
+ContainerSession::BatchedReplies::~BatchedReplies() {
+    if (session_ != nullptr) session_->batched_ = nullptr;
+}
+
+bool ContainerSession::BatchedReplies::add(std::span<const ConstBytes> parts) {
+    const ConstBytes message = parts.size() == 1 ? parts.front() : ConstBytes{};
+    if (batch_.count() > 0 && batch_.add(message)) return true;
+    const auto envelope = CallEnvelope::read(message);
+    if (envelope || !planted(Fault::batched_replies_overtaken)) send();
+    return envelope && envelope->is_response() && batch_.add(message);
+}
+
+[[gnu::noinline]] void ContainerSession::BatchedReplies::send() {
+    if (batch_.count() == 0) return;
+    const ScopedValue<BatchedReplies*> unbatched(session_->batched_, nullptr);
+    answer(cluster_, *session_, batch_.bytes());
+    batch_.clear();
+}
 
 ContainerSession::ContainerSession(SessionHost& host, std::int64_t id,
                                    std::int32_t response_stream_id,
@@ -31,7 +58,7 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
         held->add({HeldEffects::Kind::reply, this}, parts);
         return kMockedOffer;
     }
-    if (!is_answering) return kMockedOffer;
+    if (!is_answering || (batched_ != nullptr && batched_->add(parts))) return kMockedOffer;
     const std::int64_t result = send(parts);
     if (publication_ && !planted(Fault::written_publication_skipped))
         host_.on_written(*publication_);
@@ -87,6 +114,7 @@ bool ContainerSession::close() {
         held->add({HeldEffects::Kind::close, this});
         return true;
     }
+    if (batched_ != nullptr) batched_->send();
     if (!is_closing_) is_closing_ = host_.request_close(id_);
     return is_closing_;
 }

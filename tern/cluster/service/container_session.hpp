@@ -11,6 +11,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/client/aeron.hpp"
+#include "tern/cluster/client/call_batch.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/response_backlog.hpp"
 
@@ -57,6 +58,25 @@ class SessionHost {
 
 class ContainerSession final : public ClientSession {
   public:
+    /// While it exists, the session collects consecutive replies to calls in `batch`. Any other
+    /// message, or a close, sends them first. The session may be null.
+    class BatchedReplies {
+      public:
+        BatchedReplies(ContainerSession* session, Cluster& cluster, CallBatch& batch) noexcept;
+        ~BatchedReplies();  ///< does not send
+        BatchedReplies(const BatchedReplies&) = delete;
+        BatchedReplies& operator=(const BatchedReplies&) = delete;
+
+        /// Returns false if the message must be sent by itself.
+        [[nodiscard]] bool add(std::span<const ConstBytes> parts);
+        void send();
+
+      private:
+        ContainerSession* session_;
+        Cluster& cluster_;
+        CallBatch& batch_;
+    };
+
     ContainerSession(SessionHost& host, std::int64_t id, std::int32_t response_stream_id,
                      std::string_view response_channel, ConstBytes encoded_principal);
 
@@ -90,6 +110,7 @@ class ContainerSession final : public ClientSession {
     std::int64_t publication_id_ = kNullValue;  // while it is being added
     std::unique_ptr<client::Publication> publication_;
     std::vector<ConstBytes> parts_;  // scratch
+    BatchedReplies* batched_ = nullptr;
     bool is_closing_ = false;
     bool may_queue_ = false;
     bool has_backlog_ = false;

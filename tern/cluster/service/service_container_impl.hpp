@@ -195,8 +195,10 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     client::ControlledAction on_log_message(ConstBytes message, const client::Header& header);
     /// All but the messages of sessions, and out of their way.
     client::ControlledAction on_log_event(ConstBytes bytes, const client::Header& header);
-    void on_session_message(const wire::cluster::SessionMessageHeader& from, ConstBytes bytes,
+    void on_session_message(const wire::cluster::SessionMessageHeader& from, ConstBytes payload,
                             const client::Header& header);
+    client::ControlledAction on_batch(ConstBytes entry, const client::Header& header);
+    ContainerSession* find_speaker(std::int64_t session_id);
     client::ControlledAction on_session_open(ConstBytes message, std::int64_t position);
     void on_session_close(ConstBytes message, std::int64_t position);
     void on_timer(ConstBytes message, std::int64_t position);
@@ -236,6 +238,9 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     ErrorHandler callback_error_handler_;
     CallbackWatch watch_{platform_.clock, context_.cluster_id, context_.service_id};
     bool was_callback_slow_ = false;  // in the current poll of the log
+    int batched_calls_ = 0;           // the same
+    std::exception_ptr batch_error_;  // It has interrupted a batch in that poll.
+    CallBatch replies_;               // to the batch that is being applied
 
     State state_ = State::open_streams;
     Callback callback_ = Callback::none;

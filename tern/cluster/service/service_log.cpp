@@ -4,6 +4,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/base/resource_failure.hpp"
+#include "tern/cluster/batch_entry.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/reading_turn.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
@@ -160,11 +161,15 @@ int ServiceContainer::Impl::poll_log() {
                                    : aeron_->counters_reader().value(commit_position_id_);
     was_callback_slow_ = false;
     const int fragments = read_for_a_turn(platform_.clock, context_.log_fragment_limit, [&] {
-        if (state_ != State::active || !log_image_) return 0;  // a snapshot is to be taken here
-        return log_image_->bounded_controlled_poll(log_assembler_, limit,
-                                                   context_.log_fragment_limit);
+        if (state_ != State::active || !log_image_ || batch_error_)
+            return 0;  // a snapshot is to be taken here
+        batched_calls_ = 0;
+        const int entries =
+            log_image_->bounded_controlled_poll(log_assembler_, limit, context_.log_fragment_limit);
+        return entries + batched_calls_;
     });
     is_report_due_ = is_report_due_ || fragments > 0;
+    if (batch_error_) std::rethrow_exception(std::exchange(batch_error_, nullptr));
     // The clock is read once, so all commands of a turn count with the latency of the oldest.
     if (const auto commands = std::exchange(commands_in_turn_, 0);
         commands > 0 && role_ == Role::leader && interfaces_.has_calls) {
@@ -199,7 +204,7 @@ client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes
                                                                 const client::Header& header) {
     if (was_callback_slow_) return client::ControlledAction::abort;  // Ends the duty cycle.
     if (!is_session_message(bytes)) return on_log_event(bytes, header);
-    on_session_message(session_header_of(bytes), bytes, header);
+    on_session_message(session_header_of(bytes), bytes.subspan(kSessionHeaderLength), header);
     return client::ControlledAction::continue_;
 }
 
@@ -212,8 +217,11 @@ client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes
     }
     switch (sbe_header->template_id) {
         case message::SessionMessageHeader::kId:
-            on_session_message(decode_logged<message::SessionMessageHeader>(bytes), bytes, header);
+            on_session_message(decode_logged<message::SessionMessageHeader>(bytes),
+                               bytes.subspan(kSessionHeaderLength), header);
             break;
+        case template_id::kCallBatch:
+            return on_batch(bytes, header);
         case message::TimerEvent::kId:
             on_timer(bytes, header.position());
             break;
@@ -236,21 +244,63 @@ client::ControlledAction ServiceContainer::Impl::on_log_message(ConstBytes bytes
     return client::ControlledAction::continue_;
 }
 
+ContainerSession* ServiceContainer::Impl::find_speaker(std::int64_t session_id) {
+    if (last_speaker_ == nullptr || last_speaker_->id() != session_id) {
+        const auto found = sessions_.find(session_id);
+        last_speaker_ = found == sessions_.end() ? nullptr : found->second.get();
+    }
+    return last_speaker_;
+}
+
 void ServiceContainer::Impl::on_session_message(const message::SessionMessageHeader& from,
-                                                ConstBytes bytes, const client::Header& header) {
+                                                ConstBytes payload, const client::Header& header) {
     log_position_ = header.position();
     cluster_time_ = from.timestamp;
     if (commands_in_turn_++ == 0) first_timestamp_in_turn_ = from.timestamp;
-    if (last_speaker_ == nullptr || last_speaker_->id() != from.cluster_session_id) {
-        const auto found = sessions_.find(from.cluster_session_id);
-        last_speaker_ = found == sessions_.end() ? nullptr : found->second.get();
-    }
+    ContainerSession* const speaker = find_speaker(from.cluster_session_id);
     constexpr std::string_view kSession = "session";  // avoids a strlen for every message
     const auto subject = from.cluster_session_id >= 0 ? kSession : std::string_view();
     call_service({"on_session_message", subject, from.cluster_session_id}, [&] {
-        context_.service->on_session_message(last_speaker_, from.timestamp,
-                                             bytes.subspan(kSessionHeaderLength), header);
+        context_.service->on_session_message(speaker, from.timestamp, payload, header);
     });
+}
+
+/// The service sees each call as a message of its own. After a slow one, the container does its
+/// other duties first, and then reads the entry again and continues with the next call.
+[[gnu::noinline, gnu::flatten]] client::ControlledAction ServiceContainer::Impl::on_batch(
+    ConstBytes entry, const client::Header& header) {
+    CallBatchReader calls(is_batch_entry(entry) ? entry.subspan(kSessionHeaderLength)
+                                                : ConstBytes{});
+    if (calls.count() == 0) {
+        throw AgentTermination(
+            fmt::format("the batch of calls at log position {} is malformed", header.position()),
+            false);
+    }
+    const auto from = session_header_of(entry);
+    ContainerSession::BatchedReplies replies(find_speaker(from.cluster_session_id), *this,
+                                             replies_);
+    const std::int64_t applied = log_position_;
+    client::Header place = header;
+    try {
+        for (ConstBytes call = calls.next(); !call.empty() && !was_callback_slow_;
+             call = calls.next()) {
+            if (!planted(Fault::batch_shares_position))
+                place.set_fragmented_length(offset_of_call(calls));
+            if (place.position() <= applied && !planted(Fault::batch_begun_again)) continue;
+            ++batched_calls_;
+            on_session_message(from, call, place);
+        }
+        replies.send();
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (...) {
+        // If the exception left through the image, the rest of the batch would be skipped.
+        if (log_position_ == header.position()) throw;
+        batch_error_ = std::current_exception();
+    }
+    if (log_position_ < header.position()) return client::ControlledAction::abort;
+    return batched_calls_ < context_.log_fragment_limit ? client::ControlledAction::continue_
+                                                        : client::ControlledAction::break_;
 }
 
 client::ControlledAction ServiceContainer::Impl::on_session_open(ConstBytes bytes,

@@ -39,7 +39,10 @@ void print_omitted(const cluster::StoredLog& source, const cluster::RestorePlan&
         format_bytes(log.recording.end - log.to));
     try {
         cluster::StoredMessageReader reader(source.storage(), log.recording, log.to + 1);
-        const auto entry = reader.next();
+        auto entry = reader.next();
+        const auto calls =
+            cluster::calls_in_batch(entry.value_or(cluster::StoredMessage{}), log.to + 1);
+        if (!calls.empty()) entry = calls.front().view();
         if (!entry) {
             say("(an incomplete entry)");
             return;

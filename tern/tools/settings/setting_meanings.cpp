@@ -599,8 +599,8 @@ constexpr SettingMeaning kCluster[] = {
      "leader serves, if the snapshots are canonical or read-only. 0 turns that off."},
     {"tern.cluster.log.format",
      "With 1, the log does not begin to record limits and outcomes, so that the cluster can still "
-     "be "
-     "rolled back to Tern 1.0."},
+     "be rolled back to Tern 1.0. With 2, each call has its own log entry instead of sharing one "
+     "with the rest of its batch."},
     {"tern.cluster.snapshot.read.only",
      "Declares that the services do not change their state while they save it."},
     {"tern.cluster.snapshot.on.follower",
