@@ -39,6 +39,8 @@ class CallingActor final : public Actor {
     }
     [[nodiscard]] client::Aeron& aeron() const { return *aeron_; }
 
+    cluster::EgressListener listener;  ///< of each new client
+
   private:
     void live(platform::Platform platform) override {
         for (; !should_end(); idle(0)) {
@@ -62,6 +64,7 @@ class CallingActor final : public Actor {
         cluster::ClusterClientContext context;
         context.ingress_channel = "aeron:udp?term-length=64k";
         context.ingress_endpoints = endpoints_;
+        context.listener = listener;
         context.egress_channel = "aeron:udp?term-length=64k|endpoint=" + ip_of(host()) + ":0";
         cluster::ExactlyOnceClient client(context, options_, *aeron, platform,
                                           [this](int work) { wait(work); });

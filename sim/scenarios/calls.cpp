@@ -28,6 +28,7 @@ constexpr std::uint32_t kCallerPausePpm = 3'000;
 constexpr std::uint32_t kBugPpm = 30'000;
 constexpr std::uint32_t kBugInDeploymentPpm = 1'500;
 constexpr int kCallers = 2;
+constexpr int kCallBurst = 3;
 
 /// What the callers and the services have seen.
 struct CallHistory {
@@ -189,6 +190,8 @@ class CallerActor final : public Actor {
                 static_cast<void>(caller.call_async(std::as_bytes(std::span(&id, 1))));
                 const std::int64_t longest_ns =
                     prng.chance(kCallerPausePpm) ? 4 * kNanosPerSecond : 20 * kNanosPerMilli;
+                // In every other seed, the calls come in bursts, which become batches.
+                if (the_run().seed() % 2 == 1 && id.number % kCallBurst != 0) continue;
                 next_ns = the_run().now_ns() + prng.between({0, longest_ns});
             }
             idle(caller.poll());

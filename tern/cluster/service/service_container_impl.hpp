@@ -239,7 +239,6 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     CallbackWatch watch_{platform_.clock, context_.cluster_id, context_.service_id};
     bool was_callback_slow_ = false;  // in the current poll of the log
     int batched_calls_ = 0;           // the same
-    std::exception_ptr batch_error_;  // It has interrupted a batch in that poll.
     CallBatch replies_;               // to the batch that is being applied
 
     State state_ = State::open_streams;

@@ -161,15 +161,13 @@ int ServiceContainer::Impl::poll_log() {
                                    : aeron_->counters_reader().value(commit_position_id_);
     was_callback_slow_ = false;
     const int fragments = read_for_a_turn(platform_.clock, context_.log_fragment_limit, [&] {
-        if (state_ != State::active || !log_image_ || batch_error_)
-            return 0;  // a snapshot is to be taken here
+        if (state_ != State::active || !log_image_) return 0;  // a snapshot is to be taken here
         batched_calls_ = 0;
         const int entries =
             log_image_->bounded_controlled_poll(log_assembler_, limit, context_.log_fragment_limit);
         return entries + batched_calls_;
     });
     is_report_due_ = is_report_due_ || fragments > 0;
-    if (batch_error_) std::rethrow_exception(std::exchange(batch_error_, nullptr));
     // The clock is read once, so all commands of a turn count with the latency of the oldest.
     if (const auto commands = std::exchange(commands_in_turn_, 0);
         commands > 0 && role_ == Role::leader && interfaces_.has_calls) {
@@ -293,10 +291,8 @@ void ServiceContainer::Impl::on_session_message(const message::SessionMessageHea
         replies.send();
     } catch (const AgentTermination&) {
         throw;
-    } catch (...) {
-        // If the exception left through the image, the rest of the batch would be skipped.
-        if (log_position_ == header.position()) throw;
-        batch_error_ = std::current_exception();
+    } catch (const std::exception& error) {
+        report(error);  // If it left through the image, the rest of the batch would be skipped.
     }
     if (log_position_ < header.position()) return client::ControlledAction::abort;
     return batched_calls_ < context_.log_fragment_limit ? client::ControlledAction::continue_
