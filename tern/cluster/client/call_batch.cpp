@@ -30,6 +30,14 @@ std::optional<BatchLayout> batch_layout(ConstBytes message, std::uint8_t version
     return ExtendedCall::batch_layout(message);
 }
 
+/// It compares the envelopes word by word, as they have just been written.
+bool has_batch_head(const std::byte* message, const std::byte* head, std::size_t length) {
+    for (std::size_t at = 0; at < CallEnvelope::kLength; at += sizeof(std::uint64_t)) {
+        if (load<std::uint64_t>(message + at) != load<std::uint64_t>(head + at)) return false;
+    }
+    return std::equal(head + CallEnvelope::kLength, head + length, message + CallEnvelope::kLength);
+}
+
 void advance_batch_head(Bytes head, const BatchLayout& layout) {
     CallEnvelope::advance(head, layout.is_response);
     if (layout.has_key) ExtendedCall::advance_key_index(head);
@@ -59,7 +67,7 @@ bool CallBatch::add(ConstBytes message) noexcept {
     if (message.size() < head + stamp) return false;
     const ConstBytes body = message.subspan(head, message.size() - head - stamp);
     const std::size_t end = length_ + batched_length(body.size());
-    if (end > kMaxBatchLength || std::memcmp(message.data(), next_head_.data(), head) != 0 ||
+    if (end > kMaxBatchLength || !has_batch_head(message.data(), next_head_.data(), head) ||
         (stamp > 0 && std::memcmp(message.last(stamp).data(), &batch_[head], stamp) != 0))
         return false;
     std::byte* const record = &batch_[length_];
@@ -76,6 +84,10 @@ bool CallBatch::add(ConstBytes message) noexcept {
 CallBatchReader::CallBatchReader(ConstBytes batch) noexcept : batch_(batch) {
     const auto layout = batch_layout(batch, CallEnvelope::kBatchVersion);
     if (!layout || batch.size() > kMaxBatchLength) return;
+    // Each record's length leads to the next, so their cache misses would not overlap.
+    constexpr std::size_t kCacheLine = 64;
+    for (std::size_t at = kCacheLine; at < batch.size(); at += kCacheLine)
+        __builtin_prefetch(&batch[at]);
     layout_ = *layout;
     offset_ = layout_.head_length + layout_.stamp_length;
     std::size_t count = 0;

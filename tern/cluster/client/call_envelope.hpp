@@ -69,8 +69,7 @@ struct CallEnvelope {
         store(message.data() + kTagOffset, kMark | std::uint64_t{version} << kVersionShift |
                                                static_cast<std::uint64_t>(kind) << kKindShift);
         store(message.data() + kClientOffset, client);
-        store(message.data() + kRegistrationOffset, registration);
-        store(message.data() + kUnansweredOffset, unanswered);
+        store(message.data() + kRegistrationOffset, registration | kOneUnanswered * unanswered);
     }
 
     static void set_version(Bytes message, std::uint8_t version) noexcept {
@@ -79,8 +78,8 @@ struct CallEnvelope {
     /// Turns the envelope of a command, or of its response, into that of the next command.
     static void advance(Bytes message, bool is_response) noexcept {
         store(message.data(), load<std::uint64_t>(message.data()) + 1);
-        std::byte* const unanswered = message.data() + kUnansweredOffset;
-        if (!is_response) store(unanswered, load<std::uint32_t>(unanswered) + 1);
+        std::byte* const last = message.data() + kRegistrationOffset;
+        if (!is_response) store(last, load<std::uint64_t>(last) + kOneUnanswered);
     }
 
     [[nodiscard]] bool is_response() const noexcept { return kind >= Kind::supported; }
@@ -94,6 +93,9 @@ struct CallEnvelope {
     static constexpr std::size_t kClientOffset = 16;
     static constexpr std::size_t kRegistrationOffset = 24;
     static constexpr std::size_t kUnansweredOffset = 28;
+    /// The last two fields are stored as one word, because a load that spans two recent stores
+    /// stalls the CPU.
+    static constexpr std::uint64_t kOneUnanswered = std::uint64_t{1} << 32;
     /// The bytes F7 "ONCE" 9C, which are not valid UTF-8.
     static constexpr std::uint64_t kMark = 0x9C'45'43'4E'4F'F7;
     static constexpr std::uint64_t kMarkMask = 0xFF'FF'FF'FF'FF'FF;
