@@ -49,7 +49,8 @@ bool CallBatch::begin(ConstBytes message) noexcept {
     const auto layout = batch_layout(message, CallEnvelope::kVersion);
     if (!layout) return false;
     const std::size_t shared = layout->head_length + layout->stamp_length;
-    if (shared + batched_length(message.size() - shared) > kMaxBatchLength) return false;
+    // A longer message would be copied only to stay alone.
+    if (shared + 2 * batched_length(message.size() - shared) > kMaxBatchLength) return false;
     layout_ = *layout;
     const ConstBytes head = message.first(layout_.head_length);
     std::ranges::copy(head, next_head_.begin());

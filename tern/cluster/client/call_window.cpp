@@ -44,7 +44,8 @@ CallWindow::CallWindow(CallOptions options, platform::Random& random)
     if (!options_.cluster) options_.cluster = std::make_shared<std::uint64_t>();
 }
 
-std::optional<CallId> CallWindow::add(ConstBytes command, const CallAttributes* attributes) {
+[[gnu::flatten]] std::optional<CallId> CallWindow::add(ConstBytes command,
+                                                       const CallAttributes* attributes) {
     if (is_full()) return std::nullopt;
     static constexpr std::array<std::byte, kCallPrefixLength + CallEnvelope::kLength> kBlank{};
     if (attributes != nullptr) {

@@ -51,7 +51,7 @@ class MessageQueue {
     [[nodiscard]] std::size_t start(std::size_t index) const noexcept {
         return popped_ + index == 0 ? 0 : ends_[popped_ + index - 1];
     }
-    void compact() {
+    [[gnu::noinline]] void compact() {
         const std::size_t waste = start(0);
         const bool is_oversized = bytes_.capacity() > kKeptCapacity + kShrinkFactor * bytes_.size();
         bytes_.erase(bytes_.begin(), std::next(bytes_.begin(), static_cast<std::ptrdiff_t>(waste)));

@@ -22,9 +22,9 @@ bool CallDispatcher::are_events_full() {
     return table != nullptr && table->is_full();
 }
 
-std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
-                                                     const CallEnvelope& request,
-                                                     ConstBytes payload) {
+[[gnu::flatten]] std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
+                                                                      const CallEnvelope& request,
+                                                                      ConstBytes payload) {
     const std::int64_t time_ns = now_ns();
     const std::int64_t age_clock_ns = tables_.age_clock_ns(time_ns);
     tables_.keys().expire(age_clock_ns);
@@ -37,23 +37,28 @@ std::optional<ConstBytes> CallDispatcher::begin_call(ClientSession& sender,
         if (are_events_full()) return settle(request, CallRefusal::events_full);
         return payload;
     }
+    respond(sender, request, decision.response);
+    return std::nullopt;
+}
+
+[[gnu::noinline]] void CallDispatcher::respond(ClientSession& sender, const CallEnvelope& request,
+                                               ConstBytes decided) {
     if (request.kind == CallEnvelope::Kind::probe && !is_announced_) {
         send(sender, request.response(CallEnvelope::Kind::unsupported));
     } else if ((request.kind == CallEnvelope::Kind::probe ||
                 request.kind == CallEnvelope::Kind::register_client) &&
                tables_.elapsed_ns()) {
-        std::string response(as_text(decision.response));
+        std::string response(as_text(decided));
         append_packed(response, ProbeReply{tables_.stamp(),
                                            tables_.limits().key_timeout_ns / kNanosPerMilli});
         send(sender, as_bytes(response));
-    } else if (!decision.response.empty()) {
-        send(sender, decision.response);
+    } else if (!decided.empty()) {
+        send(sender, decided);
     }
-    return std::nullopt;
 }
 
-std::optional<ConstBytes> CallDispatcher::begin_extended(const CallEnvelope& request,
-                                                         ConstBytes payload) {
+[[gnu::noinline]] std::optional<ConstBytes> CallDispatcher::begin_extended(
+    const CallEnvelope& request, ConstBytes payload) {
     if (!call_.assign(payload)) return settle(request, CallRefusal::invalid);
     const CallAttributes& attributes = call_.attributes;
     const CallOperation operation = attributes.operation;
@@ -99,7 +104,8 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
     return table->begin_result(attributes.consumer, attributes.cursor);
 }
 
-std::nullopt_t CallDispatcher::settle(const CallEnvelope& request, CallRefusal refusal) {
+[[gnu::noinline]] std::nullopt_t CallDispatcher::settle(const CallEnvelope& request,
+                                                        CallRefusal refusal) {
     const bool is_refused = refusal != CallRefusal::none;
     if (is_refused) response_.push_back(static_cast<std::byte>(refusal));
     end_call(
@@ -107,7 +113,7 @@ std::nullopt_t CallDispatcher::settle(const CallEnvelope& request, CallRefusal r
     return std::nullopt;
 }
 
-void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
+[[gnu::flatten]] void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
     if (&receiver != caller_) {
         cluster::answer(cluster_, receiver, message);
         return;
@@ -120,7 +126,7 @@ void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
 }
 
 /// The reply is stored first, because sending can fail, and only on the leader.
-void CallDispatcher::end_call(CallEnvelope outcome) {
+[[gnu::flatten]] void CallDispatcher::end_call(CallEnvelope outcome) {
     ClientSession& caller = *std::exchange(caller_, nullptr);
     outcome.unanswered = static_cast<std::uint32_t>(tables_.stamp().elapsed_ms);
     outcome.write(response_);
@@ -147,7 +153,7 @@ void CallDispatcher::send(ClientSession& receiver, ConstBytes response) {
     }
 }
 
-void CallDispatcher::send(ClientSession& receiver, const CallEnvelope& response) {
+[[gnu::noinline]] void CallDispatcher::send(ClientSession& receiver, const CallEnvelope& response) {
     std::array<std::byte, CallEnvelope::kLength> message{};
     response.write(message);
     cluster::answer(cluster_, receiver, message);

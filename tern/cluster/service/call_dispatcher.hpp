@@ -73,6 +73,9 @@ class CallDispatcher {
     [[nodiscard]] std::optional<ConstBytes> begin_extended(const CallEnvelope& request,
                                                            ConstBytes payload);
 
+    /// Sends the response that the table has decided on for anything but a new command.
+    void respond(ClientSession& sender, const CallEnvelope& request, ConstBytes decided);
+
     /// Decides whether the events allow a new command, and applies its acknowledgement if they do.
     [[nodiscard]] CallRefusal admit(const CallAttributes& attributes);
     /// Ends the call without the service. `none` reports a success.

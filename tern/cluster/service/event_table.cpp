@@ -37,7 +37,7 @@ EventTable::EventTable(std::vector<EventOptions> options) : options_(std::move(o
     }
 }
 
-void EventTable::use_next_options() {
+[[gnu::noinline]] void EventTable::use_next_options() {
     for (const std::string& name : options_[used_++].consumers) {
         if (consumers_.size() < kMaxEventConsumers)
             consumers_.try_emplace(name, start_of_new_consumer());

@@ -42,12 +42,12 @@ void KeyTable::restart_clock() {
 }
 
 void KeyTable::expire(std::int64_t now_ns) {
-    stored_.expire(now_ns - timeout_ns_);
+    if (!stored_.is_empty()) stored_.expire(now_ns - timeout_ns_);
     while (stored_.is_empty() && !keys_.empty() && keys_.front().used_ns <= now_ns - timeout_ns_)
         remove_oldest();
 }
 
-void KeyTable::remove_oldest() {
+[[gnu::noinline]] void KeyTable::remove_oldest() {
     Key& key = keys_.front();
     clear_results(key);
     bytes_ -= kKeyOverhead + key.name.size();
@@ -93,7 +93,7 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     return {was_full && is_full() ? CallRefusal::keys_full : CallRefusal::none};
 }
 
-void KeyTable::store(bool has_failed, ConstBytes reply) {
+[[gnu::noinline]] void KeyTable::store(bool has_failed, ConstBytes reply) {
     const bool is_lost = is_shared_ && !reply.empty() && all_reply_bytes() >= max_bytes_;
     if (is_lost) return insert(kKeyReplyLost, {});
     insert(has_failed ? kKeyFailed : kKeyApplied, reply);

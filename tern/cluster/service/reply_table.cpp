@@ -93,9 +93,10 @@ ReplyTable::Decision ReplyTable::respond(const CallEnvelope& response) {
 
 /// A delayed copy of a registration can arrive after the eviction. Its entry then has another
 /// registration number, so the client's commands still find none.
-ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request,
-                                                 std::int64_t session_id, std::int64_t now_ns,
-                                                 std::int64_t cluster_time_ns) {
+[[gnu::noinline]] ReplyTable::Decision ReplyTable::register_client(const CallEnvelope& request,
+                                                                   std::int64_t session_id,
+                                                                   std::int64_t now_ns,
+                                                                   std::int64_t cluster_time_ns) {
     const auto known = index_.find(request.client);
     has_refused_ = known == index_.end() && client_count() >= limits_.max_clients;
     if (has_refused_) return respond(request.response(Kind::table_full));
@@ -163,7 +164,7 @@ void ReplyTable::store(ConstBytes response) {
 
 /// Among several services, a client is evicted only when even the envelopes alone exceed its limit,
 /// which happens to all of them at the same call.
-void ReplyTable::store_behind_refusal(ConstBytes response) {
+[[gnu::noinline]] void ReplyTable::store_behind_refusal(ConstBytes response) {
     Client& client = clients_.back();
     if (!is_shared_ ||
         client.responses.size() >= limits_.max_bytes_per_client / CallEnvelope::kLength)
@@ -198,7 +199,7 @@ void ReplyTable::touch(Clients::iterator client, std::int64_t now_ns) {
     clients_.splice(clients_.end(), clients_, client);
 }
 
-void ReplyTable::erase(Clients::iterator client) {
+[[gnu::noinline]] void ReplyTable::erase(Clients::iterator client) {
     stored_bytes_ -= client->responses.total_length();
     index_.erase(client->id);
     clients_.erase(client);

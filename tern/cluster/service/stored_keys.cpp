@@ -58,7 +58,7 @@ std::optional<StoredKeys::Key> StoredKeys::take(std::string_view name) {
     }
 }
 
-void StoredKeys::expire(std::int64_t until_ns) {
+[[gnu::noinline]] void StoredKeys::expire(std::int64_t until_ns) {
     constexpr std::int64_t kMostRowsAtOnce = 4096;
     for (std::int64_t count = 1; !is_empty() && first_used_ns_ <= until_ns;
          count = std::min(count * 16, kMostRowsAtOnce)) {
