@@ -35,6 +35,10 @@ using Words = std::vector<std::string>;
 
 /// Its state is a digest of everything that it has seen. Each reply is the position and the state.
 class Witness final : public cluster::StateMachine {
+  public:
+    Witness() { enable_exactly_once(); }
+
+  private:
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         const std::string_view command = as_text(message);
         see(fmt::format("{} {}", sender == nullptr ? -1 : sender->id(), command));
@@ -240,6 +244,47 @@ TEST_F(LogAndReplay, ARestoreRemovesACommandThatStopsTheService) {
     platform_.storage.rename(data_, data_ + ".old");
     EXPECT_THAT(tern({"restore", data_ + ".old", data_, "--before", poison->at("position").dump()}),
                 HasSubstr("\"throw\""));
+    start_member();
+    EXPECT_NE(WitnessClient(files_.ingress_endpoint()).ask("again"), "");
+    kill_member();
+}
+
+TEST_F(LogAndReplay, TheToolsTreatEachCallOfABatchAsAnEntry) {
+    start_member();
+    Words replies;
+    const auto client = node::exactly_once_client(
+        {.ingress_endpoints = files_.ingress_endpoint()},
+        {.on_result = [&](const auto& result) { replies.emplace_back(as_text(result.reply)); }});
+    const Words commands{"one", "two", "three", "be strict", "kept", "throw", "omitted"};
+    for (const std::string& command : commands) {
+        ASSERT_TRUE(client->call_async(command));
+        while (command == "three" && client->pending() > 0) client->wait();
+    }
+    const auto deadline_ns = platform_.clock.nano_time() + support::kPatienceNs;
+    while (!member_->wait(kNanosPerMilli) && platform_.clock.nano_time() < deadline_ns)
+        client->poll();
+    const auto logged_calls = [&] {
+        std::vector<json> calls = entries({});
+        std::erase_if(calls, [](const json& entry) { return !entry.contains("command"); });
+        return calls;
+    };
+    const auto calls = logged_calls();
+    ASSERT_EQ(calls.size(), commands.size());
+    EXPECT_EQ(calls[2]["position"], calls[0]["position"].get<std::int64_t>() + 64);
+    for (std::size_t i = 0; i < 3; ++i) {
+        EXPECT_EQ(calls[i]["command"], commands[i]);
+        EXPECT_EQ(calls[i]["position"].dump(), position_of(replies.at(i)));
+        EXPECT_THAT(replay({"--until", position_of(replies[i])}), HasSubstr(replies[i]));
+    }
+
+    const std::string poison = calls[5]["position"].dump();
+    EXPECT_THAT(expect_exit(*member_, 1), HasSubstr("--before " + poison));
+    platform_.storage.rename(data_, data_ + ".old");
+    EXPECT_THAT(tern({"restore", data_ + ".old", data_, "--before", poison}),
+                HasSubstr("\"throw\""));
+    const auto kept = logged_calls();
+    ASSERT_EQ(kept.size(), 5U);
+    EXPECT_EQ(kept[4]["payload_base64"], calls[4]["payload_base64"]);
     start_member();
     EXPECT_NE(WitnessClient(files_.ingress_endpoint()).ask("again"), "");
     kill_member();
