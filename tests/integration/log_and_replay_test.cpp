@@ -252,9 +252,11 @@ TEST_F(LogAndReplay, ARestoreRemovesACommandThatStopsTheService) {
 TEST_F(LogAndReplay, TheToolsTreatEachCallOfABatchAsAnEntry) {
     start_member();
     Words replies;
-    const auto client = node::exactly_once_client(
-        {.ingress_endpoints = files_.ingress_endpoint()},
-        {.on_result = [&](const auto& result) { replies.emplace_back(as_text(result.reply)); }});
+    cluster::ClusterClientContext context;
+    context.ingress_endpoints = files_.ingress_endpoint();
+    const auto client = node::exactly_once_client(context, {.on_result = [&](const auto& result) {
+                                                      replies.emplace_back(as_text(result.reply));
+                                                  }});
     const Words commands{"one", "two", "three", "be strict", "kept", "throw", "omitted"};
     for (const std::string& command : commands) {
         ASSERT_TRUE(client->call_async(command));
