@@ -85,8 +85,9 @@ TEST_F(CallBatches, ReturnExactlyWhatTheyHaveAccepted) {
 
 TEST_F(CallBatches, HoldNothingThatNeedsItsOwnDecision) {
     const CallEnvelope cancel{.sequence = 1, .kind = Kind::cancel};
+    EXPECT_FALSE(add(encode(cancel, "")));
     for (std::string message :
-         {encode({.kind = Kind::probe}, ""), encode(cancel, ""), std::string(40, 'p'),
+         {encode({.kind = Kind::probe}, ""), std::string(40, 'p'),
           encode(cancel, "reports", {.operation = CallOperation::acknowledge}),
           encode(cancel, "command", {.consumer = "reports"})}) {
         EXPECT_FALSE(add(message));

@@ -269,7 +269,8 @@ void ServiceContainer::Impl::on_session_message(const message::SessionMessageHea
     ConstBytes entry, const client::Header& header) {
     CallBatchReader calls(is_batch_entry(entry) ? entry.subspan(kSessionHeaderLength)
                                                 : ConstBytes{});
-    if (calls.count() == 0) {
+    const bool is_one_frame = entry.data() == header.bytes().data() + header.bytes().size();
+    if (calls.count() == 0 || !is_one_frame) {
         throw AgentTermination(
             fmt::format("the batch of calls at log position {} is malformed", header.position()),
             false);
