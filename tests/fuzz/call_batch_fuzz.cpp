@@ -10,13 +10,13 @@ using namespace tern;
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     std::vector<std::byte> batch(fuzz::input(data, size).begin(), fuzz::input(data, size).end());
-    const std::size_t count = cluster::CallBatchReader(batch).count();
-    if (count == 0) return 0;
+    if (cluster::CallBatchReader(batch).count() == 0) return 0;
     // The leader's one decision must hold for every call, whatever the sender has claimed.
     if (cluster::ExtendedCall::needs_decision(batch, cluster::CallEnvelope::kBatchVersion))
         cluster::ExtendedCall::decide(batch, true, false, true);
     cluster::CallBatchReader reader(batch);
     cluster::CallBatch packed_again;
+    bool is_packed = true;
     std::int32_t offset = 0;
     for (ConstBytes message = reader.next(); !message.empty(); message = reader.next()) {
         const auto envelope = cluster::CallEnvelope::read(message);
@@ -27,8 +27,10 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         fuzz::require(envelope->kind != cluster::CallEnvelope::Kind::extended || !call ||
                       (!call->is_trusted && call->attributes.consumer.empty() &&
                        call->attributes.operation == cluster::CallOperation::command));
-        fuzz::require(packed_again.add(message));
+        // A sender begins no batch with a long message, although a receiver accepts one.
+        is_packed = is_packed && packed_again.add(message);
+        fuzz::require(is_packed || packed_again.count() == 0);
     }
-    fuzz::require(packed_again.count() == count && packed_again.bytes().size() == size);
+    fuzz::require(!is_packed || packed_again.bytes().size() == size);
     return 0;
 }
