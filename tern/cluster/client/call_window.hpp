@@ -115,7 +115,7 @@ class CallWindow {
     std::string doom_;       // the reason for that
     CallRefusal doom_refusal_ = CallRefusal::none;
     std::map<CallId, Cancellation> cancelled_;
-    CallBatch batch_;  // of the calls from next_id_ on, as next_message() has last found them
+    CallBatch batch_;  // It holds the calls that next_message() packed most recently.
     bool is_batch_declined_ = false;
     std::string interrupted_replies_;
 

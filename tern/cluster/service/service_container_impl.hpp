@@ -238,8 +238,8 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     ErrorHandler callback_error_handler_;
     CallbackWatch watch_{platform_.clock, context_.cluster_id, context_.service_id};
     bool was_callback_slow_ = false;  // in the current poll of the log
-    int batched_calls_ = 0;           // the same
-    CallBatch replies_;               // to the batch that is being applied
+    int batched_calls_ = 0;           // The current poll has applied this many calls from batches.
+    CallBatch replies_;               // It collects the replies to the current batch.
 
     State state_ = State::open_streams;
     Callback callback_ = Callback::none;
