@@ -3,8 +3,8 @@
 //
 // That saves a wake-up when requests follow each other without a pause, as those of a client that
 // waits for each reply. Nearly all recent waits must have been short, so a member at an ordinary
-// rate always sleeps. A long yield means that another thread needs the CPU, and ends the lingering
-// for a while.
+// rate always sleeps. A long yield means that another thread needs the CPU. Lingering stops while
+// such yields take more than 2 % of the time.
 //
 // It does no I/O. Thread safety: one thread.
 
@@ -24,8 +24,10 @@ class Lingering {
     static constexpr int kMaxScore = 64;
     static constexpr int kLongWaitPenalty = 8;
     static constexpr std::int64_t kLongYieldNs = kNanosPerMilli;
-    /// After a long yield, the thread does not linger for this many times as long.
+    /// A long yield costs this many times its duration without lingering.
     static constexpr std::int64_t kSleepsForYield = 50;
+    /// Up to this much of the time before it counts towards that, so a rare one changes nothing.
+    static constexpr std::int64_t kMaxCreditNs = 250 * kNanosPerMilli;
 
     /// Call it after each pass without work.
     [[nodiscard]] bool should_yield(std::int64_t now_ns) noexcept {
@@ -34,8 +36,9 @@ class Lingering {
                now_ns >= crowded_until_ns_;
     }
     void on_yield(std::int64_t begin_ns, std::int64_t end_ns) noexcept {
-        if (end_ns - begin_ns > kLongYieldNs)
-            crowded_until_ns_ = end_ns + (kSleepsForYield * (end_ns - begin_ns));
+        if (end_ns - begin_ns <= kLongYieldNs) return;
+        crowded_until_ns_ = std::max(crowded_until_ns_, end_ns - kMaxCreditNs) +
+                            (kSleepsForYield * (end_ns - begin_ns));
     }
     /// A pass that began at this time has found work.
     void on_work(std::int64_t now_ns) noexcept {

@@ -21,6 +21,11 @@ class LingeringTest : public ::testing::Test {
         return total;
     }
 
+    void lose_cpu_ms(std::int64_t milliseconds) {
+        now_ns_ += milliseconds * kNanosPerMilli;
+        lingering_.on_yield(now_ns_ - (milliseconds * kNanosPerMilli), now_ns_);
+    }
+
     Lingering lingering_;
     std::int64_t now_ns_ = 0;
 };
@@ -35,11 +40,24 @@ TEST_F(LingeringTest, YieldsBetweenCloseRequestsAndBrieflyAfterThem) {
     EXPECT_EQ(yielded_us({50'000}, 10), 2 * 400);
 }
 
-TEST_F(LingeringTest, SleepsForAWhileAfterAnotherThreadHasTakenTheCpu) {
+TEST_F(LingeringTest, GoesOnWhenAnotherThreadRarelyTakesTheCpu) {
     yielded_us({100}, 16);
-    lingering_.on_yield(now_ns_ - (3 * kNanosPerMilli), now_ns_);
-    EXPECT_EQ(yielded_us({100}, 1500), 0);
-    EXPECT_EQ(yielded_us({100}, 1), 100);
+    for (int i = 0; i < 10; ++i) {
+        lose_cpu_ms(2);
+        EXPECT_EQ(yielded_us({100}, 1000), 100'000);
+    }
+}
+
+TEST_F(LingeringTest, LosesLittleTimeToAThreadThatAlwaysWantsTheCpu) {
+    yielded_us({100}, 16);
+    std::int64_t lost_ms = 0;
+    while (now_ns_ < 10 * kNanosPerSecond) {
+        if (yielded_us({100}, 1) == 0) continue;
+        lose_cpu_ms(3);
+        lost_ms += 3;
+    }
+    EXPECT_GE(lost_ms, 190);
+    EXPECT_LE(lost_ms, 210);
 }
 
 }  // namespace
