@@ -14,22 +14,20 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
     SealedPoller(std::unique_ptr<platform::SocketPoller> real, Security& security)
         : real_(std::move(real)), security_(security) {}
     ~SealedPoller() override {
-        for (SealedSocket* const socket : sockets_) socket->set_scheduler(nullptr);
+        for (const Slot& slot : slots_) slot.socket->set_scheduler(nullptr, 0);
     }
 
     void add(platform::UdpSocket& socket, std::uint64_t token) override {
         auto& sealed = static_cast<SealedSocket&>(socket);
         real_->add(sealed.real(), token);
-        sockets_.push_back(&sealed);
-        sealed.set_scheduler(this);
+        slots_.push_back({.socket = &sealed});
+        sealed.set_scheduler(this, slots_.size() - 1);
         sealed.service(security_.clock().nano_time(), false);
-        wake_by(sealed.due_ns());
     }
     void remove(platform::UdpSocket& socket) override {
         auto& sealed = static_cast<SealedSocket&>(socket);
         real_->remove(sealed.real());
-        forget(socket);
-        sealed.set_scheduler(nullptr);
+        sealed.leave_scheduler();
     }
     std::size_t poll(std::span<std::uint64_t> tokens) noexcept override {
         const std::int64_t now_ns = security_.clock().nano_time();
@@ -48,12 +46,23 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
     static constexpr int kMaxStepsPerPoll = 32;
     static constexpr std::int64_t kMaxStepBudgetNs = 20 * kNanosPerMilli;
 
-    void wake_by(std::int64_t due_ns) noexcept override {
+    /// The due times are kept here, because reading them from many sockets would miss the cache.
+    struct Slot {
+        SealedSocket* socket = nullptr;
+        std::int64_t due_ns = INT64_MAX;
+    };
+
+    void set_due(std::size_t slot, std::int64_t due_ns) noexcept override {
+        slots_[slot].due_ns = due_ns;
         if (due_ns >= due_ns_) return;
         due_ns_ = due_ns;
         security_.clock().wake_by(due_ns);
     }
-    void forget(platform::UdpSocket& socket) noexcept override { std::erase(sockets_, &socket); }
+    void forget(std::size_t slot) noexcept override {
+        slots_[slot] = slots_.back();
+        slots_.pop_back();
+        if (slot < slots_.size()) slots_[slot].socket->set_scheduler(this, slot);
+    }
 
     /// The sockets take turns at handshake steps. They get one step, or as much time as the rest of
     /// the duty cycle has taken, so that neither handshakes nor established streams starve.
@@ -64,23 +73,23 @@ class SealedPoller final : public platform::SocketPoller, SocketScheduler {
             steps_before = steps;
             due_ns_ = INT64_MAX;
             const std::size_t first = next_;
-            for (std::size_t i = 0; i < sockets_.size(); ++i) {
-                const std::size_t index = (first + i) % sockets_.size();
-                SealedSocket& socket = *sockets_[index];
-                if ((is_due_for_all || now_ns >= socket.due_ns()) &&
-                    socket.service(now_ns, may_step)) {
+            for (std::size_t i = 0; i < slots_.size(); ++i) {
+                const std::size_t index = (first + i) % slots_.size();
+                const Slot& slot = slots_[index];
+                if ((is_due_for_all || now_ns >= slot.due_ns) &&
+                    slot.socket->service(now_ns, may_step)) {
                     next_ = index + 1;
                     may_step = ++steps < kMaxStepsPerPoll &&
                                security_.clock().nano_time() - now_ns < budget_ns;
                 }
-                wake_by(socket.due_ns());
+                due_ns_ = std::min(due_ns_, slot.due_ns);
             }
         }
     }
 
     std::unique_ptr<platform::SocketPoller> real_;
     Security& security_;
-    std::vector<SealedSocket*> sockets_;
+    std::vector<Slot> slots_;
     std::size_t next_ = 0;
     std::uint64_t generation_ = 0;
     std::int64_t last_poll_ns_ = security_.clock().nano_time();

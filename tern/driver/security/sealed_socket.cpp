@@ -26,8 +26,10 @@ SealedSocket::SealedSocket(std::unique_ptr<platform::UdpSocket> socket, bool is_
       is_in_group_(is_in_group),
       links_(real(), security) {}
 
-SealedSocket::~SealedSocket() {
-    if (scheduler_ != nullptr) scheduler_->forget(*this);
+SealedSocket::~SealedSocket() { leave_scheduler(); }
+
+void SealedSocket::leave_scheduler() noexcept {
+    if (scheduler_ != nullptr) std::exchange(scheduler_, nullptr)->forget(slot_);
 }
 
 bool SealedSocket::goes_clear(const platform::SocketAddress& to,
@@ -154,18 +156,20 @@ bool SealedSocket::accept(platform::Datagram& datagram, std::int64_t now_ns) {
 }
 
 bool SealedSocket::service(std::int64_t now_ns, bool may_step) noexcept {
+    bool has_stepped = true;
     try {
         links_.refresh_policy();
         links_.poll(now_ns);
-        return may_step && links_.step(now_ns);
+        has_stepped = may_step && links_.step(now_ns);
     } catch (const std::exception& error) {
         security_.warn(error.what());
-        return true;
     }
+    reschedule();
+    return has_stepped;
 }
 
 void SealedSocket::reschedule() noexcept {
-    if (scheduler_ != nullptr) scheduler_->wake_by(links_.due_ns());
+    if (scheduler_ != nullptr) scheduler_->set_due(slot_, links_.due_ns());
 }
 
 }  // namespace tern::driver

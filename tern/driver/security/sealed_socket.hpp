@@ -15,8 +15,8 @@ namespace tern::driver {
 class SocketScheduler {
   public:
     virtual ~SocketScheduler() = default;
-    virtual void wake_by(std::int64_t due_ns) noexcept = 0;
-    virtual void forget(platform::UdpSocket& socket) noexcept = 0;
+    virtual void set_due(std::size_t slot, std::int64_t due_ns) noexcept = 0;
+    virtual void forget(std::size_t slot) noexcept = 0;
 };
 
 class SealedSocket final : public platform::WrappedSocket {
@@ -29,8 +29,11 @@ class SealedSocket final : public platform::WrappedSocket {
     std::size_t receive(std::span<platform::Datagram> out) noexcept override;
 
     /// Without a scheduler, receive() calls service().
-    void set_scheduler(SocketScheduler* scheduler) noexcept { scheduler_ = scheduler; }
-    [[nodiscard]] std::int64_t due_ns() const noexcept { return links_.due_ns(); }
+    void set_scheduler(SocketScheduler* scheduler, std::size_t slot) noexcept {
+        scheduler_ = scheduler;
+        slot_ = slot;
+    }
+    void leave_scheduler() noexcept;
     /// Runs the timers, and one step of a handshake if it may. Returns whether it has.
     bool service(std::int64_t now_ns, bool may_step) noexcept;
 
@@ -52,8 +55,9 @@ class SealedSocket final : public platform::WrappedSocket {
 
     Security& security_;
     const bool is_in_group_;
-    LinkTable links_;
     SocketScheduler* scheduler_ = nullptr;
+    std::size_t slot_ = 0;  // The scheduler knows the socket by this.
+    LinkTable links_;
 
     // Sealing never changes the log, which spies and retransmissions read.
     std::vector<std::byte> staging_;
