@@ -8,6 +8,7 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
+#include <optional>
 
 namespace tern::memory {
 
@@ -29,12 +30,21 @@ class UnreadImages {
     [[nodiscard]] Mark mark(std::int64_t image_id) noexcept {
         Count& count = counts_[slot(image_id)];
         count.fetch_add(1, std::memory_order_release);
-        marks_.fetch_add(1, std::memory_order_release);
+        const std::int64_t number = marks_.load(std::memory_order_relaxed);
+        recent_[static_cast<std::size_t>(number % kRecent)].store(image_id,
+                                                                  std::memory_order_release);
+        marks_.store(number + 1, std::memory_order_release);
         return Mark(&count);
     }
     /// While this stays the same, no image becomes unread.
     [[nodiscard]] std::int64_t marks() const noexcept {
         return marks_.load(std::memory_order_acquire);
+    }
+    /// Returns the image of the mark that raised marks() above `number`, unless it is forgotten.
+    [[nodiscard]] std::optional<std::int64_t> image_of(std::int64_t number) const noexcept {
+        const std::int64_t image_id =
+            recent_[static_cast<std::size_t>(number % kRecent)].load(std::memory_order_acquire);
+        return marks() - number < kRecent ? std::optional(image_id) : std::nullopt;
     }
     /// Images can share a slot, so it can be true for an idle one.
     [[nodiscard]] bool may_contain(std::int64_t image_id) const noexcept {
@@ -52,11 +62,13 @@ class UnreadImages {
 
   private:
     static constexpr std::size_t kSlots = 2048;
+    static constexpr std::int64_t kRecent = 64;
     static std::size_t slot(std::int64_t image_id) noexcept {
         return static_cast<std::size_t>(image_id) % kSlots;
     }
 
     std::array<Count, kSlots> counts_{};
+    std::array<std::atomic<std::int64_t>, kRecent> recent_{};
     std::atomic<std::int64_t> marks_{0};
     std::atomic<std::int64_t> paused_id_{-1};
 };
