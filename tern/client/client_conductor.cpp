@@ -122,7 +122,12 @@ int ClientConductor::check_timers() {
 }
 
 void ClientConductor::free_lingering(std::int64_t now_ns) {
-    for (const auto& [id, subscription] : subscriptions_) subscription->free_retired_lists(now_ns);
+    if (now_ns >= next_list_check_ns_) {
+        // The more subscriptions there are, the longer this takes, and the less often it runs.
+        constexpr std::int64_t kPausePerSubscriptionNs = 100 * kNanosPerMicro;
+        next_list_check_ns_ = now_ns + (std::ssize(subscriptions_) * kPausePerSubscriptionNs);
+        for (const auto& [id, each] : subscriptions_) each->free_retired_lists(now_ns);
+    }
     while (!lingering_logs_.empty() && now_ns > lingering_logs_.front().deadline_ns) {
         lingering_logs_.pop_front();
     }

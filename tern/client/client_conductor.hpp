@@ -209,6 +209,7 @@ class ClientConductor final : public Agent, public std::enable_shared_from_this<
     Registrations registrations_;
     std::map<std::int64_t, Resource> resources_;           // by registration id
     std::map<std::int64_t, Subscription*> subscriptions_;  // those of resources_
+    std::int64_t next_list_check_ns_ = INT64_MIN;          // for their retired image lists
     std::map<std::int64_t, std::weak_ptr<MappedLog>> logs_;
     std::size_t most_logs_ = kLogsToLookThrough;  // from so many on, unused entries are dropped
     std::deque<LingeringLog> lingering_logs_;     // in the order of their deadlines

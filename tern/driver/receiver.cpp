@@ -6,6 +6,7 @@
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/driver/channel_sockets.hpp"
+#include "tern/driver/stream_round.hpp"
 
 namespace tern::driver {
 
@@ -35,23 +36,28 @@ int Receiver::work_at(std::int64_t now_ns) {
         ++work;
     }
     work += send_pending(now_ns);
-    for (Listening& each : endpoints_) {
-        if (now_ns <= each.quiet_until_ns) continue;
-        each.quiet_until_ns = each.endpoint->check_pending_setups(now_ns);
-    }
+    if (now_ns > setups_quiet_until_ns_) check_pending_setups(now_ns);
     check_for_re_resolution(now_ns);
     return work;
+}
+
+void Receiver::check_pending_setups(std::int64_t now_ns) {
+    setups_quiet_until_ns_ = INT64_MAX;
+    for (Listening& each : endpoints_) {
+        if (now_ns > each.quiet_until_ns)
+            each.quiet_until_ns = each.endpoint->check_pending_setups(now_ns);
+        setups_quiet_until_ns_ = std::min(setups_quiet_until_ns_, each.quiet_until_ns);
+    }
 }
 
 /// With many images, those that only wait for a timeout are not visited in every duty cycle.
 int Receiver::send_pending(std::int64_t now_ns) {
     constexpr std::size_t kManyImages = 64;
-    constexpr std::int64_t kScanIntervalNs = 2'000'000;
     if (images_.size() >= kManyImages) {
         if (!answers_.exchange(false, std::memory_order_acquire) &&
             (now_ns < next_scan_ns_ || clock_.is_between_ticks()))
             return 0;
-        next_scan_ns_ = now_ns + kScanIntervalNs;
+        next_scan_ns_ = now_ns + idle_scan_interval_ns(images_.size());
     }
     int work = 0;
     for (PublicationImage* image : images_) work += image->send_pending(now_ns);
@@ -95,6 +101,7 @@ void Receiver::remove_transport(const ReceiveDestination& destination) {
 void Receiver::on_add_endpoint(ReceiveChannelEndpoint& endpoint) {
     const std::int64_t now_ns = clock_.nano_time();
     endpoints_.push_back({.quiet_until_ns = now_ns, .endpoint = &endpoint});
+    setups_quiet_until_ns_ = now_ns;
     endpoint.activate(now_ns);
     for (ReceiveDestination* destination : endpoint.destinations()) {
         add_transport(endpoint, *destination);

@@ -73,6 +73,7 @@ class Receiver final : public Agent {
     int send_pending(std::int64_t now_ns);
     void add_transport(ReceiveChannelEndpoint& endpoint, ReceiveDestination& destination);
     void remove_transport(const ReceiveDestination& destination);
+    void check_pending_setups(std::int64_t now_ns);
     void check_for_re_resolution(std::int64_t now_ns);
 
     const DriverContext& context_;
@@ -86,6 +87,7 @@ class Receiver final : public Agent {
         ReceiveChannelEndpoint* endpoint;
     };
     std::vector<Listening> endpoints_;
+    std::int64_t setups_quiet_until_ns_ = INT64_MAX;      // the earliest of them
     std::vector<std::unique_ptr<Transport>> transports_;  // their addresses are poll tokens
     std::vector<PublicationImage*> images_;
     std::unique_ptr<platform::SocketPoller> poller_;

@@ -8,12 +8,19 @@
 
 namespace tern::driver {
 
+/// How often the sender and the receiver look at the timers of many idle streams. Each look costs a
+/// cache miss per stream, and the interval is short compared with that of heartbeats.
+[[nodiscard]] constexpr std::int64_t idle_scan_interval_ns(std::size_t streams) noexcept {
+    return std::clamp<std::int64_t>(static_cast<std::int64_t>(streams) * 20'000, 2'000'000,
+                                    20'000'000);
+}
+
 class StreamRound {
   public:
     static constexpr std::size_t kStreamsPerCycle = 64;
     /// What is left then comes at once: cycles may be few and far between.
     static constexpr std::int64_t kMaxDurationNs = 500'000'000;
-    static constexpr std::int64_t kPausePerCycleNs = 10'000'000;
+    static constexpr std::int64_t kPausePerCycleNs = 30'000'000;
 
     /// The next round, unless the last one is still on its way.
     void begin(std::size_t size, std::int64_t now_ns) noexcept {

@@ -122,6 +122,7 @@ void SessionManager::enter(ClusterSession& session, State next, std::string_view
                            to_string(session.state), to_string(next), reason);
     });
     session.state = next;
+    are_settled_ = false;
 }
 
 // --- connecting
@@ -187,6 +188,7 @@ void SessionManager::begin_authentication(ClusterSession& session, ConstBytes cr
 }
 
 void SessionManager::connect_response(ClusterSession& session, std::string_view info) {
+    are_settled_ = false;
     session.response.begin(*aeron_, aeron_->async_add_publication(
                                         client::with_default_peers(session.response_channel, "any",
                                                                    aeron_->counters_reader()),
@@ -377,6 +379,7 @@ void SessionManager::add_session(SessionPtr session) {
     const auto at = std::ranges::upper_bound(sessions_, session->id, {},
                                              [](const SessionPtr& other) { return other->id; });
     sessions_.insert(at, std::move(session));
+    are_settled_ = false;
 }
 
 SessionManager::SessionPtr SessionManager::take(std::int64_t session_id) {
@@ -474,9 +477,15 @@ bool SessionManager::has_timed_out(const ClusterSession& session,
 }
 
 int SessionManager::check_sessions(const ClusterNow& now) {
+    if (are_settled_ && now.monotonic_ns - oldest_activity_ns_ <= ctx_.session_timeout_ns) return 0;
+    are_settled_ = true;
+    oldest_activity_ns_ = now.monotonic_ns;
     int work = 0;
     for (std::size_t i = sessions_.size(); i-- > 0;) {
         auto& session = *sessions_[i];
+        are_settled_ &= session.is_open() && !session.response.is_pending() &&
+                        !session.is_open_event_pending && !session.is_new_leader_event_pending;
+        oldest_activity_ns_ = std::min(oldest_activity_ns_, session.time_of_last_activity_ns);
         if (session.response.is_pending()) poll_response(session, now);
         if (session.is_open() && !planted(Fault::session_never_times_out) &&
             has_timed_out(session, now.monotonic_ns)) {

@@ -190,6 +190,9 @@ class SessionManager {
     bool has_refused_ = false;
     std::int64_t leader_since_ns_ = 0;
     std::int64_t last_reconnect_ns_ = INT64_MIN;
+    // While every session is settled, check_sessions() has nothing to do before the first timeout.
+    bool are_settled_ = false;
+    std::int64_t oldest_activity_ns_ = 0;
 };
 
 }  // namespace tern::cluster

@@ -142,9 +142,8 @@ void ServiceContainer::Impl::attach_image() {
 }
 
 bool ServiceContainer::Impl::are_responses_open() {
-    bool all = true;
-    for (auto& [id, session] : sessions_) all = session->is_connect_complete(*aeron_) && all;
-    return all;
+    return std::ranges::all_of(
+        sessions_, [&](const auto& entry) { return entry.second->is_connect_complete(*aeron_); });
 }
 
 void ServiceContainer::Impl::set_role(Role role) {
