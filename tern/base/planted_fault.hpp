@@ -266,6 +266,9 @@
     X(fence_not_repeated, "cluster", "a replay from a snapshot meets no fence")                    \
     X(unconfirmed_snapshot_copied, "cluster", "the leader copies a diverged follower's snapshot")  \
     X(paused_reader_stops_log, "cluster", "a follower records nothing during its snapshot")        \
+    X(claimed_publication_skipped, "cluster", "a claimed command waits for a heartbeat")           \
+    X(offered_publication_skipped, "cluster", "a command after a pause waits for a heartbeat")     \
+    X(session_event_not_marked, "cluster", "an event for an idle session waits for a heartbeat")   \
     X(written_publication_skipped, "cluster", "a reply to an idle session waits for a heartbeat")  \
     X(copied_snapshot_compared, "cluster", "copies of one snapshot count as agreement")            \
     X(replaced_log_remembered, "cluster", "a member takes its own new log for another member's")   \

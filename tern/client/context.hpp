@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "tern/base/duration.hpp"
@@ -10,6 +11,10 @@
 #include "tern/base/properties.hpp"
 #include "tern/client/handlers.hpp"
 #include "tern/platform/platform.hpp"
+
+namespace tern::memory {
+class WrittenPublications;
+}
 
 namespace tern::client {
 
@@ -64,6 +69,8 @@ struct Context {
     std::function<void()> wake_driver{};
     /// If it is set, it replaces wake_driver after a complete message, which it may send at once.
     std::function<void()> flush_driver{};
+    /// The table of an embedded driver, in which cluster clients mark their ingress publications.
+    std::shared_ptr<memory::WrittenPublications> written_publications{};
 
     /// The properties aeron.dir, aeron.driver.timeout (ms), aeron.client.name,
     /// aeron.client.idle.sleep.duration, aeron.client.resource.linger.duration,

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/driver/channel_sockets.hpp"
+#include "tern/driver/stream_round.hpp"
 
 namespace tern::driver {
 
@@ -64,35 +65,58 @@ bool Sender::Turn::is_idle(std::int64_t now_ns) const noexcept {
 /// It runs before the publication is polled, which finds any write whose mark it clears.
 void Sender::Turn::review(std::int64_t now_ns) noexcept {
     using State = memory::WrittenPublications::State;
-    constexpr std::int64_t kIdleAfterNs = 1'000'000'000;
+    constexpr std::int64_t kIdleAfterNs = kPublicationHeartbeatIntervalNs / 2;
     if (written == nullptr) return;
     const std::int64_t sent = publication->counters().sender_position.get_plain();
-    if (std::exchange(position, sent) != sent || sent == publication->params().start_position)
+    const bool has_new_frame = now_ns <= rest.until_ns;  // Nothing else ends a rest early.
+    if (std::exchange(position, sent) != sent || has_new_frame ||
+        sent == publication->params().start_position)
         moved_ns = now_ns;
     const State next = now_ns - moved_ns < kIdleAfterNs ? State::written : State::idle;
-    const State current = written->load(std::memory_order_relaxed);
+    State current = written->load(std::memory_order_relaxed);
     if (current != State::untracked && current != next)
-        written->exchange(next, std::memory_order_acquire);
+        written->compare_exchange_strong(current, next, std::memory_order_acquire);
 }
 
 /// The heartbeats and retransmissions of an idle publication wait for the next scan.
 void Sender::choose_publications(std::int64_t now_ns, bool skips_idle) {
-    constexpr std::int64_t kScanIntervalNs = 2'000'000;
     // Taken back before anything is read: what ends from here on is looked for again.
     const bool has_any_ended =
         ends_.load(std::memory_order_relaxed) && ends_.exchange(false, std::memory_order_acquire);
     const bool has_any_resumed = skips_idle && context_.written_publications->take_resumed();
     const bool is_scan_due =
         next_scan_ns_ == INT64_MIN || (now_ns >= next_scan_ns_ && !clock_.is_between_ticks());
-    if (!is_scan_due && !has_any_ended && !has_any_resumed) return;
-    next_scan_ns_ = skips_idle ? now_ns + kScanIntervalNs : INT64_MAX;
+    if (!is_scan_due && !has_any_ended) {
+        if (has_any_resumed) resume_written();
+        return;
+    }
+    next_scan_ns_ = skips_idle ? now_ns + idle_scan_interval_ns(turns_.size()) : INT64_MAX;
     polled_.clear();
+    idle_.clear();
     for (std::size_t i = 0; i < turns_.size(); ++i) {
         Turn& turn = turns_[i];
         if (turn.publication == nullptr) continue;
         if (has_any_ended) turn.rest.until_ns = SenderRest::kNone;
-        if (!skips_idle || !turn.is_idle(now_ns)) polled_.push_back(&turn);
+        polled_.push_back(&turn);
     }
+    if (skips_idle) set_idle_aside(now_ns);
+}
+
+void Sender::resume_written() {
+    std::erase_if(idle_, [&](const IdleTurn& each) {
+        const bool is_written = each.written->load(std::memory_order_acquire) !=
+                                memory::WrittenPublications::State::idle;
+        if (is_written) polled_.push_back(each.turn);
+        return is_written;
+    });
+}
+
+void Sender::set_idle_aside(std::int64_t now_ns) {
+    std::erase_if(polled_, [&](Turn* turn) {
+        const bool is_idle = turn->is_idle(now_ns);
+        if (is_idle) idle_.push_back({turn->written, turn});
+        return is_idle;
+    });
 }
 
 std::int64_t Sender::send_publications(std::int64_t now_ns) {
@@ -105,6 +129,7 @@ std::int64_t Sender::send_publications(std::int64_t now_ns) {
     std::size_t index = next_turn_ < size ? next_turn_ : 0;
     next_turn_ = index + 1 < size ? index + 1 : 0;
     std::int64_t bytes = 0;
+    bool is_any_idle = false;
     for (std::size_t i = 0; i < size; ++i) {
         Turn& turn = *polled_[index];
         if (++index == size) index = 0;
@@ -115,7 +140,9 @@ std::int64_t Sender::send_publications(std::int64_t now_ns) {
         if (skips_idle) turn.review(now_ns);
         bytes += turn.publication->send(now_ns);
         is_waiting_for_window_ |= turn.publication->is_waiting_for_window();
+        is_any_idle |= skips_idle && turn.is_idle(now_ns);
     }
+    if (is_any_idle) set_idle_aside(now_ns);
     return bytes;
 }
 
@@ -154,6 +181,7 @@ void Sender::on_add_publication(NetworkPublication& publication) {
     Turn& turn = turns_[turns_.take()];
     turn.publication = &publication;
     polled_.reserve(std::bit_ceil(turns_.size()));
+    idle_.reserve(polled_.capacity());
     next_scan_ns_ = INT64_MIN;
     turn.moved_ns = clock_.nano_time();
     if (const auto& table = context_.written_publications)

@@ -56,6 +56,8 @@ class Sender final : public Agent {
 
   private:
     void choose_publications(std::int64_t now_ns, bool skips_idle);
+    void resume_written();
+    void set_idle_aside(std::int64_t now_ns);
     std::int64_t send_publications(std::int64_t now_ns);
     std::int64_t poll_control_sockets(std::int64_t now_ns);
     void check_for_re_resolution(std::int64_t now_ns);
@@ -78,7 +80,13 @@ class Sender final : public Agent {
         void review(std::int64_t now_ns) noexcept;
     };
     CellTable<Turn> turns_;
-    std::vector<Turn*> polled_;  // the turns that were not idle at the last scan
+    /// It repeats the turn's address in the table, so that finding a written one reads no turn.
+    struct IdleTurn {
+        const std::atomic<memory::WrittenPublications::State>* written;
+        Turn* turn;
+    };
+    std::vector<Turn*> polled_;  // Each turn is in one of these two.
+    std::vector<IdleTurn> idle_;
     std::int64_t next_scan_ns_ = INT64_MIN;
     std::unique_ptr<platform::SocketPoller> poller_;
     std::size_t next_turn_ = 0;

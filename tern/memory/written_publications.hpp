@@ -23,11 +23,16 @@ class WrittenPublications {
 
     /// After the first call, the publisher must call it after every write. An unmarked write to an
     /// idle publication waits for the next heartbeat.
-    void mark(std::int32_t limit_counter_id) noexcept {
-        auto* const state = find(limit_counter_id);
-        if (state != nullptr &&
-            state->exchange(State::written, std::memory_order_release) == State::idle)
-            has_resumed_.store(true, std::memory_order_release);
+    void mark(std::int32_t limit_counter_id) noexcept { resume(limit_counter_id, State::written); }
+    /// For a second writer. Unlike mark(), it leaves an untracked publication untracked.
+    void mark_if_tracked(std::int32_t limit_counter_id) noexcept {
+        const auto* const state = find(limit_counter_id);
+        if (state != nullptr && state->load(std::memory_order_relaxed) != State::untracked)
+            mark(limit_counter_id);
+    }
+    /// The publication is always polled again, until the next mark().
+    void untrack(std::int32_t limit_counter_id) noexcept {
+        resume(limit_counter_id, State::untracked);
     }
 
     /// Whether an idle publication has been marked since the last call.
@@ -37,6 +42,12 @@ class WrittenPublications {
     }
 
   private:
+    void resume(std::int32_t limit_counter_id, State next) noexcept {
+        auto* const state = find(limit_counter_id);
+        if (state != nullptr && state->exchange(next, std::memory_order_release) == State::idle)
+            has_resumed_.store(true, std::memory_order_release);
+    }
+
     std::array<std::atomic<State>, std::size_t{1} << 16> states_{};
     std::atomic<bool> has_resumed_{false};
 };

@@ -280,6 +280,7 @@ void ClusteredNode::share_directories() {
     if (context_.module.service_count == 1) {
         context_.container->written_publications = context_.driver.written_publications =
             std::make_shared<memory::WrittenPublications>();
+        context_.module.written_publications = context_.driver.written_publications;
     }
     context_.container->aeron_directory = context_.driver.aeron_directory;
     context_.container->cluster_directory = context_.module.cluster_directory;

@@ -9,6 +9,7 @@
 #include "tern/base/escaped.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/system_counters.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/platform/posix/private_storage.hpp"
 
 namespace tern::node {
@@ -30,6 +31,7 @@ driver::DriverContext as_private(driver::DriverContext context) {
     context.client_liveness_timeout_ns = kNeverNs;
     context.publication_unblock_timeout_ns = 2 * kNeverNs;
     context.lean_subscriptions = true;
+    context.written_publications = std::make_shared<memory::WrittenPublications>();
     // Replies keep arriving while the application is busy with earlier ones.
     context.receiver_backlog_length = kReplyBacklog;
     context.tries_every_address = true;
@@ -55,6 +57,7 @@ PrivateDriver::PrivateDriver(driver::DriverContext driver, client::Context clien
     client.aeron_directory = kPrivateDirectory;
     client.driver_timeout_ns = kNeverNs;
     client.use_conductor_invoker = true;
+    client.written_publications = driver_->context().written_publications;
     aeron_ = client::Aeron::connect(std::move(client), platform_);
 }
 

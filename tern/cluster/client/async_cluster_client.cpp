@@ -383,6 +383,7 @@ std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts, 
                         message.size());
         }
         claim.commit();
+        if (result > 0 && !planted(Fault::offered_publication_skipped)) ingress_->mark_written();
         if (flushes) flush();
         return track_ingress_result(result);
     }
@@ -394,6 +395,7 @@ std::int64_t AsyncClusterClient::Impl::offer(std::span<const ConstBytes> parts, 
 
 std::int64_t AsyncClusterClient::Impl::try_claim(std::int32_t length, client::BufferClaim& claim) {
     if (!may_send()) return is_connecting() ? client::kNotConnected : client::kPublicationClosed;
+    if (!planted(Fault::claimed_publication_skipped)) ingress_->stop_marking();
     ingress_->wake_driver();  // It then polls until the caller commits.
     return track_ingress_result(claim_with_header(length, claim));
 }

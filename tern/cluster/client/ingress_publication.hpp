@@ -4,11 +4,14 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <span>
 #include <string>
+#include <utility>
 
 #include "tern/client/aeron.hpp"
 #include "tern/client/async_resource.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
@@ -22,6 +25,8 @@ class IngressPublication {
         channel_ = channel;
         wake_driver_ = aeron.context().wake_driver;
         flush_driver_ = aeron.context().flush_driver;
+        // Another client may write to a shared publication without marking it.
+        written_ = is_exclusive_ ? aeron.context().written_publications : nullptr;
         if (wake_driver_) {  // The driver is embedded.
             auto uri = wire::ChannelUri::parse(channel);
             uri.put_bool(wire::uri_key::kLean, true);
@@ -57,14 +62,26 @@ class IngressPublication {
     /// An embedded driver sends the message when its next heartbeat is due.
     std::int64_t offer_without_waking(std::span<const ConstBytes> parts) {
         if (!is_present()) return absent();
-        return is_exclusive_ ? exclusive_.get()->offer(parts) : shared_.get()->offer(parts);
+        if (!is_exclusive_) return shared_.get()->offer(parts);
+        const std::int64_t result = exclusive_.get()->offer(parts);
+        if (result > 0) mark_written();
+        return result;
     }
     void wake_driver() const {
         if (wake_driver_) wake_driver_();
     }
     /// Call it after a message has been committed.
     void flush_driver() const { flush_driver_ ? flush_driver_() : wake_driver(); }
-    /// The caller must wake the driver.
+    /// Call it after a claim has been committed. An embedded driver skips unmarked publications.
+    void mark_written() const noexcept {
+        if (written_) written_->mark(exclusive_.get()->position_limit_id());
+    }
+    /// From now on the driver always polls the publication, so a commit needs no mark.
+    void stop_marking() noexcept {
+        if (written_ && is_present())
+            std::exchange(written_, nullptr)->untrack(exclusive_.get()->position_limit_id());
+    }
+    /// The caller must wake the driver, and call one of the two functions above.
     std::int64_t try_claim(std::int32_t length, client::BufferClaim& claim) {
         if (!is_present()) return absent();
         return is_exclusive_ ? exclusive_.get()->try_claim(length, claim)
@@ -95,6 +112,7 @@ class IngressPublication {
     std::string channel_;
     std::function<void()> wake_driver_;
     std::function<void()> flush_driver_;
+    std::shared_ptr<memory::WrittenPublications> written_;  // null unless offers are marked
     client::AsyncResource<client::ExclusivePublication> exclusive_;  // one of the two
     client::AsyncResource<client::Publication> shared_;
 };

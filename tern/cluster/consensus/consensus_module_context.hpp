@@ -20,6 +20,7 @@
 #include "tern/base/properties.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/unread_images.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/platform/thread_settings.hpp"
 
 namespace tern::client {
@@ -191,8 +192,9 @@ struct ConsensusModuleContext {
     std::int64_t low_storage_threshold = 0;
     /// Returns true while other programs leave the driver no room for a stream. A node sets it.
     std::function<bool()> lacks_shared_memory{};
-    /// A node shares this with its driver.
+    /// A node shares these two with its driver.
     std::shared_ptr<memory::UnreadImages> unread_images{};
+    std::shared_ptr<memory::WrittenPublications> written_publications{};
     /// A leader is replaced when a quorum has not heard it for this long, or when only its own disk
     /// has stalled for this long. 0 leaves both to the heartbeat timeout.
     std::int64_t suspicion_timeout_ns = 0;

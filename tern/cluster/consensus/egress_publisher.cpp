@@ -1,6 +1,8 @@
 #include "tern/cluster/consensus/egress_publisher.hpp"
 #include <algorithm>
 
+#include "tern/base/planted_fault.hpp"
+
 namespace tern::cluster {
 
 namespace msg = wire::cluster;
@@ -11,8 +13,15 @@ bool EgressPublisher::send(client::Publication& to, const Message& message, Cons
     std::ranges::copy_backward(trailer, scratch_.end());
     if (scratch_.size() > static_cast<std::size_t>(to.max_message_length())) return false;
     (void)wire::encode(scratch_, message);
+    return offer(to, scratch_);
+}
+
+bool EgressPublisher::offer(client::Publication& to, ConstBytes message) {
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
-        if (to.offer(ConstBytes(scratch_)) > 0) return true;
+        if (to.offer(message) <= 0) continue;
+        if (written_ != nullptr && !planted(Fault::session_event_not_marked))
+            written_->mark_if_tracked(to.position_limit_id());
+        return true;
     }
     return false;
 }

@@ -14,6 +14,7 @@
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/status_messages.hpp"
 #include "tern/cluster/store/checkpoint/page_messages.hpp"
+#include "tern/memory/written_publications.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 
@@ -22,6 +23,12 @@ namespace tern::cluster {
 class EgressPublisher {
   public:
     static constexpr int kAttempts = 3;
+
+    /// `written` may be null. The service writes to the same publications, and marks them in it.
+    explicit EgressPublisher(memory::WrittenPublications* written) noexcept : written_(written) {}
+
+    /// Sends a message that is already encoded.
+    bool offer(client::Publication& to, ConstBytes message);
 
     /// `event.version` is filled in here.
     bool session_event(client::Publication& to, wire::cluster::SessionEvent event);
@@ -47,6 +54,7 @@ class EgressPublisher {
     template <typename Message>
     bool send(client::Publication& to, const Message& message, ConstBytes trailer = {});
 
+    memory::WrittenPublications* written_;
     std::vector<std::byte> scratch_;
 };
 

@@ -118,7 +118,7 @@ class Ingress {
     UnreadPoller unread_;
     Assembler network_assembler_;
     Assembler ipc_assembler_;
-    EgressPublisher egress_;
+    EgressPublisher egress_{core_.ctx.written_publications.get()};
     bool is_refusing_ = false;
     bool has_certificates_ = false;
 };

@@ -172,7 +172,7 @@ class SessionManager {
     ModuleErrors& errors_;
     const ModuleEvents& events_;
     client::Aeron* aeron_ = nullptr;
-    EgressPublisher egress_;
+    EgressPublisher egress_{ctx_.written_publications.get()};
     std::unique_ptr<Authenticator> authenticator_;
 
     std::int64_t leadership_term_id_ = -1;

@@ -70,7 +70,7 @@ class Requests {
     std::optional<Leader>& leader_;
     BackupSessions& backups_;
     Readers& readers_;
-    EgressPublisher egress_;
+    EgressPublisher egress_{core_.ctx.written_publications.get()};
     std::vector<RequestPtr> requests_;
 };
 

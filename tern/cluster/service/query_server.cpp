@@ -137,11 +137,11 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
 
 /// A client that heard nothing would repeat a slow query on one member after the other.
 QueryResult QueryServer::run(Reader& reader, const ServiceQuery& query) {
-    const std::function<void()> send_heartbeat = [&reader] {
+    const std::function<void()> send_heartbeat = [this, &reader] {
         std::vector<std::byte> heartbeat;
         if (!planted(Fault::slow_query_repeated))
-            static_cast<void>(reader.publication.get()->offer(
-                encode_into(heartbeat, ReadResponse::of(reader.correlation_id, {}))));
+            static_cast<void>(
+                send(reader, encode_into(heartbeat, ReadResponse::of(reader.correlation_id, {}))));
     };
     const CallbackWatch::Reminder reminder(watch_, send_heartbeat);
     return answer_query(service_, query, reply_);

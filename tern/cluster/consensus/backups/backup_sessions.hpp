@@ -39,7 +39,7 @@ class BackupSessions {
   private:
     ModuleCore& core_;
     Retention& retention_;
-    EgressPublisher egress_;
+    EgressPublisher egress_{core_.ctx.written_publications.get()};
     StandbyNotices notices_;
 };
 

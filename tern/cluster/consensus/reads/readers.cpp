@@ -62,9 +62,8 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     result.reply = as_bytes(members);
     const bool is_admitted = result.status == QueryStatus::ok;
     if (is_admitted && !open_stream()) return false;
-    if (response.offer(encode_into(scratch_, ReadResponse::of(session.correlation_id, result))) <=
-        0)
-        return false;
+    const auto verdict = ReadResponse::of(session.correlation_id, result);
+    if (!egress_.offer(response, encode_into(scratch_, verdict))) return false;
     if (!is_admitted) return true;
     const ConstBytes opened =
         encode_into(scratch_, ReaderOpened{session.correlation_id, response.stream_id(),
@@ -112,9 +111,8 @@ bool Readers::is_allowed(const Reader& reader, const ServiceQuery& query) const 
 bool Readers::tell(Reader& reader, const QueryResult& result) {
     try {
         auto* const response = reader.response.poll();
-        return response != nullptr &&
-               response->offer(
-                   encode_into(scratch_, ReadResponse::of(reader.correlation_id, result))) > 0;
+        const auto message = ReadResponse::of(reader.correlation_id, result);
+        return response != nullptr && egress_.offer(*response, encode_into(scratch_, message));
     } catch (const Error&) {
         return true;  // The driver has refused the publication, or is gone.
     }

@@ -10,6 +10,7 @@
 #include "tern/cluster/consensus/access/event_rights.hpp"
 #include "tern/cluster/consensus/cluster_session.hpp"
 #include "tern/cluster/consensus/condition/member_conditions.hpp"
+#include "tern/cluster/consensus/egress_publisher.hpp"
 #include "tern/cluster/consensus/reads/read_rounds.hpp"
 #include "tern/cluster/service/read_stream.hpp"
 
@@ -72,6 +73,7 @@ class Readers {
     std::size_t in_round_ = 0;
     std::int64_t next_check_ns_ = INT64_MIN;
     std::vector<std::byte> scratch_;
+    EgressPublisher egress_{replica_.ctx.written_publications.get()};
 };
 
 }  // namespace tern::cluster
