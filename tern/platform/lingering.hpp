@@ -24,9 +24,9 @@ class Lingering {
     static constexpr int kMaxScore = 64;
     static constexpr int kLongWaitPenalty = 8;
     static constexpr std::int64_t kLongYieldNs = kNanosPerMilli;
-    /// A long yield costs this many times its duration without lingering.
+    /// Each long yield must be offset by this many times its duration without another one.
     static constexpr std::int64_t kSleepsForYield = 50;
-    /// Up to this much of the time before it counts towards that, so a rare one changes nothing.
+    /// Up to this much earlier time counts towards that, so a rare long yield causes no pause.
     static constexpr std::int64_t kMaxCreditNs = 250 * kNanosPerMilli;
 
     /// Call it after each pass without work.
