@@ -103,6 +103,7 @@ void Sealing::check(HostIndex from, std::uint16_t port, std::span<std::byte> dat
             run_.violation(fmt::format("host {} sent clear data to port {}", from, port));
         return;
     }
+    if (envelope->kind == wire::EnvelopeKind::from_initiator) ++initiator_datagrams_;
     if (envelope->kind != wire::EnvelopeKind::data) return;
     const LastDatagram sent{envelope->counter, std::hash<std::string_view>()(as_text(datagram))};
     const auto [last, is_first] = last_.try_emplace({from, port, envelope->link}, sent);

@@ -37,6 +37,8 @@ class Sealing {
     void forge_counters(std::uint32_t one_in) { forge_one_in_ = one_in; }
 
     [[nodiscard]] std::int64_t rekey_interval_ns() const noexcept { return rekey_interval_ns_; }
+    /// The number of datagrams in which initiators have sent handshake bytes.
+    [[nodiscard]] std::int64_t initiator_datagrams() const noexcept { return initiator_datagrams_; }
     [[nodiscard]] driver::SecurityOptions options_for(const virtual_world::Host& host,
                                                       const PeerIdentity& owner);
 
@@ -62,6 +64,7 @@ class Sealing {
     std::string trusted_;
     std::map<std::string, driver::CertifiedKey> issued_;
     std::int64_t rekey_interval_ns_;
+    std::int64_t initiator_datagrams_ = 0;
     std::uint32_t forge_one_in_ = 0;
     bool has_renamed_members_ = false;
     bool has_revoked_old_names_ = false;

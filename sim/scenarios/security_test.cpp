@@ -252,6 +252,61 @@ TEST(Security, AQueuedClientWaitsForItsHandshake) {
     expect_to_depend_on(Fault::reconnects_not_awaited, wait_for_a_handshake);
 }
 
+/// Many responders send their cookies, but answer no flight for a while, as if they were busy.
+void queue_handshakes(Run& run) {
+    constexpr int kLinks = 200;
+    const std::string directory = "/dev/shm/aeron-user";
+    const Sealing sealing(run, SecurityMode::require);
+    const auto context = make_driver_context(directory, driver::ThreadingMode::shared);
+    run.make_world({FaultKind::delay});
+    DriverActor initiator(run, run.world().add_host("initiator"), context);
+    DriverActor responder(run, run.world().add_host("responder"), context);
+    const auto channel = [&](int port) {
+        return fmt::format("aeron:udp?endpoint={}:{}", ip_of(responder.host()), port);
+    };
+    int ready = 0;
+    std::ptrdiff_t connected = 0;
+    ProgramActor subscriber(
+        run, responder.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
+            std::vector<std::unique_ptr<client::Subscription>> subscriptions;
+            for (int port = 1; port <= kLinks; ++port)
+                subscriptions.push_back(aeron.add_subscription(channel(port), 1));
+            ++ready;
+            while (self.pause()) {
+                connected = std::ranges::count_if(
+                    subscriptions, [](const auto& each) { return each->is_connected(); });
+            }
+        });
+    ProgramActor publisher(
+        run, initiator.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
+            const auto publication =
+                aeron.add_publication("aeron:udp?control-mode=manual|term-length=64k", 1);
+            for (int port = 1; port < kLinks; ++port)
+                publication->async_add_destination(channel(port));
+            publication->add_destination(channel(kLinks));
+            ++ready;
+            while (self.pause()) continue;
+        });
+    initiator.start();
+    responder.start();
+    subscriber.start();
+    run.await("the subscriptions", kStoryPatienceNs, [&] { return ready == 1; });
+    auto& network = run.world().network();
+    network.block_longer_than(responder.host().index(), initiator.host().index(), 100);
+    publisher.start();
+    run.await("the destinations", kStoryPatienceNs, [&] { return ready == 2; });
+    const std::int64_t end_ns = run.now_ns() + 300 * kNanosPerMilli;
+    run.await("the end of the delay", kStoryPatienceNs, [&] { return run.now_ns() >= end_ns; });
+    if (const auto sent = sealing.initiator_datagrams(); sent > std::int64_t{3} * kLinks)
+        run.violation(fmt::format("{} flights for {} links", sent, kLinks));
+    network.heal();
+    run.await("all links", 2 * kNanosPerSecond, [&] { return connected == kLinks; });
+}
+
+TEST(Security, QueuedHandshakesRetransmitRarely) {
+    expect_to_depend_on(Fault::queued_handshakes_repeated, queue_handshakes);
+}
+
 /// A user keeps its session through a failover, while another host tries to close it.
 void contest_a_users_session(Run& run) {
     const std::string directory = "/dev/shm/aeron-user";

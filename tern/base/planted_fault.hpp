@@ -339,6 +339,8 @@
     X(image_owner_unchecked, "driver", "an image takes data from any admitted peer")               \
     X(revoked_link_kept, "driver", "a link outlives its peer's revocation")                        \
     X(revoked_peer_resumed, "driver", "a revoked peer resumes an earlier handshake")               \
+    X(queued_handshakes_repeated, "driver",                                                        \
+      "queued handshakes retransmit as early as a single one")                                     \
     X(spare_keys_reused, "driver", "a responder accepts the same spare keys twice")                \
     X(earlier_snapshot_withheld, "cluster", "an unconfirmed snapshot hides a confirmed one")       \
     X(confirmation_forgotten, "cluster", "a restart forgets that a snapshot was confirmed")        \

@@ -4,6 +4,8 @@
 #include <iterator>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
+
 namespace tern::driver {
 namespace {
 
@@ -12,6 +14,10 @@ constexpr std::int64_t kFirstFlightIntervalNs = 20 * kNanosPerMilli;
 constexpr std::int64_t kMaxCookieIntervalNs = 100 * kNanosPerMilli;
 /// A responder that has sent a cookie is there, and probably busy.
 constexpr std::int64_t kMaxFlightIntervalNs = kNanosPerSecond;
+/// Handshakes queue for a CPU at both ends, and each delays the others by about this much. After a
+/// failover, retransmitting sooner would multiply the datagrams and only lengthen that queue.
+constexpr std::int64_t kQueueDelayPerHandshakeNs = kNanosPerMilli;
+constexpr std::int64_t kMaxQueueDelayNs = 400 * kNanosPerMilli;
 /// A failed handshake repeats its alert for this long, and the next one starts after it.
 constexpr std::int64_t kFailedHandshakeNs = kNanosPerSecond;
 /// It precedes the initiator's resumption id. No TLS record begins with it.
@@ -39,10 +45,12 @@ void send_envelope(platform::UdpSocket& socket, const platform::SocketAddress& t
 }
 
 Handshake::Handshake(platform::UdpSocket& socket, const platform::SocketAddress& address,
-                     std::uint32_t number, bool is_initiator, std::int64_t now_ns)
+                     std::uint32_t number, bool is_initiator, std::atomic<std::int64_t>& queued,
+                     std::int64_t now_ns)
     : socket_(socket),
       address_(address),
       number_(number),
+      queued_(queued),
       is_initiator_(is_initiator),
       end_ns_(now_ns + kTimeoutNs),
       resend_ns_(is_initiator ? now_ns : INT64_MAX),
@@ -59,6 +67,7 @@ bool Handshake::on_cookie(ConstBytes body) {
     if (!has_begun() && body.size() >= sizeof(Cookie) + sizeof(ResumptionId))
         peer_id_ = load<ResumptionId>(body.data() + sizeof(Cookie));
     cookie_ = cookie;
+    set_queued(true);
     return received_ == 0;
 }
 
@@ -76,12 +85,28 @@ bool Handshake::on_fragment(std::uint64_t offset, ConstBytes bytes) {
     return true;
 }
 
+void Handshake::set_queued(bool is_queued) noexcept {
+    if (std::exchange(is_queued_, is_queued) != is_queued)
+        queued_.fetch_add(is_queued ? 1 : -1, std::memory_order_relaxed);
+}
+
+std::int64_t Handshake::earliest_resend_ns() const noexcept {
+    if (planted(Fault::queued_handshakes_repeated)) return INT64_MIN;
+    const std::int64_t queued = queued_.load(std::memory_order_relaxed);
+    return sent_ns_ + std::min(queued * kQueueDelayPerHandshakeNs, kMaxQueueDelayNs);
+}
+
 void Handshake::poll(std::int64_t now_ns) {
     if (now_ns < resend_ns_) return;
+    if (const std::int64_t earliest_ns = earliest_resend_ns(); now_ns < earliest_ns) {
+        resend_ns_ = std::min(earliest_ns, now_ns + kMaxCookieIntervalNs);  // The queue may shrink.
+        return;
+    }
     resend_ns_ = now_ns + resend_interval_ns_;
     resend_interval_ns_ =
         std::min(2 * resend_interval_ns_, cookie_ ? kMaxFlightIntervalNs : kMaxCookieIntervalNs);
     if (needs_step()) return;
+    sent_ns_ = now_ns;
     if (cookie_) return send_flight();
     send_envelope(socket_, address_, {.link = number_, .kind = wire::EnvelopeKind::cookie_request},
                   Cookie{}, ResumptionId{});
@@ -102,11 +127,13 @@ void Handshake::step(const std::shared_ptr<const SecurityPolicy>& policy, std::i
     const auto input = std::exchange(input_, {});
     if (tls_) std::ranges::copy(tls_->advance(input), std::back_inserter(output));
     has_failed_ = tls_ ? tls_->state() == TlsSession::State::failed : !spare_;
+    if (has_failed_) set_queued(false);
     if (has_failed_ || !output.empty()) {
         end_ns_ = now_ns + (has_failed_ ? kFailedHandshakeNs : kTimeoutNs);
         flight_offset_ += flight_.size();
         flight_ = std::move(output);
         send_flight();
+        sent_ns_ = now_ns;
         resend_interval_ns_ = kFirstFlightIntervalNs;
         if (is_initiator_) resend_ns_ = now_ns + resend_interval_ns_;
     }

@@ -4,6 +4,7 @@
 // when to call it. Thread safety: none.
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -31,9 +32,13 @@ class Handshake {
     static constexpr std::size_t kMaxFragmentLength = 1'100;
     static constexpr std::size_t kMaxStreamLength = std::size_t{32} * 1024;  ///< in each direction
 
-    /// An initiator asks for a cookie at once.
+    /// An initiator asks for a cookie at once. `queued` is Security::queued_handshakes().
     Handshake(platform::UdpSocket& socket, const platform::SocketAddress& address,
-              std::uint32_t number, bool is_initiator, std::int64_t now_ns);
+              std::uint32_t number, bool is_initiator, std::atomic<std::int64_t>& queued,
+              std::int64_t now_ns);
+    Handshake(const Handshake&) = delete;
+    Handshake& operator=(const Handshake&) = delete;
+    ~Handshake() { set_queued(false); }
 
     /// Returns false if the responder has forgotten a handshake that it has already answered.
     /// `body` is the cookie, and the responder's resumption id if it has one.
@@ -73,12 +78,17 @@ class Handshake {
     /// Chooses between spare keys and TLS, and returns the bytes to send before any of TLS.
     [[nodiscard]] std::vector<std::byte> begin(std::int64_t epoch_s);
     [[nodiscard]] std::optional<ResumptionId> take_marked(std::byte mark);
+    void set_queued(bool is_queued) noexcept;
+    /// Before this time, the answer to the latest datagram may still be in a queue.
+    [[nodiscard]] std::int64_t earliest_resend_ns() const noexcept;
     void send_flight();
 
     platform::UdpSocket& socket_;
     const platform::SocketAddress address_;
     const std::uint32_t number_;
+    std::atomic<std::int64_t>& queued_;
     const bool is_initiator_;
+    bool is_queued_ = false;
     bool has_failed_ = false;
     std::optional<Cookie> cookie_;
     std::optional<ResumptionId> peer_id_;
@@ -92,6 +102,7 @@ class Handshake {
     std::uint64_t flight_offset_ = 0;
 
     std::int64_t end_ns_;
+    std::int64_t sent_ns_ = INT64_MIN;
     std::int64_t resend_ns_;
     std::int64_t resend_interval_ns_;
 };

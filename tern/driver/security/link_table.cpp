@@ -21,7 +21,6 @@ constexpr std::int64_t kOwnerCheckIntervalNs = kNanosPerSecond;
 constexpr std::int64_t kHintPeriodNs = 10 * kNanosPerMilli;
 constexpr std::size_t kMaxHintsPerPeriod = 64;
 constexpr std::size_t kMaxHeldFrames = 4;
-constexpr std::size_t kMaxHeldFrameLength = 256;
 
 /// A failover creates many links at once, so their random numbers spread the next handshakes. The
 /// responder waits longer, so that both sides rarely start at once.
@@ -42,34 +41,44 @@ LinkTable::LinkTable(platform::UdpSocket& socket, Security& security)
 
 SealedLink* LinkTable::link_for(const platform::Train& train, const Admission& admission,
                                 std::int64_t now_ns) {
-    Route& route = routes_[*train.destination];
-    SealedLink* const link = route.link;
+    const platform::SocketAddress& address = *train.destination;
+    SealedLink* const link =
+        latest_ != nullptr && latest_->address == address ? latest_ : routes_[address].link;
     if (link != nullptr &&
         (admission.admits(link->peer) || planted(Fault::receiver_not_admitted))) {
         if (has_lasted(*link, lifetimes_until_rekey(*link), now_ns))
-            start_handshake(route, link->address, now_ns);
+            start_handshake(routes_[address], address, now_ns);
         return link;
     }
     if (link != nullptr && now_ns - link->created_ns < kOwnerCheckIntervalNs) return nullptr;
-    start_handshake(route, *train.destination, now_ns);
-    if (train.bytes.size() <= std::min<std::size_t>(train.segment_length, kMaxHeldFrameLength)) {
+    Route& route = routes_[address];
+    start_handshake(route, address, now_ns);
+    const auto is_same = [&](const HeldFrame& held) {
+        return std::ranges::equal(held.bytes, train.bytes) && held.admission == admission;
+    };
+    if (is_short(train) && std::ranges::none_of(route.held, is_same)) {
         if (route.held.size() == kMaxHeldFrames) route.held.erase(route.held.begin());
         route.held.push_back({{train.bytes.begin(), train.bytes.end()}, admission});
     }
     return nullptr;
 }
 
-bool LinkTable::open(platform::Datagram& datagram, std::uint32_t number, std::int64_t now_ns) {
+SealedLink* LinkTable::find_link(std::uint32_t number) {
+    if (latest_ != nullptr && latest_->number == number) return latest_;
     const auto found = links_.find(number);
-    const auto plain =
-        found == links_.end() ? std::nullopt : found->second.cipher.open(datagram.bytes);
+    return found == links_.end() ? nullptr : &found->second;
+}
+
+bool LinkTable::open(platform::Datagram& datagram, std::uint32_t number, std::int64_t now_ns) {
+    SealedLink* const found = find_link(number);
+    const auto plain = found == nullptr ? std::nullopt : found->cipher.open(datagram.bytes);
     if (!plain) {
         security_.counters().refused_datagrams.fetch_add(1);
-        if (found == links_.end())
+        if (found == nullptr)
             send_hint(EnvelopeKind::unknown_link, number, datagram.source, now_ns);
         return false;
     }
-    SealedLink& link = found->second;
+    SealedLink& link = *found;
     link.used_ns = now_ns;
     if (!link.is_confirmed) confirm(link, now_ns);
     datagram.bytes = *plain;
@@ -78,12 +87,13 @@ bool LinkTable::open(platform::Datagram& datagram, std::uint32_t number, std::in
     return !plain->empty();
 }
 
-void LinkTable::send_sealed(SealedLink& link, ConstBytes frame) {
-    std::array<std::byte, kMaxHeldFrameLength + wire::kEnvelopeOverhead> buffer;
+platform::SendResult LinkTable::send_sealed(SealedLink& link, ConstBytes frame) {
+    std::array<std::byte, kMaxShortLength + wire::kEnvelopeOverhead> buffer;
     link.cipher.seal(frame, buffer.data());
     const auto bytes = ConstBytes(buffer).first(frame.size() + wire::kEnvelopeOverhead);
     const platform::Train train{bytes, static_cast<std::uint32_t>(bytes.size()), &link.address};
-    socket_.send({&train, 1});
+    const auto sent = socket_.send({&train, 1});
+    return {sent.bytes > 0 ? std::ssize(frame) : 0, sent.error};
 }
 
 void LinkTable::send_hint(EnvelopeKind kind, std::uint32_t number,
@@ -116,8 +126,10 @@ void LinkTable::start_handshake(Route& route, const platform::SocketAddress& add
             "generate a link number");
     }
     route.handshake = number;
-    const auto added =
-        handshakes_.try_emplace(number, socket_, address, number, true, now_ns).first;
+    const auto added = handshakes_
+                           .try_emplace(number, socket_, address, number, true,
+                                        security_.queued_handshakes(), now_ns)
+                           .first;
     next_timer_ns_ = std::min(next_timer_ns_, added->second.due_ns());
 }
 
@@ -175,8 +187,10 @@ void LinkTable::on_initiator(const wire::Envelope& header, ConstBytes body,
             security_.counters().refused_datagrams.fetch_add(1);
             return;
         }
-        found =
-            handshakes_.try_emplace(header.link, socket_, source, header.link, false, now_ns).first;
+        found = handshakes_
+                    .try_emplace(header.link, socket_, source, header.link, false,
+                                 security_.queued_handshakes(), now_ns)
+                    .first;
         ++answered_handshakes_;
         next_timer_ns_ = std::min(next_timer_ns_, found->second.due_ns());
     }
@@ -251,7 +265,7 @@ void LinkTable::confirm(SealedLink& link, std::int64_t now_ns) {
     security_.counters().handshakes.fetch_add(1);
     Route& route = routes_[link.address];
     if (route.link != nullptr) route.link->used_ns = now_ns;
-    route.link = &link;
+    route.link = latest_ = &link;
     for (const HeldFrame& frame : std::exchange(route.held, {})) {
         if (frame.admission.admits(link.peer)) {
             send_sealed(link, frame.bytes);
@@ -282,6 +296,7 @@ void LinkTable::remove_links_if(const auto& is_over) {
             continue;
         }
         if (route.link == &at->second) route.link = nullptr;
+        if (latest_ == &at->second) latest_ = nullptr;
         // Its handshake must not export the same keys again, for a counter that starts at 0.
         if (const auto found = handshakes_.find(at->first); found != handshakes_.end())
             end_handshake(found);

@@ -4,6 +4,7 @@
 // Thread safety: the socket's thread. Functions throw Error if OpenSSL fails. Links are removed
 // only by refresh_policy(), poll() and step(), so pointers to them stay valid between those calls.
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -45,6 +46,12 @@ class LinkTable {
     /// a link the train counts as lost, except that a control frame is sent once the link is up.
     [[nodiscard]] SealedLink* link_for(const platform::Train& train, const Admission& admission,
                                        std::int64_t now_ns);
+    /// Tells whether `train` is one short datagram, such as a control frame.
+    [[nodiscard]] static bool is_short(const platform::Train& train) noexcept {
+        return train.bytes.size() <= std::min<std::size_t>(train.segment_length, kMaxShortLength);
+    }
+    /// Seals and sends one short datagram. The result counts plain bytes.
+    platform::SendResult send_sealed(SealedLink& link, ConstBytes frame);
     /// Returns true if the datagram now holds the plaintext, its source and its peer.
     [[nodiscard]] bool open(platform::Datagram& datagram, std::uint32_t number,
                             std::int64_t now_ns);
@@ -65,6 +72,8 @@ class LinkTable {
     bool step(std::int64_t now_ns);
 
   private:
+    static constexpr std::size_t kMaxShortLength = 256;
+
     struct HeldFrame {
         std::vector<std::byte> bytes;
         Admission admission;
@@ -86,7 +95,7 @@ class LinkTable {
     void queue_step(std::uint32_t number, const Handshake& handshake, bool was_queued);
     void add_link(Handshakes::iterator handshake, std::int64_t now_ns);
     void confirm(SealedLink& link, std::int64_t now_ns);
-    void send_sealed(SealedLink& link, ConstBytes frame);
+    [[nodiscard]] SealedLink* find_link(std::uint32_t number);
     [[nodiscard]] bool has_lasted(const SealedLink& link, double lifetimes,
                                   std::int64_t now_ns) const noexcept;
     void remove_links_if(const auto& is_over);
@@ -96,6 +105,8 @@ class LinkTable {
     Security& security_;
     std::uint64_t generation_;
     std::shared_ptr<const SecurityPolicy> policy_;
+    /// The link that was confirmed last. Most sockets have no other, and it saves them two lookups.
+    SealedLink* latest_ = nullptr;
     Cookies cookies_;
 
     std::unordered_map<std::uint32_t, SealedLink> links_;

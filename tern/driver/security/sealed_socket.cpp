@@ -56,6 +56,11 @@ platform::SendResult SealedSocket::send(std::span<const platform::Train> trains)
             } else if (train.destination->is_multicast()) {
                 security_.counters().refused_datagrams.fetch_add(1);
             } else if (SealedLink* const link = links_.link_for(train, admission, now_ns)) {
+                // With many idle sockets, the staging buffers would only add cache misses.
+                if (trains.size() == 1 && !train.bytes.empty() && LinkTable::is_short(train)) {
+                    reschedule();
+                    return links_.send_sealed(*link, train.bytes);
+                }
                 is_taken = stage_sealed(train, *link, offset);
                 if (!is_taken) break;
             }

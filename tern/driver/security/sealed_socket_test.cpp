@@ -178,6 +178,23 @@ TEST_F(SealedSockets, ConnectDespiteLossWhenBothStartAtOnce) {
     }
 }
 
+TEST_F(SealedSockets, DeliverAFrameOnceIfItWasRepeatedDuringTheHandshake) {
+    for (const char* frame : {"setup", "setup", "other", "setup"}) alpha_.send(beta_, frame);
+    pass(10);
+    EXPECT_THAT(beta_.take(), ElementsAre("alpha: setup", "alpha: other"));
+}
+
+TEST_F(SealedSockets, RetransmitSoonBesideHandshakesWithDeadPeers) {
+    for (std::uint16_t port = 1; port <= 1'000; ++port) {
+        const auto address = platform::SocketAddress::ipv4({127, 0, 0, 2}, port);
+        const platform::Train train{as_bytes("setup"), 5, &address, &Admission::any()};
+        alpha_.socket->send({&train, 1});
+    }
+    (void)intercept("first");
+    pass(10);
+    EXPECT_THAT(beta_.take(), ElementsAre("alpha: first"));
+}
+
 TEST_F(SealedSockets, LoseNothingThroughAnHourOfRekeying) {
     connect();
     for (int second = 0; second < 3'600; ++second) {

@@ -64,6 +64,12 @@ class Security {
     [[nodiscard]] const platform::Clock& clock() const noexcept { return clock_; }
     [[nodiscard]] const SecurityCounters& counters() const noexcept { return counters_; }
 
+    /// Counts the running handshakes that this driver has started and whose peers have answered.
+    /// Those with dead peers do not count, so that they cannot delay the links of an election.
+    [[nodiscard]] std::atomic<std::int64_t>& queued_handshakes() noexcept {
+        return queued_handshakes_;
+    }
+
     /// Strangers can cause warnings, so both their rate and their variety are bounded.
     void warn(std::string text);
 
@@ -86,6 +92,7 @@ class Security {
     std::int64_t next_read_ns_ = INT64_MIN;
 
     std::atomic<std::uint64_t> generation_{1};
+    std::atomic<std::int64_t> queued_handshakes_{0};
     mutable std::mutex mutex_;  // guards the rest
     std::shared_ptr<const SecurityPolicy> policy_;
     std::map<std::string, std::int64_t> quiet_until_ns_;  // When each warning may repeat.
