@@ -60,6 +60,9 @@ struct ClusterBenchOptions {
     }
     [[nodiscard]] bool has(std::string_view part) const { return only.empty() || names(part); }
     [[nodiscard]] bool is_overload() const { return names("overload"); }
+    [[nodiscard]] bool restarts_members() const {
+        return has("recovery") || has("catch-up") || has("close") || has("kill");
+    }
     /// With --hosts, --dir need not exist on this machine.
     [[nodiscard]] std::string local_directory() const {
         return syncs && hosts.empty() ? directory : "/dev/shm";
@@ -80,7 +83,7 @@ ClusterSetup cluster_setup(Contender contender, const std::vector<std::string>& 
         setup.settings = production_settings(contender == Contender::tern_unsynced ? 0 : 1);
         // Aeron preallocates by default. Without that, a short round measures the first use of each
         // page. It would slow down Tern's starts and failovers.
-        if (!options.has("recovery") && !options.has("close") && !options.has("kill"))
+        if (!options.restarts_members())
             setup.settings.emplace_back("aeron.term.buffer.sparse.file=false");
         setup.data_directory = directory.path();
     }
@@ -129,6 +132,7 @@ class ClusterRound {
         if (options_.has("echo")) load.measure_round_trips(options_.echo);
         if (options_.has("idle")) load.measure_idle();
         if (options_.has("recovery")) figures.recovery_ms.push_back(recover());
+        if (options_.names("catch-up")) figures.catch_up_ms.push_back(catch_up());
         measure_under_load(load, options_);
         figures.resident_mib.push_back(in_mib(cluster_.resident_bytes()));
         // Only a committed session survives its leader, and a reply proves the commit.
@@ -172,10 +176,18 @@ class ClusterRound {
         return restart(follower);
     }
 
+    /// Restarts a follower that has missed the commands, and must fetch them from the leader.
+    double catch_up() {
+        const auto follower = (client_.leader() + 1) % ClusterProcesses::kSize;
+        return restart(follower, options_.commands);
+    }
+
     /// Returns how long the start took, ms.
-    double restart(std::int32_t id) {
+    double restart(std::int32_t id, std::int64_t missed_commands = 0) {
         const auto keep_session = [this] { client_.poll(); };
         cluster_.member(id).stop(keep_session);
+        if (missed_commands > 0)
+            (void)client_.messages_per_second(1024, INT64_MAX, missed_commands);
         warm_memory(0);
         const auto begin_ns = clock_.nano_time();
         cluster_.start(id);
@@ -434,12 +446,12 @@ void add_cluster_bench(Command& bench) {
         .positive()
         .show_default();
     command
-        .add_option(
-            "--only", options->only,
-            "Run only this part; may be repeated. Overload and sustained run only when named")
+        .add_option("--only", options->only,
+                    "Run only this part; may be repeated. Catch-up, overload and sustained run "
+                    "only when named")
         .one_at_a_time()
-        .one_of({"recovery", "echo", "idle", "throughput", "rate", "close", "kill", "overload",
-                 "sustained"});
+        .one_of({"recovery", "catch-up", "echo", "idle", "throughput", "rate", "close", "kill",
+                 "overload", "sustained"});
     command
         .add_option(
             "--sustain", options->sustained_seconds,
@@ -461,7 +473,7 @@ void add_cluster_bench(Command& bench) {
         .show_default();
     command
         .add_option("--commands", options->commands,
-                    "Number of commands in the log that recovery replays, such as 10m")
+                    "Number of commands that recovery replays or catch-up fetches, such as 10m")
         .as_count()
         .positive()
         .show_default();

@@ -27,6 +27,7 @@ constexpr std::array kClusterRows{
                "<= 2 %"},
     ClusterRow{"round trip after a pause, us", &ClusterFigures::after_pause_us, ""},
     ClusterRow{"start with a log, ms", &ClusterFigures::recovery_ms, "<= 0.33"},
+    ClusterRow{"start and catch-up, ms", &ClusterFigures::catch_up_ms, ""},
     ClusterRow{"32 B, messages/s", &ClusterFigures::small_per_second, ">= 5", ">= 5"},
     ClusterRow{"32 B, sized like calls, per s", &ClusterFigures::like_calls_per_second, ""},
     ClusterRow{"32 B, working like calls, per s", &ClusterFigures::small_with_work_per_second, ""},

@@ -30,6 +30,7 @@ struct RateFigures {
 /// Each vector has one value per round.
 struct ClusterFigures {
     std::vector<double> recovery_ms;
+    std::vector<double> catch_up_ms;
     std::vector<double> p50_us;
     std::vector<double> p99_us;
     std::vector<double> cpu_us;
