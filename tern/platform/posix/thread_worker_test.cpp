@@ -43,6 +43,23 @@ TEST(ThreadWorker, AFinishedJobDoesNotKeepTheOwnerAwake) {
     owner.join();
 }
 
+// Otherwise a driver's conductor would sleep through work that nothing announces.
+TEST(ThreadWorker, TheOwnerExpectsNoSignalsOnceItsWorkersAreGone) {
+    std::thread owner([] {
+        auto first = make_thread_worker("test", [] {});
+        auto second = make_thread_worker("test", [] {});
+        auto unused = make_thread_worker("test", [] {});
+        first->start();
+        second->start();
+        first.reset();
+        unused.reset();
+        EXPECT_TRUE(WakeSet::of_this_thread().has_sockets());
+        second.reset();
+        EXPECT_FALSE(WakeSet::of_this_thread().has_sockets());
+    });
+    owner.join();
+}
+
 TEST(ThreadWorker, ALowPriorityAppliesOnlyToTheJob) {
     std::thread owner([] {
         const int before = ::getpriority(PRIO_PROCESS, 0);

@@ -66,12 +66,15 @@ WakeSet& WakeSet::of_this_thread() noexcept {
 void WakeSet::add(int fd) noexcept {
     if (!epoll_.valid()) epoll_ = FileDescriptor(::epoll_create1(EPOLL_CLOEXEC));
     epoll_event readable{.events = EPOLLIN, .data = {.fd = fd}};
-    if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &readable) != 0 && errno != EEXIST)
+    if (::epoll_ctl(epoll_.get(), EPOLL_CTL_ADD, fd, &readable) == 0) {
+        ++added_count_;
+    } else if (errno != EEXIST) {
         has_failed_ = true;
+    }
 }
 
 void WakeSet::remove(int fd) noexcept {
-    if (epoll_.valid()) ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr);
+    if (has_sockets() && ::epoll_ctl(epoll_.get(), EPOLL_CTL_DEL, fd, nullptr) == 0) --added_count_;
 }
 
 void WakeSet::set_muted(int fd, bool is_muted) const noexcept {
@@ -88,7 +91,7 @@ void WakeSet::clear() noexcept {
     epoll_ = FileDescriptor(lists_ready_ ? ::epoll_create1(EPOLL_CLOEXEC) : -1);
     number_ = next_wake_set_number();
     has_failed_ = false;
-    ready_count_ = 0;
+    added_count_ = ready_count_ = 0;
 }
 
 bool WakeSet::park(std::int64_t duration_ns) noexcept {

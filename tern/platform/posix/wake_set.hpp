@@ -48,8 +48,8 @@ class WakeSet {
     /// Removes all descriptors, and changes number() and descriptor().
     void clear() noexcept;
     /// Whether anything but time can end a park.
-    [[nodiscard]] bool has_sockets() const noexcept { return epoll_.valid(); }
-    /// With has_sockets(), it is readable while a park would end at once.
+    [[nodiscard]] bool has_sockets() const noexcept { return added_count_ > 0; }
+    /// It is readable while a park would end at once, or -1 if the set has never needed one.
     [[nodiscard]] int descriptor() const noexcept { return epoll_.get(); }
     /// Waits for at most this long, and returns whether a descriptor is readable.
     bool park(std::int64_t duration_ns) noexcept;
@@ -83,6 +83,7 @@ class WakeSet {
     bool lists_ready_;
     bool has_failed_ = false;
     bool is_incomplete_ = false;
+    std::size_t added_count_ = 0;  // This includes descriptors that were closed without remove().
     std::size_t ready_count_ = 0;
     std::array<int, kMaxReady> ready_{};
     FileDescriptor epoll_;  // open from the first socket on
