@@ -143,6 +143,7 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
     } else if (is_sparse) {
         file.pages = PagesAhead(*file.mapping, log.term_length());
     }
+    if (context_.threading_mode != ThreadingMode::invoker) file.pages.set_polled();
     return file;
 }
 

@@ -15,9 +15,12 @@ std::int64_t PagesAhead::wanted_end() const noexcept {
     return std::min(align_up(seen_ + lead_, kPage), end_);
 }
 
-std::int64_t PagesAhead::bytes_left() const noexcept {
-    return std::max<std::int64_t>(pending_end_ - ready_, 0) +
-           std::max<std::int64_t>(wanted_end() - std::max(ready_, batch_end_), 0);
+/// Later calls will pre-fault what is left, even if the stream stops here.
+bool PagesAhead::needs_another_call() const noexcept {
+    const std::int64_t bytes_left =
+        std::max<std::int64_t>(pending_end_ - ready_, 0) +
+        std::max<std::int64_t>(wanted_end() - std::max(ready_, batch_end_), 0);
+    return !is_polled_ && bytes_left > kPage;
 }
 
 int PagesAhead::go_on(std::int64_t position) {
@@ -41,7 +44,7 @@ int PagesAhead::go_on(std::int64_t position) {
         ready_ = std::max(ready_, batch_end_);
         if (ready_ >= wanted) {
             if (ready_ >= end_) mapping_ = nullptr;
-            return bytes_left() > kPage ? 1 : 0;
+            return needs_another_call() ? 1 : 0;
         }
         pending_end_ = batch_end_ = wanted;
     }
@@ -53,7 +56,7 @@ int PagesAhead::go_on(std::int64_t position) {
                                                  static_cast<std::size_t>(length)));
     pending_end_ -= length;
     // A slow stream is no reason to stay awake.
-    return length > kPage || bytes_left() > kPage ? 1 : 0;
+    return length > kPage || needs_another_call() ? 1 : 0;
 }
 
 }  // namespace tern::driver

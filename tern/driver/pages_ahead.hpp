@@ -35,19 +35,24 @@ class PagesAhead {
         return pages;
     }
 
-    /// The stream has come so far. Returns work done, which is 0 only if at most a page is left.
+    /// Says that follow() is called regularly even if it reports no work. Pages that are only
+    /// planned then do not keep the thread awake, where it would take a CPU from the stream.
+    void set_polled() noexcept { is_polled_ = true; }
+
+    /// The stream has come so far. Returns work done. Without set_polled(), that is 0 only if at
+    /// most a page is left.
     int follow(std::int64_t position) { return mapping_ == nullptr ? 0 : go_on(position); }
 
   private:
     int go_on(std::int64_t position);
     [[nodiscard]] std::int64_t wanted_end() const noexcept;
-    /// What later calls will pre-fault, even if the stream stops here.
-    [[nodiscard]] std::int64_t bytes_left() const noexcept;
+    [[nodiscard]] bool needs_another_call() const noexcept;
 
     platform::Mapping* mapping_ = nullptr;  // null: nothing is left to do
     std::int64_t term_length_ = 0;
     std::int64_t lead_ = 0;
     bool is_endless_ = false;
+    bool is_polled_ = false;
     std::shared_ptr<HugePages> huge_;  // may be null
     // Positions:
     std::int64_t seen_ = -1;  // at the last look

@@ -103,6 +103,15 @@ TEST_F(PagesOfALog, report_work_while_a_batch_wraps_around_the_end_of_the_file) 
     }
 }
 
+TEST_F(PagesOfALog, keep_a_polling_thread_awake_only_while_it_brings_them_in) {
+    ahead_.set_polled();
+    ahead_.follow(0);
+    EXPECT_EQ(ahead_.follow(4 * kPage), 0);
+    EXPECT_EQ(longest_, 0);
+    EXPECT_EQ(ahead_.follow(4 * kPage), 1);
+    EXPECT_EQ(page_at(8 * kPage), 1);
+}
+
 TEST_F(PagesOfALog, whose_position_is_garbage_are_left_alone) {
     for (const std::int64_t position : {INT64_MIN, INT64_MAX, INT64_MIN, INT64_MAX}) {
         ahead_.follow(position);
