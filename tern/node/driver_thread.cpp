@@ -119,15 +119,14 @@ void DriverThread::await_news(std::uint64_t seen, std::int64_t timeout_ns) {
 
 void DriverThread::attend(std::uint64_t seen, std::int64_t timeout_ns) {
     const WakeSet::Scope scope(caller_wakes_);
-    own_wakes_.set_muted(sockets_.descriptor(), true);
     polling_end_ns_.store(0, std::memory_order_relaxed);
     const std::int64_t end_ns = platform().clock.nano_time() + timeout_ns;
-    bool reads_sockets = false;
+    bool has_parked = false;
     for (bool is_done = false; !is_done;) {
         static_cast<void>(caller_bell_.take());
         Cycle cycle{.now_ns = platform().clock.nano_time(), .next_ns = end_ns};
         if (const std::scoped_lock lock(duty_); !is_stopped_) {
-            cycle = run_cycle(false, std::exchange(reads_sockets, false));
+            cycle = run_cycle(false, has_parked);
             while (cycle.work > 0 && cycle.now_ns < end_ns) cycle = run_cycle(false, false);
             is_done = news_ != seen || cycle.now_ns >= end_ns;
             if (is_done && cycle.next_ns < own_wake_ns_) own_bell_.ring();
@@ -135,10 +134,10 @@ void DriverThread::attend(std::uint64_t seen, std::int64_t timeout_ns) {
             is_done = cycle.now_ns >= end_ns;
         }
         if (is_done) break;
+        if (!std::exchange(has_parked, true)) own_wakes_.set_muted(sockets_.descriptor(), true);
         caller_bell_.park(std::min(cycle.next_ns, end_ns) - cycle.now_ns);
-        reads_sockets = true;
     }
-    own_wakes_.set_muted(sockets_.descriptor(), false);
+    if (has_parked) own_wakes_.set_muted(sockets_.descriptor(), false);
     may_flush_.store(true, std::memory_order_relaxed);
     is_attended_ = false;
 }
