@@ -117,7 +117,7 @@ class ScheduledParts final : public Agent {
             return [part = parts_[i]] { return part->do_work(); };
         };
         auto schedule = node::member_schedule(
-            node_.context(),
+            node_, clock_,
             {.driver = work(0), .archive = work(1), .module = work(2), .service = work(3)});
         return {std::move(schedule.tasks), std::move(schedule.order)};
     }

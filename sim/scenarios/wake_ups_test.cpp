@@ -25,6 +25,10 @@ TEST(WakeUps, NoneIsLostByCommandsQueriesOrAFailover) {
     expect_to_depend_on(Fault::recording_wakes_nobody, serve_and_fail_over);
 }
 
+TEST(WakeUps, OnlyAFollowersLogIsLeftToTheArchive) {
+    expect_to_depend_on(Fault::arrivals_taken_for_log, serve_and_fail_over);
+}
+
 TEST(WakeUps, NoCommandWaitsForATick) {
     expect_to_depend_on(Fault::commands_wait_for_ticks, serve_and_fail_over);
 }
@@ -68,6 +72,45 @@ TEST(WakeUps, AFollowerWithAReaderLearnsOfEachCommitAtOnce) {
         const std::int64_t with_ns = mean_lag_ns(run, leader, follower);
         if (with_ns > without_ns * 2 / 3)
             run.violation(fmt::format("it lags by {} ns, and by {} without", with_ns, without_ns));
+        stage.finish();
+    });
+}
+
+TEST(WakeUps, CommandsThatArriveDuringAWriteShareADatagram) {
+    expect_to_depend_on(Fault::commands_sent_singly, [](sim::Run& run) {
+        constexpr std::int64_t kWriteNs = 2 * kNanosPerMilli;
+        constexpr int kWrites = 200;
+        run.make_world({});
+        MembersStage stage(run, {.clients = 30,
+                                 .sync_level = 1,
+                                 .max_unanswered = 8,
+                                 .settings = {{"aeron.cluster.max.sessions", "100"}},
+                                 .is_scheduled = true});
+        for (auto& member : stage.members()) {
+            member.host->disk().options().has_direct_writes = true;
+            member.host->disk().options().sync_latency_ns = {kWriteNs, kWriteNs};
+        }
+        for (auto& client : stage.clients()) client->never_rest();
+        stage.start_all();
+        stage.serve_again("after the start");
+        stage.pass(kNanosPerSecond);
+
+        int datagrams = 0;
+        run.world().network().set_editor([&](auto, auto, std::uint16_t port, auto bytes) {
+            if (port == MembersStage::kLogPort && bytes.size() > 32) ++datagrams;
+        });
+        const auto* module = stage.leader()->node->node()->module();
+        const std::int64_t begin_ns = run.now_ns();
+        for (int i = 0; i < kWrites; ++i) {
+            const std::int64_t before = module->status().append_position;
+            run.await("a write", kStoryPatienceNs,
+                      [&] { return module->status().append_position > before; });
+        }
+        run.world().network().set_editor({});
+        const std::int64_t cycle_ns = (run.now_ns() - begin_ns) / kWrites;
+        // About seven commands arrive during a write. Ticks and the MTU split them up a little.
+        if (datagrams / 2 > 3 * kWrites || cycle_ns > kWriteNs * 5 / 4)
+            run.violation(fmt::format("{} datagrams, and {} ns for a write", datagrams, cycle_ns));
         stage.finish();
     });
 }

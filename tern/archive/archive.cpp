@@ -191,6 +191,8 @@ class Archive::Impl {
 
     std::vector<Agent*> agents() { return {&*conductor_, &*recorder_, &sharing_replayer()}; }
 
+    [[nodiscard]] std::int64_t recorded_bytes() const { return recorder_->recorded_bytes(); }
+
     int invoke() {
         if (closed_) return 0;
         if (!invoker_) {
@@ -303,6 +305,7 @@ std::unique_ptr<Archive> Archive::launch(ArchiveContext context, platform::Platf
 
 std::vector<Agent*> Archive::agents() { return impl_->agents(); }
 int Archive::invoke() { return impl_->invoke(); }
+std::int64_t Archive::recorded_bytes() const noexcept { return impl_->recorded_bytes(); }
 void Archive::close() { impl_->close(); }
 Archive::State Archive::state() const noexcept { return impl_->state(); }
 std::string Archive::failure() const { return impl_->failure(); }

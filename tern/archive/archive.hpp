@@ -53,6 +53,8 @@ class Archive {
     [[nodiscard]] std::vector<Agent*> agents();
     /// Invoker mode: one duty cycle of all agents (on_start() included); returns work done.
     int invoke();
+    /// Invoker mode: it grows whenever invoke() advances the position of a recording.
+    [[nodiscard]] std::int64_t recorded_bytes() const noexcept;
 
     void close();
 

@@ -63,6 +63,7 @@ class Recorder final : public Agent {
     int do_work() override;
     void on_close() override;
     [[nodiscard]] std::string_view role_name() const override { return "archive-recorder"; }
+    [[nodiscard]] std::int64_t recorded_bytes() const noexcept { return statistics_.bytes; }
 
     WorkerCounters counters;
 

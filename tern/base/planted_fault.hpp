@@ -311,6 +311,8 @@
     X(backup_deletes_unread, "cluster", "a backup deletes data for a damaged snapshot")            \
     X(relay_hides_gap, "cluster", "a relay that has lost its recording starts again")              \
     X(restored_sessions_stay_open, "cluster", "a restored cluster keeps the old one's sessions")   \
+    X(arrivals_taken_for_log, "cluster", "all received data makes only the archive ready")         \
+    X(commands_sent_singly, "cluster", "a leader appends each command during its own write")       \
     X(recording_wakes_nobody, "cluster", "the archive's work does not make the module ready")      \
     X(housekeeping_not_sent, "cluster", "a member sleeps before its driver has sent everything")   \
     X(egress_stream_id_shared, "cluster", "a client takes the messages of its port's last owner")  \

@@ -356,6 +356,8 @@ int MediaDriver::invoke() {
     return parts_->invoker->invoke();
 }
 
+TurnNews MediaDriver::news() const noexcept { return parts_->shared_turn.news(); }
+
 std::vector<Agent*> MediaDriver::agents() const {
     TERN_ASSERT(parts_->context.is_owner_driven, "DriverContext::is_owner_driven");
     std::vector<Agent*> agents;

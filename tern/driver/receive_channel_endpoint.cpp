@@ -183,7 +183,7 @@ void ReceiveChannelEndpoint::set_control_address(std::int64_t destination_id,
 // Receiving -------------------------------------------------------------------------------------
 
 std::int64_t ReceiveChannelEndpoint::poll(ReceiveDestination& destination, std::int64_t now_ns,
-                                          ConductorRequests& requests) {
+                                          ConductorRequests& requests, TurnNews& news) {
     std::int64_t bytes = 0;
     const std::size_t count =
         destination.socket->receive(std::span(received_).first(receive_batch_));
@@ -192,6 +192,7 @@ std::int64_t ReceiveChannelEndpoint::poll(ReceiveDestination& destination, std::
         const platform::Datagram& datagram = received_[i];
         bytes += static_cast<std::int64_t>(datagram.bytes.size());
         on_datagram(destination, datagram.bytes, datagram.source, now_ns, requests, datagram.peer);
+        news.add(std::exchange(news_, TurnNews::anything()));
     }
     return bytes;
 }
@@ -244,6 +245,9 @@ void ReceiveChannelEndpoint::on_data(ReceiveDestination& destination, ConstBytes
     const wire::DataHeaderView header(datagram.data());
     const auto [state, image] = dispatcher_.find(header.stream_id(), header.session_id());
     if (state == SessionState::active) [[likely]] {
+        // A heartbeat can announce the end of the stream, which concerns every subscriber.
+        if (datagram.size() > sizeof(wire::DataHeader))
+            news_ = TurnNews::data_of(image->correlation_id());
         if (image->takes_from(sender_, source))
             image->on_data(header, datagram, destination, source, now_ns);
     } else if (state == SessionState::unknown) {

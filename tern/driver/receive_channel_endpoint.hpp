@@ -21,6 +21,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/peer.hpp"
 #include "tern/driver/data_packet_dispatcher.hpp"
+#include "tern/driver/turn_news.hpp"
 #include "tern/driver/udp_channel.hpp"
 #include "tern/memory/system_counters.hpp"
 #include "tern/platform/clock.hpp"
@@ -113,7 +114,7 @@ class ReceiveChannelEndpoint {
 
     /// Receives and dispatches one batch of a destination; returns bytes received.
     std::int64_t poll(ReceiveDestination& destination, std::int64_t now_ns,
-                      ConductorRequests& requests);
+                      ConductorRequests& requests, TurnNews& news);
     /// Returns until when there is nothing more to check, whatever comes in.
     std::int64_t check_pending_setups(std::int64_t now_ns);
     void check_for_re_resolution(std::int64_t now_ns, ConductorRequests& requests);
@@ -174,6 +175,7 @@ class ReceiveChannelEndpoint {
     DataPacketDispatcher dispatcher_;
     std::vector<PendingSetup> pending_setups_;
     const PeerIdentity* sender_ = nullptr;  // The sender of the current datagram.
+    TurnNews news_ = TurnNews::anything();  // What the current datagram has changed.
     std::array<platform::Datagram, kReceiveBatch> received_;
 };
 

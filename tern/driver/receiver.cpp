@@ -31,6 +31,7 @@ Receiver::Receiver(const DriverContext& context, const platform::Platform& platf
 int Receiver::work_at(std::int64_t now_ns) {
     duty_cycle_.update(now_ns);
     int work = commands_.run(kReceiverCommandsPerCycle);
+    news_ = work > 0 ? TurnNews::anything() : TurnNews::nothing();
     if (const std::int64_t bytes = poll_sockets(now_ns); bytes > 0) {
         counters_[SystemCounter::bytes_received].add(bytes);
         ++work;
@@ -70,7 +71,7 @@ std::int64_t Receiver::poll_sockets(std::int64_t now_ns) {
     const std::size_t count = poller_->poll(ready);
     for (std::size_t i = 0; i < count; ++i) {
         const auto& transport = *reinterpret_cast<Transport*>(ready[i]);
-        bytes += transport.endpoint->poll(*transport.destination, now_ns, requests_);
+        bytes += transport.endpoint->poll(*transport.destination, now_ns, requests_, news_);
     }
     return bytes;
 }

@@ -17,6 +17,7 @@
 #include "tern/driver/duty_cycle_tracker.hpp"
 #include "tern/driver/publication_image.hpp"
 #include "tern/driver/receive_channel_endpoint.hpp"
+#include "tern/driver/turn_news.hpp"
 #include "tern/memory/system_counters.hpp"
 #include "tern/platform/platform.hpp"
 
@@ -34,6 +35,8 @@ class Receiver final : public Agent {
 
     int do_work() override { return work_at(clock_.nano_time()); }
     int work_at(std::int64_t now_ns);
+    /// It describes the latest duty cycle.
+    [[nodiscard]] TurnNews news() const noexcept { return news_; }
     [[nodiscard]] std::string_view role_name() const override { return "receiver"; }
 
     // --- Commands ------------------------------------------------------------------------------
@@ -93,6 +96,7 @@ class Receiver final : public Agent {
     std::unique_ptr<platform::SocketPoller> poller_;
     std::int64_t re_resolution_deadline_ns_;
     std::int64_t next_scan_ns_ = INT64_MIN;
+    TurnNews news_ = TurnNews::nothing();
     alignas(64) std::atomic<bool> answers_{false};
 };
 

@@ -38,6 +38,7 @@ Sender::Sender(const DriverContext& context, const platform::Platform& platform,
 int Sender::work_at(std::int64_t now_ns) {
     duty_cycle_.update(now_ns);
     int work = commands_.run(kSenderCommandsPerCycle);
+    news_ = work > 0 ? TurnNews::anything() : TurnNews::nothing();
 
     const std::int64_t short_sends_before = counters_[SystemCounter::short_sends].get_plain();
     const std::int64_t bytes_sent = send_publications(now_ns);
@@ -49,7 +50,10 @@ int Sender::work_at(std::int64_t now_ns) {
     if (was_short) clock_.wake_by(now_ns + platform::Ticks::kRetryNs);
     if (++cycles_since_poll_ >= context_.send_to_status_poll_ratio || was_short ||
         now_ns >= control_poll_deadline_ns_ || is_waiting_for_window_) {
-        if (poll_control_sockets(now_ns) > 0) ++work;
+        if (poll_control_sockets(now_ns) > 0) {
+            news_ = TurnNews::anything();
+            ++work;
+        }
         cycles_since_poll_ = 0;
         control_poll_deadline_ns_ = now_ns + kControlPollIntervalNs;
     }

@@ -17,6 +17,7 @@
 #include "tern/driver/duty_cycle_tracker.hpp"
 #include "tern/driver/network_publication.hpp"
 #include "tern/driver/send_channel_endpoint.hpp"
+#include "tern/driver/turn_news.hpp"
 #include "tern/memory/system_counters.hpp"
 #include "tern/memory/written_publications.hpp"
 #include "tern/platform/platform.hpp"
@@ -35,6 +36,9 @@ class Sender final : public Agent {
 
     int do_work() override { return work_at(clock_.nano_time()); }
     int work_at(std::int64_t now_ns);
+    /// It describes the latest duty cycle. Sending alone changes nothing for a publisher, because
+    /// the conductor raises its limit.
+    [[nodiscard]] TurnNews news() const noexcept { return news_; }
     [[nodiscard]] std::string_view role_name() const override { return "sender"; }
 
     // --- Commands ------------------------------------------------------------------------------
@@ -88,6 +92,7 @@ class Sender final : public Agent {
     std::vector<Turn*> polled_;  // Each turn is in one of these two.
     std::vector<IdleTurn> idle_;
     std::int64_t next_scan_ns_ = INT64_MIN;
+    TurnNews news_ = TurnNews::nothing();
     std::unique_ptr<platform::SocketPoller> poller_;
     std::size_t next_turn_ = 0;
     bool is_waiting_for_window_ = false;  // any of them, in this cycle

@@ -30,14 +30,21 @@ class SharedTurn final : public Agent {
         int work = turn_of(sender_, now_ns);
         if (work > 0) now_ns = clock_.nano_time();
         const int received = turn_of(receiver_, now_ns);
-        work += received;
+        conducted_ = 0;
         if (received == 0) {
-            work += turn_of(conductor_, now_ns);
+            conducted_ = turn_of(conductor_, now_ns);
         } else if (!was_quiet_) {
-            work += turn_of(conductor_, clock_.nano_time());
+            conducted_ = turn_of(conductor_, clock_.nano_time());
         }
+        work += received + conducted_;
         was_quiet_ = work == 0;
         return work;
+    }
+    /// It describes the latest duty cycle.
+    [[nodiscard]] TurnNews news() const noexcept {
+        TurnNews news = conducted_ > 0 ? TurnNews::anything() : sender_.news();
+        news.add(receiver_.news());
+        return news;
     }
     void on_close() override { conductor_.on_close(); }  // the others own nothing
     [[nodiscard]] std::string_view role_name() const override {
@@ -61,6 +68,7 @@ class SharedTurn final : public Agent {
     DriverConductor& conductor_;
     const platform::Clock& clock_;
     ErrorHandler error_handler_;
+    int conducted_ = 0;
     bool was_quiet_ = false;
 };
 

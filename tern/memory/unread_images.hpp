@@ -1,7 +1,7 @@
 // Lets a media driver show a subscriber in the same process which UDP images have unread data.
 // Polling an idle image costs several cache misses, and this table fits in the cache.
 //
-// Thread safety: the conductor writes, and any thread reads. One subscriber calls set_paused().
+// Thread safety: the conductor writes, and any thread reads. One subscriber calls the setters.
 #pragma once
 
 #include <array>
@@ -60,6 +60,14 @@ class UnreadImages {
         return paused_id_.load(std::memory_order_relaxed) == image_id;
     }
 
+    /// Names a follower's log, whose data concerns only the archive until it has been recorded.
+    void set_log(std::int64_t image_id) noexcept {
+        if (log() != image_id) log_id_.store(image_id, std::memory_order_relaxed);
+    }
+    [[nodiscard]] std::int64_t log() const noexcept {
+        return log_id_.load(std::memory_order_relaxed);
+    }
+
   private:
     static constexpr std::size_t kSlots = 2048;
     static constexpr std::int64_t kRecent = 64;
@@ -71,6 +79,7 @@ class UnreadImages {
     std::array<std::atomic<std::int64_t>, kRecent> recent_{};
     std::atomic<std::int64_t> marks_{0};
     std::atomic<std::int64_t> paused_id_{-1};
+    std::atomic<std::int64_t> log_id_{-1};
 };
 
 }  // namespace tern::memory

@@ -368,7 +368,7 @@ void ClusteredNode::prepare_scheduler() {
         };
     scheduler_ = std::make_unique<platform::Scheduler>(
         member_schedule(
-            context_,
+            *this, platform_.clock,
             {.driver = [this] { return driver_->invoke(); },
              .archive = [this] { return archive_->invoke(); },
              .module = invoke_module,

@@ -32,6 +32,17 @@ Scheduler::Spreading spreading_of(const NodeContext& context) {
     return is_pinned ? Scheduler::Spreading::always : Scheduler::Spreading::under_load;
 }
 
+/// A follower's module and service read the log only after the archive has recorded it.
+platform::TaskSet unaffected_by(const driver::MediaDriver& driver,
+                                const memory::UnreadImages* images) {
+    const driver::TurnNews news = driver.news();
+    if (news == driver::TurnNews::nothing())
+        return task_set(kArchiveTask, kModuleTask, kServiceTask);
+    const bool is_log = images != nullptr && news == driver::TurnNews::data_of(images->log());
+    return is_log || planted(Fault::arrivals_taken_for_log) ? task_set(kModuleTask, kServiceTask)
+                                                            : 0;
+}
+
 }  // namespace
 
 bool shares_threads(const NodeContext& context) {
@@ -43,7 +54,19 @@ bool shares_threads(const NodeContext& context) {
            !context.archive.idle_factory && !context.is_owner_driven && !context.idle;
 }
 
-Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks) {
+Scheduler::Options member_schedule(ClusteredNode& node, const platform::Clock& clock,
+                                   MemberTasks tasks) {
+    const NodeContext& context = node.context();
+    // At a tick, the driver and the archive also do housekeeping, which can concern any consumer.
+    const auto unaffected_by_driver = [&node, &clock]() -> platform::TaskSet {
+        if (!clock.is_between_ticks()) return 0;
+        return unaffected_by(*node.driver(), node.context().driver.unread_images.get());
+    };
+    // The module waits for the end of a write, not for its start.
+    const auto unaffected_by_archive = [&node, &clock, recorded = std::int64_t{0}] mutable {
+        const std::int64_t before = std::exchange(recorded, node.archive()->recorded_bytes());
+        return recorded == before && clock.is_between_ticks() ? task_set(kModuleTask) : 0;
+    };
     const auto place = [&](platform::ThreadPlace own, std::string_view classic_name) {
         if (own.name.empty()) own.name = classic_name;
         if (context.threading == NodeThreading::single) own.cpu = platform::kNoCpu;
@@ -59,13 +82,15 @@ Scheduler::Options member_schedule(const NodeContext& context, MemberTasks tasks
               .has_descriptors = true,
               .place = place(driver.threads.place("aeron-md-shd", driver.conductor_cpu_affinity),
                              "[conductor, sender, receiver]"),
-              .sends = !planted(Fault::housekeeping_not_sent)},
+              .sends = !planted(Fault::housekeeping_not_sent),
+              .unaffected = unaffected_by_driver},
              {.work = std::move(tasks.archive),
               .consumers =
                   planted(Fault::recording_wakes_nobody) ? 0 : task_set(kDriverTask, kModuleTask),
               .has_descriptors = true,
               .place = place(archive.threads.place("aeron-ar-shd", archive.conductor_cpu_affinity),
-                             "archive")},
+                             "archive"),
+              .unaffected = unaffected_by_archive},
              {.work = std::move(tasks.module),
               .consumers = task_set(kDriverTask, kArchiveTask, kServiceTask),
               .place = place(context.module.thread_place(), context.module.name())},

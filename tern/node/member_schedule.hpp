@@ -22,7 +22,8 @@ struct MemberTasks {
 /// Whether the parts are run by a scheduler or by their owner, instead of starting threads.
 [[nodiscard]] bool shares_threads(const NodeContext& context);
 
-[[nodiscard]] platform::Scheduler::Options member_schedule(const NodeContext& context,
+[[nodiscard]] platform::Scheduler::Options member_schedule(ClusteredNode& node,
+                                                           const platform::Clock& clock,
                                                            MemberTasks tasks);
 
 /// Finds the sources of work that cannot wake a thread: replays, and the driver's other clients.

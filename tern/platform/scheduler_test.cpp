@@ -26,13 +26,14 @@ class SchedulerTest : public testing::Test, protected Clock {
     };
 
     void start(Scheduler::Spreading spreading = Scheduler::Spreading::when_blocked) {
-        scheduler_.emplace(Scheduler::Options{.tasks = {{task(0), 0b010, true, ThreadPlace{}},
-                                                        {task(1), 0, false, ThreadPlace{}},
-                                                        {task(2)}},
-                                              .order = {0, 1, 2},
-                                              .spreading = spreading,
-                                              .cpu_time_ns = []() noexcept { return cpu_ns; }},
-                           static_cast<Clock&>(*this));
+        Task first{task(0), 0b010, true, ThreadPlace{}};
+        first.unaffected = [this] { return unaffected_; };
+        scheduler_.emplace(
+            Scheduler::Options{.tasks = {first, {task(1), 0, false, ThreadPlace{}}, {task(2)}},
+                               .order = {0, 1, 2},
+                               .spreading = spreading,
+                               .cpu_time_ns = []() noexcept { return cpu_ns; }},
+            static_cast<Clock&>(*this));
         scheduler_->run();
     }
     void TearDown() override { scheduler_->stop_spreading(); }
@@ -42,6 +43,13 @@ class SchedulerTest : public testing::Test, protected Clock {
         for (Probe& probe : probes_) probe.cycles = 0;
         for (int i = 0; i < 4; ++i) scheduler_->run();
         return {probes_[0].cycles, probes_[1].cycles, probes_[2].cycles};
+    }
+    int read_event(const posix::FileDescriptor& event) {
+        posix::WakeSet::of_this_thread().add(event.get());
+        eventfd_t count = 0;
+        if (::eventfd_read(event.get(), &count) != 0) return 0;
+        note_activity();
+        return 1;
     }
     static void await(const std::function<bool()>& is_done) {
         const posix::PosixClock clock;
@@ -66,7 +74,8 @@ class SchedulerTest : public testing::Test, protected Clock {
     std::atomic<std::int64_t> now_ns_{kNanosPerSecond};
     static inline thread_local std::int64_t cpu_ns = 0;
     std::atomic<bool> is_on_{false};
-    bool has_cpu_ = false;  // A task may still read it during TearDown().
+    bool has_cpu_ = false;    // A task may still read it during TearDown().
+    TaskSet unaffected_ = 0;  // by the work of task 0
     std::array<Probe, 3> probes_;
     std::optional<Scheduler> scheduler_;
 
@@ -82,19 +91,26 @@ class SchedulerTest : public testing::Test, protected Clock {
 
 TEST_F(SchedulerTest, RunsOnlyTheTasksThatAnEventConcerns) {
     const posix::FileDescriptor event(::eventfd(0, EFD_NONBLOCK));
-    probes_[0].work = [&] {
-        posix::WakeSet::of_this_thread().add(event.get());
-        eventfd_t count = 0;
-        if (::eventfd_read(event.get(), &count) != 0) return 0;
-        note_activity();
-        return 1;
-    };
+    probes_[0].work = [&] { return read_event(event); };
     start();
     EXPECT_EQ(cycles(), (std::array{0, 0, 0}));
     ::eventfd_write(event.get(), 1);
     EXPECT_EQ(cycles(), (std::array{2, 1, 0}));
     now_ns_ += Ticks::kActiveIntervalNs;
     EXPECT_EQ(cycles(), (std::array{1, 1, 1}));
+}
+
+TEST_F(SchedulerTest, LeavesOutAConsumerThatTheWorkDoesNotAffect) {
+    const posix::FileDescriptor event(::eventfd(0, EFD_NONBLOCK));
+    probes_[0].work = [&] { return read_event(event); };
+    start();
+    EXPECT_EQ(cycles(), (std::array{0, 0, 0}));
+    unaffected_ = 0b010;
+    ::eventfd_write(event.get(), 1);
+    EXPECT_EQ(cycles(), (std::array{2, 0, 0}));
+    unaffected_ = 0;
+    ::eventfd_write(event.get(), 1);
+    EXPECT_EQ(cycles(), (std::array{2, 1, 0}));
 }
 
 TEST_F(SchedulerTest, RunsATaskAtItsDeadline) {

@@ -27,6 +27,9 @@ struct Task {
     std::optional<ThreadPlace> place{};
     /// It sends what the others have written, also when their housekeeping reports no work.
     bool sends = false;
+    /// If it is set, it follows each duty cycle with work, and returns the consumers that cannot
+    /// act on that work.
+    std::function<TaskSet()> unaffected{};
 };
 
 class TaskGraph {
@@ -52,12 +55,15 @@ class TaskGraph {
             const TaskSet bit = TaskSet{1} << index;
             if ((ready() & own() & bit) == 0 || (running_.fetch_or(bit) & bit) != 0) continue;
             ready_.fetch_and(~bit);
-            const int work = tasks_[index].work();
+            const Task& task = tasks_[index];
+            const int work = task.work();
+            const TaskSet unaffected = work > 0 && task.unaffected ? task.unaffected() : 0;
             running_.fetch_and(~bit);
             if (work <= 0) continue;
             sum += work;
-            mark(tasks_[index].consumers | bit);
-            on_marked(tasks_[index].consumers | bit);
+            const TaskSet marked = (task.consumers & ~unaffected) | bit;
+            mark(marked);
+            on_marked(marked);
         }
         return sum;
     }

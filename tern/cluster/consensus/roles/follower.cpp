@@ -44,10 +44,12 @@ int Follower::work() {
     } else if (recorded_position_ >= core_.terms.notified_commit_position()) {
         is_behind_for_snapshot_ = false;
     }
-    if (const auto& images = core_.ctx.unread_images;
-        images && !planted(Fault::paused_reader_stops_log)) {
-        const bool is_paused = core_.state() == ModuleState::snapshot && is_behind_for_snapshot_;
-        images->set_paused(is_paused ? core_.follower_log->image()->correlation_id() : kNullValue);
+    if (const auto& images = core_.ctx.unread_images) {
+        const std::int64_t log_id = core_.follower_log->image()->correlation_id();
+        const bool is_paused = core_.state() == ModuleState::snapshot && is_behind_for_snapshot_ &&
+                               !planted(Fault::paused_reader_stops_log);
+        images->set_paused(is_paused ? log_id : kNullValue);
+        images->set_log(log_id);
     }
     look_for_end();
     // The slow tick has to judge these signs of a failed leader without delay.

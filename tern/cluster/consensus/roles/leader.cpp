@@ -18,6 +18,8 @@ namespace {
 constexpr std::int64_t kSessionCheckIntervalNs = 10'000'000;
 /// A stop waits at most this long for the verdict on the last outcomes.
 constexpr std::int64_t kSettleTimeoutNs = 500 * kNanosPerMilli;
+/// A longer write means a load under which the followers should receive the next entries meanwhile.
+constexpr std::int64_t kMaxAwaitedWriteLength = std::int64_t{16} * 1024;
 }  // namespace
 
 int Leader::work() {
@@ -86,7 +88,22 @@ int Leader::append() {
         });
     }
     ingress_.poll_connect();
-    return transfer_.holds_commands() ? work : work + ingress_.poll();
+    if (transfer_.holds_commands() || awaits_own_write()) return work;
+    const int commands = ingress_.poll();
+    is_ingress_drained_ = commands == 0;
+    return work + commands;
+}
+
+/// No new command can be committed before the write in progress has finished. Those that arrive
+/// meanwhile are therefore appended together afterwards, and share one datagram to each follower.
+/// A tick reads the ingress in any case, so a stalled disk delays no keepalive.
+bool Leader::awaits_own_write() const {
+    if (!is_ingress_drained_ || !core_.platform.clock.is_between_ticks() ||
+        planted(Fault::commands_sent_singly))
+        return false;
+    const auto published = core_.published_position();
+    const auto unrecorded = published.value() - core_.append_position().value_or(published).value();
+    return unrecorded > 0 && unrecorded <= kMaxAwaitedWriteLength;
 }
 
 /// The module has a duty cycle at every tick, so later timers need no deadline yet.

@@ -60,6 +60,7 @@ class Leader final : private LeaderControls {
     [[nodiscard]] bool may_log_outcomes() const;
     [[nodiscard]] bool settle_outcomes();
     int append();
+    [[nodiscard]] bool awaits_own_write() const;
     void await_next_timer(std::int64_t timestamp) const;
     [[nodiscard]] bool is_log_lost() const;
     int on_log_lost();
@@ -84,6 +85,7 @@ class Leader final : private LeaderControls {
     VersionRaise raise_{core_, transfer_, dispatcher_};
     MembershipChanges changes_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
+    bool is_ingress_drained_ = false;
     bool is_stopping_ = false;
     std::optional<std::int64_t> settling_since_ns_;
     std::int64_t session_check_deadline_ns_ = 0;
