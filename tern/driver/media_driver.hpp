@@ -19,12 +19,12 @@
 #include "tern/base/agent.hpp"
 #include "tern/base/peer.hpp"
 #include "tern/driver/context.hpp"
-#include "tern/driver/turn_news.hpp"
 #include "tern/memory/counters.hpp"
 #include "tern/platform/posix/platform.hpp"
 
 namespace tern::driver {
 
+class TurnNews;
 struct SecurityPolicy;
 
 class MediaDriver {
@@ -42,7 +42,7 @@ class MediaDriver {
 
     /// One duty cycle of every agent; returns the work done. Only in ThreadingMode::invoker.
     int invoke();
-    /// What the latest invoke() has changed for the clients.
+    /// For a member's scheduler: what the latest invoke() has changed for the clients.
     [[nodiscard]] TurnNews news() const noexcept;
     /// DriverContext::is_owner_driven: one for each thread there would be. They stay until the
     /// driver is destroyed and do nothing once it is closed; no turn may be under way when close()

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/driver/turn_news.hpp"
 #include "tern/memory/counter_types.hpp"
 
 namespace tern::node {
