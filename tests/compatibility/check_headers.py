@@ -4,10 +4,11 @@
 It compares the public headers of the working tree, or of COMMIT, with those of each release. It
 reports removed headers, removed or changed types, functions, fields and constants, and new pure
 virtual functions. It does not compare macros, template constraints or the values of constants.
-It also compiles the headers after the macros of Qt.
+It also compiles them as they are installed, without the private ones, after the macros of Qt.
 """
 
 import pathlib
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -39,18 +40,21 @@ def export(commit: str, directory: pathlib.Path) -> pathlib.Path:
     return directory
 
 
-def check_beside_qt(tree: pathlib.Path, headers: list[str]) -> list[str]:
+def check_installed(tree: pathlib.Path, headers: list[str], prefix: pathlib.Path) -> list[str]:
+    for header in headers:
+        (prefix / "tern" / header).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(tree / "tern" / header, prefix / "tern" / header)
     source = "".join(f"#define {macro}\n" for macro in QT_MACROS)
     source += "".join(f"#include <tern/{header}>\n" for header in headers) + QT_PROGRAM
-    command = [*CLANG, f"-I{tree}", "-"]
+    command = [*CLANG, f"-I{prefix}", "-"]
     done = subprocess.run(command, input=source, text=True, capture_output=True, check=False)
-    return [f"with Qt's macros: {done.stderr}"] if done.returncode else []
+    return [f"as installed, with Qt's macros: {done.stderr}"] if done.returncode else []
 
 
 def check(tree: pathlib.Path, scratch: pathlib.Path) -> list[str]:
     headers = (tree / HEADER_LIST).read_text().split()
     current = read_scopes(tree, headers)
-    found = check_beside_qt(tree, headers)
+    found = check_installed(tree, headers, scratch / "installed")
     for release, list_commit in RELEASES.items():
         released = export(release, scratch / release)
         listed = git("show", f"{list_commit}:{HEADER_LIST}").decode().split()

@@ -20,11 +20,14 @@
 #include "tern/base/properties.hpp"
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/memory/unread_images.hpp"
-#include "tern/memory/written_publications.hpp"
 #include "tern/platform/thread_settings.hpp"
 
 namespace tern::client {
 class Aeron;
+}
+
+namespace tern::memory {
+class WrittenPublications;
 }
 
 namespace tern::cluster {
