@@ -44,6 +44,8 @@ class BurstReader final : public Actor {
         : Actor(run, host, "reader"), endpoint_(std::move(endpoint)) {}
     ~BurstReader() override { kill(); }
 
+    std::string term_length = "256k";
+    int pause_after = 0;  ///< It stops reading once, after this many responses.
     bool is_reading = false;
     std::int64_t asked_ns = 0;
     std::int64_t first_answer_ns = 0;
@@ -54,12 +56,13 @@ class BurstReader final : public Actor {
         cluster::ClusterClientContext context;
         context.ingress_channel = "aeron:udp?term-length=64k|lean=true";
         context.ingress_endpoints = endpoint_;
-        context.egress_channel =
-            fmt::format("aeron:udp?endpoint={}:0|term-length=256k|lean=true", ip_of(host()));
+        context.egress_channel = fmt::format("aeron:udp?endpoint={}:0|term-length={}|lean=true",
+                                             ip_of(host()), term_length);
         context.listener.on_message = [this](const cluster::EgressMessage& message) {
             if (received == 0) first_answer_ns = the_run().now_ns();
             if (as_text(message.payload) != burst_message(received++))
                 throw Error("a gap in the responses");
+            if (received == pause_after) is_reading = false;
             the_run().world().scheduler().delay(100 * kNanosPerMicro);  // Unread data builds up.
         };
         client::Context aeron;
@@ -75,34 +78,52 @@ class BurstReader final : public Actor {
     std::string endpoint_;
 };
 
-void read_beside_stopped_clients(sim::Run& run) {
-    auto& world = in_fair_weather(run).world();
-    auto& server = world.add_host("node");
-    auto& clients = world.add_host("clients");
-    auto options = member_options({ip_of(server)}, 0);
-    options.has_data_defaults = true;
-    options.make_service = [&](const auto& /*process*/) {
-        return std::make_shared<BurstService>(run);
-    };
-    NodeActor node(run, server, options);
-    DriverActor driver(run, clients,
-                       make_driver_context(kReadersDirectory, driver::ThreadingMode::shared));
-    node.start();
-    driver.start();
-    run.await("a leader", kStoryPatienceNs, [&] { return node.is_serving(); });
+/// A member that serves bursts, and the driver of its readers.
+struct BurstHosts {
+    explicit BurstHosts(sim::Run& run, const char* slow_session_limit = "1s")
+        : server(in_fair_weather(run).world().add_host("node")),
+          clients(run.world().add_host("clients")),
+          options(burst_options(run, server, slow_session_limit)),
+          node(run, server, options),
+          driver(run, clients,
+                 make_driver_context(kReadersDirectory, driver::ThreadingMode::shared)) {
+        node.start();
+        driver.start();
+        run.await("a leader", kStoryPatienceNs, [&] { return node.is_serving(); });
+    }
 
+    static NodeActorOptions burst_options(sim::Run& run, virtual_world::Host& host,
+                                          const char* slow_session_limit) {
+        auto result = member_options({ip_of(host)}, 0);
+        result.has_data_defaults = true;
+        result.settings.emplace_back("tern.cluster.service.slow.session.limit", slow_session_limit);
+        result.make_service = [&run](const auto& /*process*/) {
+            return std::make_shared<BurstService>(run);
+        };
+        return result;
+    }
+
+    virtual_world::Host& server;
+    virtual_world::Host& clients;
+    NodeActorOptions options;
+    NodeActor node;
+    DriverActor driver;
+};
+
+void read_beside_stopped_clients(sim::Run& run) {
+    BurstHosts hosts(run);
     std::list<BurstReader> stopped;
     for (int i = 0; i < 3; ++i)
-        stopped.emplace_back(run, clients, options.layout.ingress_endpoint).start();
+        stopped.emplace_back(run, hosts.clients, hosts.options.layout.ingress_endpoint).start();
     run.await("their requests", kStoryPatienceNs, [&] {
         return std::ranges::all_of(stopped, [](const auto& each) { return each.asked_ns != 0; });
     });
-    world.network().set_editor(
+    run.world().network().set_editor(
         [&run](auto /*from*/, auto /*to*/, auto /*port*/, std::span<std::byte> datagram) {
             if (datagram.size() > 900 && run.prng().between({0, 50}) == 0)
                 std::ranges::fill(datagram, std::byte{0xFF});
         });
-    BurstReader healthy(run, clients, options.layout.ingress_endpoint);
+    BurstReader healthy(run, hosts.clients, hosts.options.layout.ingress_endpoint);
     healthy.is_reading = true;
     healthy.start();
     run.await("the end of its session", 8 * kNanosPerSecond, [&] { return !healthy.is_running(); });
@@ -111,9 +132,24 @@ void read_beside_stopped_clients(sim::Run& run) {
     if (healthy.first_answer_ns - healthy.asked_ns > 500 * kNanosPerMilli)
         run.violation("it waited for the others");
     run.await("the others to be closed", 2 * kNanosPerSecond,
-              [&] { return node.node()->container()->status().session_count == 0; });
+              [&] { return hosts.node.node()->container()->status().session_count == 0; });
     for (auto& each : stopped) each.is_reading = true;  // What they get must have no gap.
     run.pass(kNanosPerSecond);
+}
+
+/// Both drivers reuse the stream's pages while it is fast, and free them during the pause.
+void pause_in_a_burst(sim::Run& run) {
+    BurstHosts hosts(run, "10s");
+    BurstReader reader(run, hosts.clients, hosts.options.layout.ingress_endpoint);
+    reader.term_length = "64k";
+    reader.pause_after = kRepliesInBurst - static_cast<int>(run.prng().between({150, 400}));
+    reader.is_reading = true;
+    reader.start();
+    run.await("its pause", kStoryPatienceNs, [&] { return !reader.is_reading; });
+    run.pass(2500 * kNanosPerMilli);
+    reader.is_reading = true;
+    run.await("the other responses", 5 * kNanosPerSecond,
+              [&] { return reader.received == kRepliesInBurst; });
 }
 
 /// With this many, the leader polls only the images that its driver has marked.
@@ -139,6 +175,10 @@ TEST(ALeanStream, LosesNothingWhenItChangesItsPace) {
         for (const auto& client : cluster.clients()) EXPECT_EQ(client->lost_sessions(), 0);
         cluster.finish();
     });
+}
+
+TEST(ALeanStream, LosesNothingWhenItsReaderPausesInABurst) {
+    expect_to_depend_on(Fault::reused_pages_released, pause_in_a_burst);
 }
 
 TEST(ALeanLog, KeepsWhatOneFollowerHasMissed) {

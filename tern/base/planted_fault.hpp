@@ -248,6 +248,7 @@
     X(sent_pages_released, "cluster", "a lean publication frees data that it must retransmit")     \
     X(slow_receiver_not_awaited, "cluster", "a leader frees log data that one follower lacks")     \
     X(unread_pages_released, "cluster", "a lean image frees data that has not been read")          \
+    X(reused_pages_released, "cluster", "a publication that slows down frees pages in use")        \
     X(stop_not_awaited, "cluster", "a shutdown is confirmed before it is committed")               \
     X(client_id_shared, "cluster", "two clients with one id get each other's replies")             \
     X(failed_allocation_skipped, "cluster", "one member skips a command after std::bad_alloc")     \

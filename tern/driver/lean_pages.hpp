@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "tern/driver/huge_pages.hpp"
+#include "tern/driver/reused_pages.hpp"
 #include "tern/logbuffer/position.hpp"
 #include "tern/platform/storage.hpp"
 
@@ -17,10 +18,16 @@ class LeanPages {
     /// For a log that is not lean.
     LeanPages() = default;
     LeanPages(platform::Mapping& mapping, std::int32_t term_length,
-              std::shared_ptr<const HugePages> huge) noexcept
-        : mapping_(&mapping), term_length_(term_length), huge_(std::move(huge)) {}
+              std::shared_ptr<const HugePages> huge,
+              std::shared_ptr<const ReusedPages> reused) noexcept
+        : mapping_(&mapping),
+          term_length_(term_length),
+          huge_(std::move(huge)),
+          reused_(std::move(reused)) {}
 
     [[nodiscard]] bool is_releasing() const noexcept { return mapping_ != nullptr; }
+    /// While this is true, the owner frees nothing, and cleans the log like any other.
+    [[nodiscard]] bool is_reusing() const { return reused_ && reused_->is_reusing(); }
     [[nodiscard]] std::int64_t log_length() const noexcept {
         return logbuffer::kPartitionCount * term_length_;
     }
@@ -46,7 +53,8 @@ class LeanPages {
 
     platform::Mapping* mapping_ = nullptr;
     std::int64_t term_length_ = 0;
-    std::shared_ptr<const HugePages> huge_;  // may be null
+    std::shared_ptr<const HugePages> huge_;      // may be null
+    std::shared_ptr<const ReusedPages> reused_;  // may be null
 };
 
 }  // namespace tern::driver

@@ -133,13 +133,16 @@ LogFile LogStore::create(std::string_view directory, const logbuffer::LogParamet
     const bool frees_pages = policy.frees_pages || (parameters.group && context_.frees_group_pages);
     if (is_lean || (is_sparse && frees_pages)) {
         std::shared_ptr<HugePages> huge;
+        std::shared_ptr<ReusedPages> reused;
         if (!is_lean || lean_logs_.size() <= kFewLogs) {
             if (log.term_length() >= HugePages::kMinTermLength && !policy.frees_pages)
                 huge =
                     std::make_shared<HugePages>(*file.mapping, log.term_length(), pages_, clock_);
-            file.pages = PagesAhead::endless(*file.mapping, log.term_length(), huge);
+            if (log.term_length() <= ReusedPages::kMaxTermLength && !policy.frees_pages)
+                reused = std::make_shared<ReusedPages>(log.term_length(), clock_);
+            file.pages = PagesAhead::endless(*file.mapping, log.term_length(), huge, reused);
         }
-        file.lean = LeanPages(*file.mapping, log.term_length(), huge);
+        file.lean = LeanPages(*file.mapping, log.term_length(), huge, reused);
     } else if (is_sparse) {
         file.pages = PagesAhead(*file.mapping, log.term_length());
     }

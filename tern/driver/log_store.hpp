@@ -41,7 +41,8 @@ struct LogFile {
 
 struct LogPolicy {
     bool is_lean = false;
-    /// A sparse log then frees its pages as a lean one does, and gets no huge pages.
+    /// A sparse log then frees its pages as a lean one does, but uses no huge pages and reuses
+    /// none.
     bool frees_pages = false;
 };
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/math.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/driver/send_channel_endpoint.hpp"
 #include "tern/logbuffer/log_unblocker.hpp"
@@ -102,7 +103,17 @@ void NetworkPublication::release_acknowledged(std::int64_t min_consumer) {
                                     : acknowledged_position_.load(std::memory_order_acquire);
     const std::int64_t acknowledged = planted(Fault::sent_pages_released) ? min_consumer : needed;
     const std::int64_t end = lean_.piece_start(std::min(acknowledged, min_consumer));
-    if (end > clean_position_) lean_.release(std::exchange(clean_position_, end), end);
+    if (end <= released_position_ || lean_.is_reusing()) return;
+    // Publishers may write anywhere in the term of their limit. Pages that have been reused since
+    // the last call are free only from the end of that term on, one round earlier.
+    const std::int64_t highest_limit = counters_.sender_position.get() + params_.window_length;
+    const std::int64_t unused =
+        planted(Fault::reused_pages_released)
+            ? 0
+            : std::min(clean_position_, align_up(highest_limit, std::int64_t{log_.term_length()}) -
+                                            lean_.log_length());
+    lean_.release(std::max(std::exchange(released_position_, end), unused), end);
+    clean_position_ = std::max(clean_position_, end);
 }
 
 void NetworkPublication::clean_towards(std::int64_t position) {

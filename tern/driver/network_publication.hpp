@@ -237,6 +237,7 @@ class NetworkPublication final : private RetransmitSender {
     std::int32_t references_ = 0;
     LeanPages lean_;
     std::int64_t clean_position_;
+    std::int64_t released_position_ = clean_position_;
     std::int64_t time_of_last_activity_ns_;  // of the state, or of the last unblock progress
     std::int64_t last_checked_position_;
 

@@ -53,7 +53,7 @@ class HugePagesOfALog : public ::testing::Test, public platform::Mapping {
     ManualClock clock_;
     PageWorker worker_{platform::posix::make_platform().storage};
     std::shared_ptr<HugePages> huge_ = std::make_shared<HugePages>(*this, 8 << 20, worker_, clock_);
-    LeanPages lean_{*this, 8 << 20, huge_};
+    LeanPages lean_{*this, 8 << 20, huge_, nullptr};
 };
 
 TEST_F(HugePagesOfALog, AreUsedOnlyWhileItsStreamIsFastAndAreFreedWhole) {

@@ -29,6 +29,7 @@ int PagesAhead::go_on(std::int64_t position) {
     // Other processes write positions: they may say anything.
     position = std::clamp<std::int64_t>(position, std::max<std::int64_t>(seen_, 0), INT64_MAX / 2);
     if (huge_) huge_->follow(position);
+    if (reused_) reused_->follow(position);
     if (seen_ < 0) {
         seen_ = position;
         ready_ = align_up(position + 1, kPage);
@@ -47,6 +48,10 @@ int PagesAhead::go_on(std::int64_t position) {
             return needs_another_call() ? 1 : 0;
         }
         pending_end_ = batch_end_ = wanted;
+    }
+    if (reused_ && reused_->has_all_pages()) {
+        ready_ = std::max(batch_end_, wanted_end());
+        return 0;
     }
     // A batch is pre-faulted from its far end. In the other direction, a fast writer would catch
     // up, and both threads would then contend for every page.

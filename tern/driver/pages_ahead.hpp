@@ -11,6 +11,7 @@
 #include <cstdint>
 
 #include "tern/driver/huge_pages.hpp"
+#include "tern/driver/reused_pages.hpp"
 #include "tern/platform/storage.hpp"
 
 namespace tern::driver {
@@ -28,9 +29,11 @@ class PagesAhead {
 
     /// For a log whose pages are freed behind the stream. It needs new ones in every round.
     [[nodiscard]] static PagesAhead endless(platform::Mapping& mapping, std::int32_t term_length,
-                                            std::shared_ptr<HugePages> huge) noexcept {
+                                            std::shared_ptr<HugePages> huge,
+                                            std::shared_ptr<ReusedPages> reused) noexcept {
         PagesAhead pages(mapping, term_length);
         pages.huge_ = std::move(huge);
+        pages.reused_ = std::move(reused);
         pages.is_endless_ = true;
         return pages;
     }
@@ -53,7 +56,8 @@ class PagesAhead {
     std::int64_t lead_ = 0;
     bool is_endless_ = false;
     bool is_polled_ = false;
-    std::shared_ptr<HugePages> huge_;  // may be null
+    std::shared_ptr<HugePages> huge_;      // may be null
+    std::shared_ptr<ReusedPages> reused_;  // may be null
     // Positions:
     std::int64_t seen_ = -1;  // at the last look
     std::int64_t ready_ = 0;  // pages before it have been seen to

@@ -95,7 +95,7 @@ TEST_F(PagesOfALog, report_work_until_at_most_one_is_left) {
 
 TEST_F(PagesOfALog, report_work_while_a_batch_wraps_around_the_end_of_the_file) {
     for (std::int64_t stride = kPage; stride < 9 * kPage; stride += kPage / 2) {
-        auto pages = PagesAhead::endless(*this, kTerm, nullptr);
+        auto pages = PagesAhead::endless(*this, kTerm, nullptr, nullptr);
         for (std::int64_t position = kLog - 100 * kPage; position < kLog; position += stride) {
             while (pages.follow(position) > 0) continue;
             ASSERT_EQ(pages.follow(position), 0) << stride << ' ' << position;

@@ -440,7 +440,8 @@ void PublicationImage::release_read_pages(std::int64_t position) noexcept {
     position = planted(Fault::unread_pages_released) ? clean_limit_ : within_log(position);
 
     if (!lean_.is_releasing()) return;
-    if (const std::int64_t end = lean_.piece_start(position); end > released_position_)
+    if (const std::int64_t end = lean_.piece_start(position);
+        end > released_position_ && !lean_.is_reusing())
         lean_.release(within_log(std::exchange(released_position_, end)), end);
 }
 
