@@ -11,9 +11,9 @@ namespace {
 constexpr std::int64_t kMebibyte = 1 << 20;
 
 struct BusyTrio : Trio {
-    BusyTrio(sim::Run& run, NodeSettings settings)
-        : Trio(run, with_default_timeouts(
-                        {.clients = 3, .max_unanswered = 8, .settings = std::move(settings)})) {
+    BusyTrio(sim::Run& its_run, NodeSettings settings)
+        : Trio(its_run, with_default_timeouts(
+                            {.clients = 3, .max_unanswered = 8, .settings = std::move(settings)})) {
         for (auto& client : clients()) {
             client->set_max_value_length(7000);
             client->never_rest();

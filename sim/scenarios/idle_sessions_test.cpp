@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <list>
+#include <ranges>
 
 #include "sim/scenarios/trio.hpp"
 #include "tern/client/aeron.hpp"

@@ -19,7 +19,8 @@ using StagedMember = MembersStage::Member;
 
 /// A serving cluster of three, with its members named by their roles at the start.
 struct Trio : ServingCluster {
-    explicit Trio(Run& run, const MembersSpec& spec = {}) : ServingCluster(run, spec), run(run) {
+    explicit Trio(Run& its_run, const MembersSpec& spec = {})
+        : ServingCluster(its_run, spec), run(its_run) {
         await_all_active();
         leader = &await_leader();
         first = &members()[static_cast<std::size_t>((leader->id + 1) % 3)];
