@@ -72,7 +72,7 @@ SECTIONS = {
     ),
     "http": Section(
         "http --json --idle=100",
-        "--rounds=3 --seconds=2",
+        "--rounds=5 --seconds=2",
         "--rounds=1 --seconds=0.05",
         tables.http,
     ),
