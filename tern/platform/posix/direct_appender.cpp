@@ -5,7 +5,6 @@
 #include <linux/aio_abi.h>
 #include <linux/magic.h>
 #include <sys/eventfd.h>
-#include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
@@ -21,6 +20,7 @@
 
 #include "tern/base/assert.hpp"
 #include "tern/base/math.hpp"
+#include "tern/platform/posix/direct_buffer.hpp"
 #include "tern/platform/posix/file_descriptor.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 
@@ -83,13 +83,13 @@ class AioAppender final : public DirectAppender {
     ~AioAppender() override {
         if (length_ > 0) static_cast<void>(await_result());
         if (context_ != 0) AioContexts::of_process().give_back(context_);
-        if (buffer_ != MAP_FAILED) ::munmap(buffer_, kBufferLength);
+        DirectBuffer::give_back(std::move(buffer_));
     }
     AioAppender(const AioAppender&) = delete;
     AioAppender& operator=(const AioAppender&) = delete;
 
     [[nodiscard]] bool is_usable() const {
-        return direct_.valid() && signal_.valid() && context_ != 0 && buffer_ != MAP_FAILED;
+        return direct_.valid() && signal_.valid() && context_ != 0 && buffer_ != nullptr;
     }
 
     bool write(std::int64_t offset, ConstBytes bytes) override {
@@ -97,8 +97,9 @@ class AioAppender final : public DirectAppender {
             const ConstBytes piece = bytes.first(std::min(bytes.size(), kMaxPieceLength));
             const std::int64_t length = fill_buffer(offset, piece);
             if (length == 0) return false;
+            if (length >= kHugePageWrite) buffer_->make_huge();
             const auto written =
-                ::pwrite(direct_.get(), buffer_, static_cast<std::size_t>(length), begin_);
+                ::pwrite(direct_.get(), buffer_->data(), static_cast<std::size_t>(length), begin_);
             // The first page may now have lost earlier bytes, which a second attempt would hide.
             if (written < 0 && errno == EIO) fail(EIO);
             if (written != length) return false;
@@ -121,7 +122,7 @@ class AioAppender final : public DirectAppender {
         request.aio_lio_opcode = IOCB_CMD_PWRITE;
         request.aio_rw_flags = flags_;
         request.aio_fildes = static_cast<std::uint32_t>(direct_.get());
-        request.aio_buf = reinterpret_cast<std::uintptr_t>(buffer_);
+        request.aio_buf = reinterpret_cast<std::uintptr_t>(buffer_->data());
         request.aio_nbytes = static_cast<std::uint64_t>(length);
         request.aio_offset = begin_;
         request.aio_flags = IOCB_FLAG_RESFD;
@@ -154,13 +155,15 @@ class AioAppender final : public DirectAppender {
 
   private:
     static constexpr std::size_t kMaxPieceLength = 1 << 20;
-    static constexpr std::size_t kBufferLength = kMaxPieceLength + 2 * kPageLength;
+    static_assert(kMaxPieceLength + 2 * kPageLength <= DirectBuffer::kLength);
+    /// Shorter writes gain nothing from a huge page, so a slow recording does not take one.
+    static constexpr std::int64_t kHugePageWrite = 32 << 10;
 
     /// Puts the whole pages around the bytes into the buffer. Returns their length, or 0 if the
     /// earlier bytes of the first page cannot be read.
     std::int64_t fill_buffer(std::int64_t offset, ConstBytes bytes) {
         TERN_ASSERT(length_ == 0, "one write at a time");
-        auto* const pages = static_cast<std::byte*>(buffer_);
+        auto* const pages = buffer_->data();
         const std::int64_t head = offset % kPageLength;
         if (std::exchange(end_, -1) == offset) {
             std::memmove(pages, pages + (offset - head - begin_), static_cast<std::size_t>(head));
@@ -201,9 +204,7 @@ class AioAppender final : public DirectAppender {
     FileDescriptor direct_;
     FileDescriptor signal_{::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
     aio_context_t context_ = AioContexts::of_process().take();
-    // open(2) forbids direct I/O from private memory while another thread may fork.
-    void* buffer_ =
-        ::mmap(nullptr, kBufferLength, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    std::unique_ptr<DirectBuffer> buffer_ = DirectBuffer::take();
     // The buffer holds the file's bytes from begin_ to end_, unless that is -1.
     std::int64_t begin_ = 0;
     std::int64_t end_ = -1;

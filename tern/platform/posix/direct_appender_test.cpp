@@ -1,13 +1,17 @@
 #include "tern/platform/posix/direct_appender.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
 
 #include <algorithm>
+#include <csignal>
 #include <random>
 #include <thread>
 #include <vector>
 
 #include "tern/base/duration.hpp"
+#include "tern/platform/posix/direct_buffer.hpp"
 #include "tern/platform/posix/random.hpp"
 #include "tern/platform/posix/storage.hpp"
 #include "tern/platform/posix/wake_set.hpp"
@@ -37,6 +41,20 @@ class DirectAppenderTest : public testing::Test {
     [[nodiscard]] bool is_as_expected() const {
         std::vector<std::byte> found(kFileLength);
         return reader_->read_at(0, found) == kFileLength && found == expected_;
+    }
+
+    /// Returns the page faults that the write caused.
+    std::int64_t count_faults_of_write(std::size_t length) {
+        const auto faults = [] {
+            rusage usage{};
+            ::getrusage(RUSAGE_THREAD, &usage);
+            return usage.ru_minflt;
+        };
+        const std::int64_t offset = end();
+        const ConstBytes bytes = next(length);
+        const auto before = faults();
+        EXPECT_TRUE(appender_->write(offset, bytes));
+        return faults() - before;
     }
 
     PosixStorage storage_;
@@ -91,6 +109,50 @@ TEST_F(DirectAppenderTest, StartsLongBlocksInReservedSpace) {
         appender_->finish();
     }
     EXPECT_TRUE(is_as_expected());
+}
+
+TEST_F(DirectAppenderTest, TheNextSegmentAllocatesNothingAndGetsNoEarlierBytes) {
+    for (int i = 0; i < 2; ++i) count_faults_of_write(1 << 20);
+    appender_.reset();
+    file_->truncate(0);
+    file_->truncate(kFileLength);
+    std::ranges::fill(expected_, std::byte{0});
+    end_ = 0;
+    appender_ = file_->make_appender(false);
+    count_faults_of_write(100);
+    EXPECT_TRUE(is_as_expected());
+    EXPECT_LT(count_faults_of_write(1 << 20), 64);
+    EXPECT_TRUE(is_as_expected());
+}
+
+TEST_F(DirectAppenderTest, OnlyALongWriteTakesAHugePage) {
+    if (!are_huge_pages_allowed()) GTEST_SKIP() << "this machine has no transparent huge pages";
+    const auto holder_of_the_spare_buffer = std::move(appender_);
+    appender_ = file_->make_appender(false);
+    count_faults_of_write(100);
+    EXPECT_GE(count_faults_of_write(24 << 10), 6);
+    for (int attempt = 0; attempt < 3; ++attempt) count_faults_of_write(32 << 10);
+    EXPECT_LT(count_faults_of_write(1 << 20), 64) << "this test needs a free huge page";
+    EXPECT_TRUE(is_as_expected());
+}
+
+TEST(DirectBuffer, IsNotSharedWithAChildProcess) {
+    DirectBuffer::give_back(DirectBuffer::take());
+    const pid_t child = ::fork();
+    ASSERT_GE(child, 0);
+    if (child == 0) {
+        ::raise(SIGSTOP);
+        *DirectBuffer::take()->data() = std::byte{2};
+        ::_exit(0);
+    }
+    int status = 0;
+    ::waitpid(child, &status, WUNTRACED);
+    const auto buffer = DirectBuffer::take();
+    *buffer->data() = std::byte{1};
+    ::kill(child, SIGCONT);
+    ::waitpid(child, &status, 0);
+    EXPECT_EQ(status, 0);
+    EXPECT_EQ(*buffer->data(), std::byte{1});
 }
 
 TEST_F(DirectAppenderTest, WakesTheThreadThatAsksForItsWrite) {

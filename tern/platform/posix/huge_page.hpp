@@ -25,11 +25,10 @@ namespace tern::platform::posix {
     return is_allowed;
 }
 
-/// Returns a hint for mmap that aligns a large mapping to huge pages, or null. If another thread
-/// takes the address first, the mapping gets only small pages.
-[[nodiscard]] inline void* huge_page_hint(std::size_t size) noexcept {
+/// Returns a hint for mmap that aligns a mapping to huge pages, or null. If another thread takes
+/// the address first, the mapping gets only small pages.
+[[nodiscard]] inline void* aligned_hint(std::size_t size) noexcept {
     constexpr std::size_t kPage = Mapping::kHugePageLength;
-    if (size < 8 * kPage) return nullptr;
     void* const space =
         ::mmap(nullptr, size + kPage, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (space == MAP_FAILED) return nullptr;
@@ -38,13 +37,19 @@ namespace tern::platform::posix {
     return static_cast<std::byte*>(space) + (align_up(address, kPage) - address);
 }
 
+/// Aligns only a log buffer that is long enough to use huge pages.
+[[nodiscard]] inline void* huge_page_hint(std::size_t size) noexcept {
+    return size < 8 * Mapping::kHugePageLength ? nullptr : aligned_hint(size);
+}
+
 /// Keeps the contents, also while other threads write. After a failure the pages stay small. The
 /// kernel refuses a range without any page, so a late call does not refill a released range.
-inline void make_huge_page(std::byte* page) noexcept {
+/// Returns true if the page is huge now.
+inline bool make_huge_page(std::byte* page) noexcept {
     constexpr int kCollapse = 25;  // MADV_COLLAPSE, which glibc defines from 2.37 on
     // It would allocate the huge page before it refuses.
-    if (unsigned char state = 0; ::mincore(page, 1, &state) == 0 && (state & 1) == 0) return;
-    ::madvise(page, Mapping::kHugePageLength, kCollapse);
+    if (unsigned char state = 0; ::mincore(page, 1, &state) == 0 && (state & 1) == 0) return false;
+    return ::madvise(page, Mapping::kHugePageLength, kCollapse) == 0;
 }
 
 }  // namespace tern::platform::posix
