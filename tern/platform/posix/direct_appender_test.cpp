@@ -1,6 +1,7 @@
 #include "tern/platform/posix/direct_appender.hpp"
 
 #include <gtest/gtest.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 
@@ -129,10 +130,21 @@ TEST_F(DirectAppenderTest, OnlyALongWriteTakesAHugePage) {
     if (!are_huge_pages_allowed()) GTEST_SKIP() << "this machine has no transparent huge pages";
     const auto holder_of_the_spare_buffer = std::move(appender_);
     appender_ = file_->make_appender(false);
-    count_faults_of_write(100);
-    EXPECT_GE(count_faults_of_write(24 << 10), 6);
-    for (int attempt = 0; attempt < 3; ++attempt) count_faults_of_write(32 << 10);
-    EXPECT_LT(count_faults_of_write(1 << 20), 64) << "this test needs a free huge page";
+    const auto count_resident_pages_after = [&](std::size_t length) {
+        for (int attempt = 0; attempt < 3; ++attempt) {
+            const std::int64_t offset = end();
+            EXPECT_TRUE(appender_->write(offset, next(length)));
+        }
+        appender_.reset();
+        auto buffer = DirectBuffer::take();
+        std::vector<unsigned char> pages(DirectBuffer::kLength / DirectAppender::kPageLength);
+        EXPECT_EQ(::mincore(buffer->data(), DirectBuffer::kLength, pages.data()), 0);
+        DirectBuffer::give_back(std::move(buffer));
+        appender_ = file_->make_appender(false);
+        return std::ranges::count_if(pages, [](unsigned char state) { return (state & 1) != 0; });
+    };
+    EXPECT_EQ(count_resident_pages_after(24 << 10), 6);
+    EXPECT_EQ(count_resident_pages_after(32 << 10), 512) << "this test needs a free huge page";
     EXPECT_TRUE(is_as_expected());
 }
 
