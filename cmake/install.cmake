@@ -38,9 +38,8 @@ if(TERN_LTO)
 endif()
 install(EXPORT Tern NAMESPACE Tern:: FILE TernTargets.cmake DESTINATION ${TERN_PACKAGE_DIR}
     COMPONENT development)
-# Programs that ask for Tern 0.1 work with 1.x.
 write_basic_package_version_file(${PROJECT_BINARY_DIR}/package/TernConfigVersion.cmake
-    COMPATIBILITY AnyNewerVersion)
+    COMPATIBILITY SameMajorVersion)
 install(FILES cmake/TernConfig.cmake ${PROJECT_BINARY_DIR}/package/TernConfigVersion.cmake
     DESTINATION ${TERN_PACKAGE_DIR} COMPONENT development)
 

@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Builds an earlier commit under build/rollback, and prints its program's path: build_earlier.sh COMMIT
+# Builds the previous release or another commit under build/rollback, and prints its program's path:
+# build_earlier.sh [COMMIT]
 # The demo program is the smallest one that has `tern node`.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
+[ $# -gt 0 ] || set -- 7bb46a4a
 commit=$(git rev-parse --quiet --verify "$1^{commit}") || {
     echo "$1 is not a commit in this clone; a shallow clone needs git fetch --unshallow" >&2
     exit 2

@@ -129,7 +129,7 @@ def artifacts(tier: Tier) -> None:
     """What `./dev release` builds, on this machine and on bare Debian 12 and 13."""
     subprocess.run(["./dev", "release"], cwd=ROOT, check=True)
     packages = ["contents", "libraries", "crate", "clients", "clients-from-git"]
-    for step in [*packages, "earlier-programs", "sealed-upgrade"]:
+    for step in [*packages, "sealed-upgrade"]:
         tier.step(step, "tests/install/release_test.py", "build/dist", step)
     for codename in ["bookworm", "trixie"]:
         tier.step(codename, "tests/install/bare_test.py", codename, "install", "build/dist")
@@ -211,8 +211,7 @@ def power(tier: Tier) -> None:
 
 
 def rollback(tier: Tier) -> None:
-    for release in ["e7b4c9e", "18747f8", "91b661f4"]:
-        tier.step(release, "./dev", "rollback", release)
+    tier.step("upgrade and rollback", "./dev", "rollback")
 
 
 def check_application(tier: Tier) -> None:
@@ -293,7 +292,7 @@ PARTS = {
     packages: INSTALLED,
     artifacts: RELEASED,
     power: [*PROCESSES, "tests/http"],
-    rollback: [*PROCESSES, "scripts/rollback.sh"],
+    rollback: [*PROCESSES, "scripts/rollback.sh", "scripts/build_earlier.sh"],
     git: [*PRODUCT, "bindings"],
     bare: [*RELEASED, "scripts", "tests", "docs/first-cluster.md"],
     nat: [*HTTP, "tests/application"],

@@ -103,8 +103,7 @@ def install(tier: Tier) -> None:
     }
     steps["package"] = ["tests/install/link_test.py", "build/debug", "package"]
     steps["licences"] = ["scripts/check_licences.py", "build/debug/bin/tern_static"]
-    steps["compatibility"] = ["tests/compatibility/check_headers.py"]
-    steps["compatibility rules"] = ["tests/compatibility/breaks_test.py"]
+    steps["headers"] = ["tests/install/installed_headers_test.py"]
     tier.build_ahead()
     tier.steps(steps, JOBS)
 

@@ -11,7 +11,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 NUMBER = r"\.".join(3 * ["(?:0|[1-9][0-9]*)"])
-CRATE = r'^version = "0\.1\.0\+'  # Cargo.toml explains this prefix.
+CRATE = r'^name = "tern-cluster"\nversion = "'
 NPM = r'"name": "tern-http",\s+"version": "'
 TEXT_BEFORE_VERSION = {
     "CMakeLists.txt": r"^project\(tern VERSION ",

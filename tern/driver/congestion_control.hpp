@@ -33,10 +33,7 @@ class CongestionControl {
     [[nodiscard]] virtual std::optional<std::int64_t> next_rtt_request(
         std::int64_t now_ns) noexcept = 0;
     /// Until when none will be, unless an answer comes.
-    /// By default, next_rtt_request() is called in every duty cycle.
-    [[nodiscard]] virtual std::int64_t no_rtt_request_until_ns() const noexcept {
-        return INT64_MIN;
-    }
+    [[nodiscard]] virtual std::int64_t no_rtt_request_until_ns() const noexcept = 0;
     /// An answer to a request, with the timestamp that it returns.
     virtual void on_rtt_reply(std::int64_t now_ns, std::int64_t echo_timestamp_ns,
                               std::int64_t reception_delta_ns) noexcept = 0;

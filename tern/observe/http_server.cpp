@@ -10,7 +10,7 @@
 namespace tern::observe {
 
 /// One request and its response.
-class HttpServer::Page final : public web::Conversation {
+class HttpServer::Page final : public platform::posix::Conversation {
   public:
     explicit Page(const HttpServer& server) : server_(server) { allow_seconds(kRequestSeconds); }
 

@@ -20,7 +20,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tern/observe/web/tcp_server.hpp"
+#include "tern/platform/posix/tcp_server.hpp"
 #include "tern/platform/socket_address.hpp"
 
 namespace tern::observe {
@@ -65,8 +65,8 @@ class HttpServer {
     HttpServerOptions options_;
     Handler handler_;
     const platform::Clock& clock_;
-    web::TcpCounters counters_;
-    web::TcpServer server_;
+    platform::posix::TcpCounters counters_;
+    platform::posix::TcpServer server_;
 };
 
 }  // namespace tern::observe

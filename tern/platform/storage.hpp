@@ -154,22 +154,16 @@ class Storage {
     [[nodiscard]] virtual bool is_directory(const std::string& path) = 0;
     [[nodiscard]] virtual std::int64_t file_size(const std::string& path) = 0;
     /// Bytes that the file takes of its file system: fewer than its size where it has holes.
-    [[nodiscard]] virtual std::int64_t allocated_size(const std::string& path) {
-        return file_size(path);
-    }
+    [[nodiscard]] virtual std::int64_t allocated_size(const std::string& path) = 0;
     /// A number that survives writes, renames and reboots, but differs for a copy of the file. It
     /// is 0 if the storage has none.
-    [[nodiscard]] virtual std::uint64_t file_identity(const std::string& /*path*/) { return 0; }
+    [[nodiscard]] virtual std::uint64_t file_identity(const std::string& path) = 0;
     virtual void create_directories(const std::string& path, Visibility visibility) = 0;
     /// Removes a file; returns false when there was none.
     virtual bool remove(const std::string& path) = 0;
     /// Removes an empty directory. False when it stays: it is not empty or not there, something is
     /// mounted there, or this user may not remove it.
-    virtual bool remove_directory(const std::string& path) {
-        if (!is_directory(path) || !list(path).empty()) return false;
-        remove_all(path);
-        return true;
-    }
+    virtual bool remove_directory(const std::string& path) = 0;
     /// Removes a directory and all below it; nothing happens when there is none.
     virtual void remove_all(const std::string& path) = 0;
     virtual void rename(const std::string& from, const std::string& to) = 0;  ///< replaces `to`

@@ -26,7 +26,6 @@ from typing import Any, Self
 
 import yaml
 from link_test import PATIENCE_S, ROOT, run, run_quietly
-from package_services import EARLIER_NODE_SETTINGS
 
 SKIPPED = 77  # exit code
 PACKAGING = ROOT / "packaging"
@@ -370,32 +369,10 @@ def install(root: pathlib.Path, packages: pathlib.Path, image: Image) -> None:
     run_inside(root, ["sh", "-ec", image.installing()], volumes=volumes)
     with (root / "etc/tern/node.properties").open("a") as settings:
         settings.write("# mine\n")
-    before, after = ENABLED_SERVICES  # the first as an earlier package enabled it
-    at_boot = root / "etc/systemd/system/multi-user.target.wants"
-    at_boot.mkdir(parents=True, exist_ok=True)
-    (at_boot / before).symlink_to("/usr/lib/systemd/system/tern-service@.service")
     run_inside(root, ["sh", "-ec", "dpkg --install /packages/tern_*.deb"], volumes=volumes)
     assert (root / "etc/tern/node.properties").read_text().endswith("# mine\n")
     (root / "packages").rmdir()
-    run("systemctl", f"--root={root}", "enable", after)
-
-
-def upgrade_keeps_unedited_settings(root: pathlib.Path, scratch: pathlib.Path) -> None:
-    """Earlier packages shipped a member's settings as a conffile, with other ports and defaults."""
-    settings = run_quietly("git", "show", EARLIER_NODE_SETTINGS)
-    files = {
-        "DEBIAN/control": "Package: tern\nVersion: 0\nArchitecture: all\n"
-        "Maintainer: The authors of Tern\nDescription: The settings of an earlier release\n",
-        "DEBIAN/conffiles": "/etc/tern/node.properties\n",
-        "etc/tern/node.properties": settings,
-    }
-    for name, text in files.items():
-        (scratch / "earlier" / name).parent.mkdir(parents=True, exist_ok=True)
-        (scratch / "earlier" / name).write_text(text)
-    run("dpkg-deb", "--build", scratch / "earlier", scratch / "packages/earlier.deb")
-    upgrade = "dpkg --purge tern; dpkg --install /mnt/earlier.deb; dpkg --install /mnt/tern_*.deb"
-    run_inside(root, ["sh", "-ec", upgrade], volumes={scratch / "packages": "/mnt"})
-    assert (root / "etc/tern/node.properties").read_text() == settings
+    run("systemctl", f"--root={root}", "enable", *ENABLED_SERVICES)
 
 
 def use(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None:
@@ -456,7 +433,6 @@ def main(build: pathlib.Path) -> int:
         fresh = files_in(root)
         install(root, scratch / "packages", image)
         use(root, image, scratch)
-        upgrade_keeps_unedited_settings(root, scratch)
         run_inside(root, ["apt-get", "purge", "--yes", "--autoremove", "tern"])
         left = files_in(root) - fresh
         assert "/var/lib/tern/archive/archive.catalog" in left

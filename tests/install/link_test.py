@@ -10,7 +10,7 @@ Steps:
   source   the same programs, where FetchContent brings the sources and builds what they need
 
 How they are built is read from the section "Link against it" of docs/api.md. The programs are
-examples/ as the first release had them, and what has come since for what they leave out.
+those of examples/.
 """
 
 import concurrent.futures
@@ -28,9 +28,8 @@ from collections.abc import Sequence
 from typing import Self
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-FIRST_RELEASE = "f184efb"
-FIRST_EXAMPLES = ["publisher", "subscriber", "greeting_service", "greeting_client"]
-LATER_EXAMPLES = ["recorder", "embedded_driver"]
+EXAMPLES = ["publisher", "subscriber", "greeting_service", "greeting_client", "recorder"]
+EXAMPLES += ["embedded_driver"]
 PATIENCE_S = 120.0
 
 
@@ -75,11 +74,7 @@ def write_project(directory: pathlib.Path, *, fetched: bool) -> None:
         test_target += "set_target_properties(visitors_test PROPERTIES EXCLUDE_FROM_ALL ON)\n"
     (directory / "CMakeLists.txt").write_text(project + test_target)
     (directory / "visitors_test.cpp").write_text(test_source)
-    for name in FIRST_EXAMPLES:
-        file = f"examples/{name}.cpp"
-        source = run_quietly("git", "show", f"{FIRST_RELEASE}:{file}")
-        (directory / f"{name}.cpp").write_text(source)
-    for name in LATER_EXAMPLES:
+    for name in EXAMPLES:
         shutil.copy(ROOT / "examples" / f"{name}.cpp", directory)
 
 
@@ -308,7 +303,7 @@ def check_headers(build: pathlib.Path, scratch: pathlib.Path) -> None:
 
 
 def check_versions(prefix: pathlib.Path, project: pathlib.Path) -> None:
-    """Everything has one version, and projects that ask for an earlier release accept it."""
+    """Everything has one version, and a project gets no other major version than it asks for."""
     version = run(ROOT / "dev", "version").strip()
     assert run(prefix / "bin/tern", "--version").startswith(f"tern {version},")
     assert run("pkg-config", "--modversion", "libtern", "tern-node").split() == [version, version]
@@ -316,10 +311,10 @@ def check_versions(prefix: pathlib.Path, project: pathlib.Path) -> None:
     tern_version.restype = ctypes.c_char_p
     assert tern_version() == version.encode()
     with (project / "CMakeLists.txt").open("a") as script:
-        for request in ["0.1", "0.1.0", "1.0", f"{version} EXACT"]:
+        for request in [version.partition(".")[0], f"{version} EXACT"]:
             script.write(f"find_package(Tern {request} REQUIRED)\n")
-        script.write('find_package(Tern 99 QUIET)\nmessage(STATUS "Tern 99: ${Tern_FOUND}")\n')
-    assert "Tern 99: 0" in run("cmake", project / "build")
+        script.write('find_package(Tern 0.1 QUIET)\nmessage(STATUS "Tern 0.1: ${Tern_FOUND}")\n')
+    assert "Tern 0.1: 0" in run("cmake", project / "build")
 
 
 def use_package(build: pathlib.Path, scratch: pathlib.Path) -> None:

@@ -19,7 +19,6 @@ from collections.abc import Callable, Iterator, Sequence
 
 from link_test import PATIENCE_S, run, run_quietly
 
-EARLIER_NODE_SETTINGS = "e7b4c9e:packaging/node.properties"
 EXT4_IOC_SHUTDOWN = 0x8004587D
 EXT4_GOING_FLAGS_NOLOGFLUSH = 2
 SECCOMP_ALLOW = 0x7FFF0000
@@ -56,8 +55,7 @@ def started(
 
 
 def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
-    """First across a move from an earlier release's settings, without syncs and checksums, to the
-    packaged ones, and then in a power cut."""
+    """With the packaged settings, a node loses nothing in a power cut."""
     tern = root / "usr/bin/tern"
     image, settings = SCRATCH / "disk.img", SCRATCH / "node.properties"
     run("mkfs.ext4", "-q", image, "2g")
@@ -69,18 +67,11 @@ def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
     node: list[str | pathlib.Path] = [tern, "node", "--service", "counter", settings]
 
     def counter(*words: str) -> str:
-        return run(tern, "counter", *words, "--endpoints", "localhost:9000,localhost:9002").strip()
-
-    earlier = run_quietly("git", "show", EARLIER_NODE_SETTINGS).replace("/var/lib/tern", str(DISK))
-    unsynced = re.sub(r"(?m)^.*\.(sync\.level|checksum)=.*$", "", earlier)
-    settings.write_text(unsynced + "tern.archive.frame.checksums=false\n")
-    with started(node, ": ready"):
-        assert counter("add", "100") == "100"
-    run("sync", "--file-system", DISK)
+        return run(tern, "counter", *words, "--endpoints", "localhost:9000").strip()
 
     settings.write_text(packaged)
     with started([*node, "--members=localhost:9000"], ": ready") as (process, _):
-        assert counter("add", "5") == "105"
+        assert counter("add", "5") == "5"
         process.send_signal(signal.SIGSTOP)
         disk = os.open(DISK, os.O_RDONLY)
         fcntl.ioctl(disk, EXT4_IOC_SHUTDOWN, struct.pack("I", EXT4_GOING_FLAGS_NOLOGFLUSH))
@@ -91,7 +82,7 @@ def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
     run("rm", "--recursive", "/dev/shm/aeron-tern")
     run("mount", "-o", "loop", image, DISK)
     with started(node, ": ready"):
-        assert counter("read") == "105"
+        assert counter("read") == "5"
     run("umount", DISK)
 
 

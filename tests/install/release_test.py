@@ -75,21 +75,13 @@ def use_clients_from_git(dist: pathlib.Path, scratch: pathlib.Path) -> None:
     use_clients(dist, scratch / "clients/go", python, scratch / "clients/typescript")
 
 
-def run_with_wheel(dist: pathlib.Path, scratch: pathlib.Path, test: str, argument: str) -> None:
+def upgrade_sealed_cluster(dist: pathlib.Path, scratch: pathlib.Path) -> None:
+    earlier = run(ROOT / "scripts/build_earlier.sh").strip()
     run(sys.executable, "-m", "venv", scratch / "venv")
     run(scratch / "venv/bin/pip", "install", "--quiet", only(dist, "tern_cluster-*"))
     os.environ["PYTHONPATH"] = str(ROOT / "tests/languages")
-    run(scratch / "venv/bin/python", ROOT / "tests/compatibility" / test, argument, cwd=scratch)
-
-
-def run_earlier_programs(dist: pathlib.Path, scratch: pathlib.Path) -> None:
-    library = only(unpack_debs(dist, scratch), "**/libtern.so.1")
-    run_with_wheel(dist, scratch, "earlier_programs_test.py", str(library.parent))
-
-
-def upgrade_sealed_cluster(dist: pathlib.Path, scratch: pathlib.Path) -> None:
-    earlier = run(ROOT / "scripts/build_earlier.sh", "18747f8").strip()
-    run_with_wheel(dist, scratch, "sealed_upgrade_test.py", earlier)
+    test = ROOT / "tests/install/sealed_upgrade_test.py"
+    run(scratch / "venv/bin/python", test, earlier, cwd=scratch)
 
 
 STEPS: dict[str, Callable[[pathlib.Path, pathlib.Path], None]] = {
@@ -98,7 +90,6 @@ STEPS: dict[str, Callable[[pathlib.Path, pathlib.Path], None]] = {
     "crate": use_crate,
     "clients": use_packaged_clients,
     "clients-from-git": use_clients_from_git,
-    "earlier-programs": run_earlier_programs,
     "sealed-upgrade": upgrade_sealed_cluster,
 }
 

@@ -57,7 +57,10 @@ class HeapLogStorage final : public platform::Storage {
     bool is_directory(Path) override { refuse(); }
     std::int64_t file_size(Path) override { refuse(); }
     void create_directories(Path, platform::Visibility) override { refuse(); }
+    std::int64_t allocated_size(Path) override { refuse(); }
+    std::uint64_t file_identity(Path) override { refuse(); }
     bool remove(Path) override { refuse(); }
+    bool remove_directory(Path) override { refuse(); }
     void remove_all(Path) override { refuse(); }
     void rename(Path, Path) override { refuse(); }
     std::vector<std::string> list(Path) override { refuse(); }

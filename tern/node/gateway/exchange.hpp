@@ -9,7 +9,7 @@
 #include "tern/driver/security/tls_stream.hpp"
 #include "tern/node/gateway/job.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
-#include "tern/observe/web/tcp_server.hpp"
+#include "tern/platform/posix/tcp_server.hpp"
 
 namespace tern::node::gateway {
 
@@ -30,7 +30,7 @@ struct Site {
     bool is_stopping = false;
 };
 
-class Exchange final : public observe::web::Conversation {
+class Exchange final : public platform::posix::Conversation {
   public:
     explicit Exchange(Site& site);
 

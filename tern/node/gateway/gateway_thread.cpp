@@ -86,9 +86,9 @@ class GatewayThread final : private Agent {
             clock_.note_activity();
             gateway_->submit(std::move(operation), std::move(respond));
         };
-        server_.emplace(
-            observe::web::TcpServer::Options{address, connection_limit(settings), clock_, counters,
-                                             [this] { return std::make_unique<Exchange>(site_); }});
+        server_.emplace(platform::posix::TcpServer::Options{
+            address, connection_limit(settings), clock_, counters,
+            [this] { return std::make_unique<Exchange>(site_); }});
         counters.port = server_->port();
         tools::say("HTTP API at {}://{}", settings.uses_tls() ? "https" : "http",
                    address.with_port(server_->port()).to_string());
@@ -178,7 +178,7 @@ class GatewayThread final : private Agent {
     OwnCertificate certificate_;
     BufferBudget budget_;
     Site site_;
-    std::optional<observe::web::TcpServer> server_;
+    std::optional<platform::posix::TcpServer> server_;
     std::optional<Gateway> gateway_;
     std::shared_ptr<platform::LendingRunner> runner_;
 };

@@ -12,7 +12,7 @@
 #include "tern/cluster/service/program_arguments.hpp"
 #include "tern/node/clustered_node.hpp"
 #include "tern/observe/metric_set.hpp"
-#include "tern/observe/web/tcp_server.hpp"
+#include "tern/platform/posix/tcp_server.hpp"
 
 namespace tern::node {
 
@@ -58,7 +58,7 @@ struct GatewaySettings {
     }
 };
 
-struct GatewayCounters : observe::web::TcpCounters {
+struct GatewayCounters : platform::posix::TcpCounters {
     std::array<std::atomic<std::int64_t>, 600> responses{};  ///< by HTTP status
 
     std::atomic<std::int64_t> buffered_bytes{0};

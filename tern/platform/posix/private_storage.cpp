@@ -100,6 +100,15 @@ class PrivateStorage final : public Storage {
         return is_private(path) ? open_mapped(path, Access::read_only)->size()
                                 : real_.file_size(path);
     }
+    std::int64_t allocated_size(const std::string& path) override {
+        return is_private(path) ? file_size(path) : real_.allocated_size(path);
+    }
+    std::uint64_t file_identity(const std::string& path) override {
+        return is_private(path) ? 0 : real_.file_identity(path);
+    }
+    bool remove_directory(const std::string& path) override {
+        return !is_private(path) && real_.remove_directory(path);
+    }
     void create_directories(const std::string& path, Visibility visibility) override {
         if (!is_private(path)) real_.create_directories(path, visibility);
     }

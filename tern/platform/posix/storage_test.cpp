@@ -150,37 +150,6 @@ TEST_F(Files, OnlyRangesWithoutDataAreHoles) {
     EXPECT_TRUE(file->is_hole(8 * kMiB, 4 * kMiB));
 }
 
-TEST(MappingDefaults, AMappingOfTheFirstReleaseCountsAsInPlace) {
-    class InMemory final : public Mapping {
-      public:
-        Bytes bytes() noexcept override { return {}; }
-        const std::string& path() const noexcept override { return path_; }
-        void sync() override {}
-
-      private:
-        std::string path_;
-    };
-    EXPECT_TRUE(InMemory{}.is_in_place());
-}
-
-// The qualified calls run the defaults, which a Storage written for the first release inherits.
-TEST_F(Files, TheDefaultAllocatedSizeIsTheFileSize) {
-    storage_.create(path("sparse"), {})->truncate(1'000'000);
-    EXPECT_EQ(storage_.Storage::allocated_size(path("sparse")), 1'000'000);
-}
-
-TEST_F(Files, TheDefaultRemoveDirectoryRemovesOnlyEmptyDirectories) {
-    storage_.create_directories(path("full/empty"), Visibility::shared);
-    (void)storage_.create(path("full/file"), {});
-    for (const char* kept : {"full", "full/file"}) {
-        EXPECT_FALSE(storage_.Storage::remove_directory(path(kept)));
-        EXPECT_TRUE(storage_.exists(path(kept)));
-    }
-    EXPECT_FALSE(storage_.Storage::remove_directory(path("missing")));
-    EXPECT_TRUE(storage_.Storage::remove_directory(path("full/empty")));
-    EXPECT_FALSE(storage_.exists(path("full/empty")));
-}
-
 TEST_F(Files, MappingKnowsWhetherItsPathNamesAnotherFile) {
     const auto mapping = storage_.create_mapped(path("f"), 10, {});
     EXPECT_TRUE(mapping->is_in_place());

@@ -51,6 +51,9 @@ class CountedStorage final : public platform::Storage {
     std::int64_t allocated_size(const std::string& path) override {
         return storage_.allocated_size(path);
     }
+    std::uint64_t file_identity(const std::string& path) override {
+        return storage_.file_identity(path);
+    }
     void create_directories(const std::string& path, platform::Visibility visibility) override {
         storage_.create_directories(path, visibility);
     }

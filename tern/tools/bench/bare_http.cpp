@@ -9,8 +9,8 @@
 
 #include "tern/node/gateway/message.hpp"
 #include "tern/node/gateway/operation.hpp"
-#include "tern/observe/web/tcp_server.hpp"
 #include "tern/platform/posix/signals.hpp"
+#include "tern/platform/posix/tcp_server.hpp"
 #include "tern/platform/posix/wake_set.hpp"
 #include "tern/tools/bench/bare_quorum.hpp"
 #include "tern/tools/bench/benches.hpp"
@@ -46,7 +46,7 @@ class BareBatches {
 };
 
 /// Echoes each call of a request, once the quorum has them all.
-class BareConversation final : public observe::web::Conversation {
+class BareConversation final : public platform::posix::Conversation {
   public:
     explicit BareConversation(BareBatches& batches) : batches_(batches) {}
 
@@ -120,9 +120,10 @@ void serve_bare_http(const std::string& parent, const std::string& endpoint) {
         directory, platform, {},
         {.is_batching = true, .works_like_calls = true, .counted_names = kTallyKeys});
     BareBatches batches(*quorum);
-    observe::web::TcpCounters counters;
-    observe::web::TcpServer server({*address, kMaxConnections, platform.clock, counters,
-                                    [&] { return std::make_unique<BareConversation>(batches); }});
+    platform::posix::TcpCounters counters;
+    platform::posix::TcpServer server({*address, kMaxConnections, platform.clock, counters, [&] {
+                                           return std::make_unique<BareConversation>(batches);
+                                       }});
     while (!signal.is_raised()) {
         const int work = server.poll();
         batches.poll();
