@@ -127,7 +127,7 @@ TEST(Membership, ReplacesADeadMemberButRefusesWhatWouldStopTheCluster) {
             const auto answer = admin.make(change, id);
             return answer.state == ChangeState::refused ? answer.text : "";
         };
-        EXPECT_TRUE(refusal(Change::add, 3).contains("raise-level"));
+        EXPECT_TRUE(refusal(Change::remove, 7).contains("there is no member 7"));
         cluster.await_all_active();
         make(run, admin, Change::raise_level);
         cluster.lose(cluster.members()[1], true);

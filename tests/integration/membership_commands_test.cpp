@@ -49,9 +49,7 @@ class MembershipCommands : public support::MemberHosts {
 TEST_F(MembershipCommands, GrowAClusterFromOneMemberAndReturnItToLevel0) {
     start(0, {"--members", kFirst, "--service", "counter"});
     EXPECT_EQ(add(1), "1\n");
-    EXPECT_THAT(tool(0, {"add-member", "1=10.77.0.2:9000"}, 255),
-                HasSubstr("Run raise-level first"));
-    tool(0, {"raise-level"});
+    EXPECT_THAT(tool(0, {"remove-member", "7"}, 255), HasSubstr("there is no member 7"));
     tool(0, {"snapshot"});
     EXPECT_THAT(tool(0, {"add-member", "1=10.77.0.2:9000"}),
                 HasSubstr("--members 10.77.0.1:9000,10.77.0.2:9000"));

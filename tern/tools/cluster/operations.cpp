@@ -88,7 +88,7 @@ std::span<const ClusterOperation> cluster_operations() {
          {"NAME", "VALUE"},
          {Operation::set_limit}},
         {"raise-level",
-         "Allow membership changes. Aeron then refuses the directories",
+         "Store the member list, as the first change does. Aeron then refuses the directories",
          {},
          {Operation::raise_level}},
         {"add-member", "Add a learner, given as ID=HOST:PORT", {"MEMBER"}, {Operation::add}},
@@ -106,9 +106,9 @@ std::span<const ClusterOperation> cluster_operations() {
          {"MEMBER"},
          {Operation::move}},
         {"replace-member",
-         "Raise the level if needed, add, promote, then remove",
+         "Add a member, promote it, and then remove the old one",
          {"OLD-ID", "MEMBER"},
-         {Operation::raise_level, Operation::add, Operation::promote, Operation::remove},
+         {Operation::add, Operation::promote, Operation::remove},
          kLongS}};
     return kOperations;
 }

@@ -24,11 +24,7 @@ class ChangePlanner {
     ChangePlan plan() {
         const auto change = static_cast<Change>(request_.change);
         if (change == Change::raise_level) return raise_level();
-        if (!view_.configuration.id.is_set()) {
-            return refuse(
-                "the membership is fixed at level 0. Run raise-level first; Aeron and earlier "
-                "releases of Tern then refuse the members' directories");
-        }
+        if (!view_.configuration.id.is_set()) return raise_level_for(change);
         if (change == Change::add) return add();
         const bool is_former = id_ >= 0 && id_ < view_.configuration.next_member_id;
         if (change == Change::remove && target_ == nullptr && is_former) return finish();
@@ -90,8 +86,7 @@ class ChangePlanner {
     [[nodiscard]] ChangePlan raise_level() const {
         if (view_.configuration.id.is_set()) return finish();
         if (const auto* absent = first_without(&MemberCondition::is_in_contact)) {
-            return refuse(fmt::format("member {} is down, or runs Aeron or Tern before 0.3",
-                                      absent->member.id));
+            return refuse(fmt::format("member {} is down, or runs Aeron", absent->member.id));
         }
         if (const auto* other = first_without(&MemberCondition::has_same_list)) {
             return refuse(
@@ -99,6 +94,17 @@ class ChangePlanner {
                             other->member.id));
         }
         return issue();
+    }
+
+    /// Aeron refuses the directories afterwards, so a mistyped request raises nothing.
+    [[nodiscard]] ChangePlan raise_level_for(Change change) const {
+        if (change != Change::add && target_ == nullptr)
+            return refuse(fmt::format("there is no member {}", id_));
+        if (change == Change::add && target_ != nullptr)
+            return refuse(fmt::format("there is already a member {}", id_));
+        if ((change == Change::add || change == Change::move) && requested_members().size() != 1)
+            return refuse("the member's endpoints are malformed");
+        return raise_level();
     }
 
     [[nodiscard]] ClusterMembers requested_members() const {
