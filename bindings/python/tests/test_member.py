@@ -51,6 +51,7 @@ def test_an_exception_ends_the_member_and_its_message_is_not_skipped():
 
 
 TOLERANT = """
+import errno
 import tern_cluster as tern
 
 class Tolerant(tern.StateMachine):
@@ -63,6 +64,12 @@ class Tolerant(tern.StateMachine):
                 raise MemoryError
             except MemoryError as error:
                 raise ValueError("cannot build the reply") from error
+        if message == b"denied":
+            raise PermissionError("that is not your account")
+        if message == b"missing":
+            open("/no/such/file").close()
+        if message == b"full":
+            raise OSError(errno.ENOSPC, "No space left on device")
         self.answer(sender, str(int(message)))
 
     def save(self):
@@ -75,14 +82,16 @@ tern.run_service(Tolerant)
 """
 
 
-def test_a_service_can_declare_that_an_exception_fails_only_its_call():
+@pytest.mark.parametrize("fatal", ["huge", "full"])
+def test_a_service_can_declare_that_an_exception_fails_only_its_call(fatal):
     with running_cluster([sys.executable, "-c", TOLERANT]) as cluster:
         with tern.Client(cluster.endpoints) as client:
-            with pytest.raises(tern.CallFailedError):
-                client.call("seven")
+            for command in ["seven", "denied", "missing"]:
+                with pytest.raises(tern.CallFailedError):
+                    client.call(command)
             assert client.call("7") == b"7"
         with tern.PlainClient(cluster.endpoints) as plain:
-            plain.send("huge")
+            plain.send(fatal)
             assert cluster.members[0].await_exit() == 1
 
 

@@ -1,6 +1,7 @@
 """Carries exceptions from callbacks across the C ABI, which they cannot unwind through."""
 
 import contextlib
+import errno
 import re
 import select
 import sys
@@ -15,6 +16,12 @@ from ._native import ffi, lib
 _Function = TypeVar("_Function", bound=Callable[..., object])
 
 _CONTROL_CHARACTER = re.compile(r"[\x00-\x08\x0b-\x1f\x7f-\x9f\u2028\u2029]")
+
+# These match tern/base/resource_failure.hpp. A service may raise any other OSError on purpose.
+_RESOURCE_ERRORS = tuple(
+    getattr(errno, name)
+    for name in ("ENOMEM", "ENOBUFS", "EAGAIN", "EMFILE", "ENFILE", "ENOSPC", "EDQUOT", "EIO")
+)
 
 
 class _Collector(threading.local):
@@ -33,7 +40,7 @@ def callback(function: _Function) -> _Function:
 
 
 def query_callback(function: _Function) -> _Function:
-    """An exception goes to the client and is not printed, or any client could flood the log."""
+    """An exception is logged without its traceback, or any client could flood the log."""
     ffi.def_extern(error=lib.TERN_ERROR_CALLBACK, onerror=_on_query_exception)(function)
     return function
 
@@ -65,7 +72,8 @@ def _is_local(error: BaseException | None, seen: set[int]) -> bool:
         return False
     seen.add(id(error))
     return (
-        isinstance(error, (MemoryError, OSError))
+        isinstance(error, MemoryError)
+        or (isinstance(error, OSError) and error.errno in _RESOURCE_ERRORS)
         or not isinstance(error, Exception)
         or _is_local(error.__cause__, seen)
         or _is_local(error.__context__, seen)

@@ -168,8 +168,9 @@ class StateMachine(abc.ABC):
     stops_on_exception: ClassVar[bool] = True
     """Whether an exception from the callback of a log entry stops the member.
 
-    Otherwise only that entry fails, and what it has changed stays changed. MemoryError and OSError
-    always stop the member, because other members may not get them.
+    Otherwise only that entry fails, and what it has changed stays changed. MemoryError, and an
+    OSError whose errno reports an I/O error or a lack of memory, descriptors or disk space, always
+    stop the member, because other members may not get them.
     """
 
     versions: ClassVar[range] = range(1)
