@@ -54,11 +54,6 @@ void ServiceStore::apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)
     update_schema();
     if (!exists_in(schema_version_)) return entry();
     tables_.move_to_store();
-    try {
-        if (database_->pages().needs_checkpoint()) begin_checkpoint();
-    } catch (const platform::StorageError&) {  // NOLINT(bugprone-empty-catch)
-        // It would only have saved memory, and must not make the entry fail on this member.
-    }
     std::uint64_t rows_hash = 0;
     held_.clear();
     hold(!planted(Fault::failed_entry_keeps_effects));

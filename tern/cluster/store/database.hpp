@@ -17,6 +17,12 @@ namespace tern::cluster {
 
 class StorePages;
 
+/// A query has exceeded a limit. The text is Tern's own, so the caller may see it.
+class QueryLimitError : public SqlError {
+  public:
+    explicit QueryLimitError(const SqlError& cause) : SqlError(cause) {}
+};
+
 class Database : public Store {
   public:
     static constexpr std::int64_t kPageLength = 4096;
@@ -33,6 +39,7 @@ class Database : public Store {
     /// Runs a script as one transaction, without a limit on its steps. Returns the same hash.
     virtual std::uint64_t migrate(Moment moment, const std::string& script) = 0;
     /// The statements of `query` share one limit. Outside all three, statements can only read too.
+    /// If `query` throws after a limit was exceeded, this throws QueryLimitError instead.
     virtual void read(Moment moment, FunctionRef<void()> query) = 0;
 
     /// For Tern's own tables, whose names begin with `__tern_`. It may write only between entries.

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <bit>
 #include <random>
 
 #include "tern/cluster/store/sqlite_connection.hpp"
@@ -373,16 +374,54 @@ TEST_F(StoreDatabase, PutsThePagesOfAFailedCheckpointIntoTheNext) {
     EXPECT_TRUE(saved(*db_) == before);
 }
 
-TEST_F(StoreDatabase, AsksForACheckpointBeforeItsIndexOutgrowsTheCache) {
+TEST_F(StoreDatabase, RewritesItsPagesInBoundedMemoryAndSpace) {
+    constexpr int kRows = 3000;
     use_checkpoints();
-    fill(10);
-    EXPECT_FALSE(db_->pages().needs_checkpoint());
-    write(std::string(kCountTo) + "INSERT INTO t SELECT i, zeroblob(4000) FROM n", 1000);
-    EXPECT_TRUE(db_->pages().needs_checkpoint());
-    begin_checkpoint();
-    await_checkpoint();
-    EXPECT_FALSE(db_->pages().needs_checkpoint());
-    EXPECT_EQ(count(), 1010);
+    fill(0);
+    write(std::string(kCountTo) + "INSERT INTO t SELECT 0, zeroblob(4000) FROM n", kRows);
+    restart_from_checkpoint();
+    std::int64_t free_after_first = 0;
+    for (int pass = 0; pass < 4; ++pass) {
+        for (int first = 0; first < kRows; first += 100)
+            write("UPDATE t SET a = a + 1 WHERE rowid > ?1 AND rowid <= ?1 + 100", first);
+        EXPECT_LE(db_->pages().file().memory_length(), place_.cache_length);
+        if (pass == 0) free_after_first = place_.storage->free_space("/data");
+    }
+    EXPECT_GT(place_.storage->free_space("/data"), free_after_first - (1 << 20));
+    EXPECT_THROW(entry([&] {
+                     db_->execute("INSERT INTO t SELECT * FROM t");
+                     throw SqlError("the service threw");
+                 }),
+                 SqlError);
+    restart_from_checkpoint();
+    EXPECT_EQ(db_->execute("SELECT sum(a) FROM t").value().integer(), 4 * kRows);
+}
+
+/// The pages in between are never read, so they need not exist.
+TEST_F(StoreDatabase, GrowsBeyondFourTebibytes) {
+    constexpr std::size_t kPageCountOffsetInHeader = 28;
+    constexpr std::uint32_t kPages = (1U << 30) + 1;
+    fill(1);
+    std::string bytes = saved(*db_);
+    const auto big_endian = std::bit_cast<std::array<char, 4>>(std::byteswap(kPages));
+    std::ranges::copy(big_endian, bytes.begin() + kPageCountOffsetInHeader);
+    db_ = make_database({});
+    db_->load(as_bytes(bytes));
+    db_->pages().file().grow(kPages * Database::kPageLength);
+    write("INSERT INTO t VALUES (2, zeroblob(100000))");
+    EXPECT_GT(db_->page_count(), kPages);
+    EXPECT_EQ(count(), 2);
+}
+
+TEST_F(StoreDatabase, NamesTheLimitThatAQueryExceededWhateverTheServiceThrows) {
+    const auto query = [&] {
+        try {
+            db_->execute(std::string(kCountTo) + "SELECT count(*) FROM n", 100'000'000);
+        } catch (const SqlError&) {
+            throw Error("a secret");
+        }
+    };
+    EXPECT_THAT([&] { db_->read({}, query); }, ThrowsMessage<QueryLimitError>(HasSubstr("steps")));
 }
 
 TEST_F(StoreDatabase, KeepsTheServiceAwayFromItsOwnTables) {

@@ -11,6 +11,7 @@
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/store/canonical_pages.hpp"
+#include "tern/cluster/store/checkpoint/page_tree.hpp"
 #include "tern/cluster/store/database.hpp"
 #include "tern/cluster/store/sql_functions.hpp"
 #include "tern/cluster/store/sql_guard.hpp"
@@ -32,9 +33,10 @@ SqliteConnection connect_to_store(const char* vfs, const StorePlace& place) {
         "PRAGMA journal_mode=PERSIST; PRAGMA journal_size_limit=1048576; PRAGMA synchronous=OFF;"
         "PRAGMA temp_store=FILE; PRAGMA threads=0; PRAGMA mmap_size=0; PRAGMA secure_delete=ON;"
         "PRAGMA foreign_keys=ON; PRAGMA recursive_triggers=OFF; PRAGMA automatic_index=ON;"
-        "PRAGMA trusted_schema=ON; PRAGMA cache_size={}; PRAGMA reverse_unordered_selects={};",
+        "PRAGMA trusted_schema=ON; PRAGMA cache_size={}; PRAGMA reverse_unordered_selects={};"
+        "PRAGMA max_page_count={};",
         Database::kPageLength, place.cache_length / kSqliteCacheDivisor / Database::kPageLength,
-        place.reverses_unordered_rows));
+        place.reverses_unordered_rows, TreePlace::kMaxPages));
     for (const auto& [option, value] :
          {std::pair(SQLITE_DBCONFIG_DEFENSIVE, 1), std::pair(SQLITE_DBCONFIG_ENABLE_QPSG, 1),
           std::pair(SQLITE_DBCONFIG_DQS_DML, 0), std::pair(SQLITE_DBCONFIG_DQS_DDL, 0)})
@@ -120,7 +122,14 @@ class SqliteDatabase final : public Database {
     void read(Moment moment, FunctionRef<void()> query) override {
         const ScopedValue mode(mode_, Mode::query);
         checked([&] { begin(moment, kMaxSqlStepsPerQuery); });
-        query();
+        try {
+            query();
+        } catch (const AgentTermination&) {
+            throw;
+        } catch (const std::exception&) {
+            if (abort_) throw QueryLimitError(*abort_);
+            throw;
+        }
         if (failure_) throw AgentTermination(*failure_);
     }
 

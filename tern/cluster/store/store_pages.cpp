@@ -14,8 +14,6 @@ namespace {
 
 /// The hashes may take this part of the cache. With the default cache, they cover 5 GB of a store.
 constexpr std::int64_t kTreeDivisor = 4;
-/// The index of the changed pages may take this part of the cache.
-constexpr std::int64_t kIndexDivisor = 4;
 /// This part of the cache is kept for the pages that change while frozen ones fill the rest.
 constexpr std::int64_t kLeastCacheDivisor = 16;
 
@@ -23,8 +21,7 @@ constexpr std::int64_t kLeastCacheDivisor = 16;
 
 StorePages::StorePages(const StorePlace& place)
     : place_(place),
-      file_(place, [this](std::uint32_t number, StorePage& into) { read(number, into); }),
-      max_index_length_(place.cache_length / kIndexDivisor) {
+      file_(place, [this](std::uint32_t number, StorePage& into) { read(number, into); }) {
     if (place.cluster_directory.empty()) return;
     pool_.emplace(StoreDirectory(*place.storage, place.cluster_directory, place.service_id));
     if (place.is_read_only) return;
@@ -88,13 +85,7 @@ void StorePages::fail(const DamagedPage& damage) const {
                     damage.what()));
 }
 
-bool StorePages::needs_checkpoint() const noexcept {
-    return file_.index_length() > max_index_length_ && takes_checkpoints() && running_ == Job::none;
-}
-
 void StorePages::begin_checkpoint(std::int64_t position, std::uint64_t id) {
-    // If this one fails, the next is not due at once.
-    max_index_length_ = file_.index_length() + (place_.cache_length / kIndexDivisor);
     const Checkpoint name{position, id};
     pool_->directory().remove(StoreFile::failed, name);
     pool_->directory().add(StoreFile::pending, name);
@@ -128,12 +119,14 @@ void StorePages::begin_writing() {
 void StorePages::write(Frozen& frozen, const std::atomic<bool>& must_stop) const {
     const StoreDirectory& directory = pool_->directory();
     CheckpointWriter writer(directory, frozen.checkpoint.position, latest_.root);
-    for (StorePage page; const std::uint32_t number : frozen.pages->written_pages()) {
+    StorePage page;
+    frozen.pages->for_each_written([&](std::uint32_t number) {
         if (must_stop) return;
         frozen.pages->read_in_background(number, page);
         if (number == 0) clear_own_counters(page);
         writer.write(number, page);
-    }
+    });
+    if (must_stop) return;
     frozen.checkpoint.root = writer.finish(frozen.pages->size() / WorkingFile::kPageLength);
     directory.commit(frozen.checkpoint);
     directory.remove(StoreFile::pending, frozen.checkpoint);
@@ -161,7 +154,6 @@ bool StorePages::poll() {
     }
     latest_ = frozen_.front().checkpoint;
     read_from(latest_.root);
-    max_index_length_ = place_.cache_length / kIndexDivisor;
     // Freeing the pages and their file takes long too.
     auto pages = std::move(frozen_.front().pages);
     frozen_.pop_front();
@@ -180,10 +172,11 @@ void StorePages::thaw() try {
     const StoreDirectory& directory = pool_->directory();
     WorkingFile& oldest = *frozen_.front().pages;
     const auto add_to_oldest = [&](const WorkingFile& later) {
-        for (StorePage page; const std::uint32_t number : later.written_pages()) {
+        later.for_each_written([&](std::uint32_t number) {
+            StorePage page;
             static_cast<void>(later.read_written(number, page));
             oldest.write(number * WorkingFile::kPageLength, page);
-        }
+        });
     };
     for (const Frozen& each : frozen_) {
         directory.storage().rename(directory.path(StoreFile::pending, each.checkpoint),

@@ -28,8 +28,6 @@ class StorePages {
     void load(std::int64_t position, std::uint64_t id);
 
     [[nodiscard]] bool takes_checkpoints() const noexcept { return job_.has_value(); }
-    /// Whether so many pages have changed that their index takes too much of the cache.
-    [[nodiscard]] bool needs_checkpoint() const noexcept;
     /// One checkpoint may wait for another, so that a snapshot need not wait for a long one.
     [[nodiscard]] bool can_begin_checkpoint() const noexcept { return frozen_.size() < 2; }
     /// Call it between transactions. A large checkpoint waits for poll(). Throws StorageError.
@@ -59,7 +57,6 @@ class StorePages {
     std::optional<PagePool> pool_;
     Checkpoint latest_;
     std::optional<CheckpointReader> reader_;
-    std::int64_t max_index_length_;
     std::deque<Frozen> frozen_;  // The job writes the first.
     Job running_ = Job::none;
     std::optional<StoreJob> job_;

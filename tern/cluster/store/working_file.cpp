@@ -12,8 +12,11 @@
 namespace tern::cluster {
 namespace {
 
-std::uint32_t page_checksum(ConstBytes page) {
-    return static_cast<std::uint32_t>(mix_bytes(0, page));
+/// The index may take this part of the cache. Further entries go into the file.
+constexpr std::int64_t kIndexDivisor = 4;
+
+std::uint32_t page_checksum(std::uint32_t number, ConstBytes page) {
+    return static_cast<std::uint32_t>(mix_bytes(mix_word(0, number), page));
 }
 
 std::uint32_t pages_for(std::int64_t length) {
@@ -62,6 +65,7 @@ void WorkingFile::truncate(std::int64_t size) {
     auto& slots = own_.slots;
     bool has_free_blocks = false;
     for (std::uint32_t number = pages_for(size); number < pages_for(size_); ++number) {
+        recall_entry(number);
         const auto found = own_.states.find(number);
         if (found == own_.states.end()) continue;
         if (const std::uint32_t slot = found->second.slot; slot != kNone) {
@@ -74,6 +78,13 @@ void WorkingFile::truncate(std::int64_t size) {
             has_free_blocks = true;
         }
         own_.states.erase(found);
+    }
+    auto& index = own_.index_blocks;
+    for (auto next = index.lower_bound(pages_for(size + ((kEntriesPerBlock - 1) * kPageLength)) /
+                                       kEntriesPerBlock);
+         next != index.end(); next = index.erase(next)) {
+        own_.free_blocks.push_back(next->second.block);
+        has_free_blocks = true;
     }
     if (has_free_blocks) release_blocks();
     size_ = size;
@@ -95,31 +106,74 @@ bool WorkingFile::free_part() noexcept try {
     return false;  // Closing the file frees the rest.
 }
 
-std::vector<std::uint32_t> WorkingFile::written_pages() const {
+void WorkingFile::for_each_written(FunctionRef<void(std::uint32_t)> action) const {
     std::vector<std::uint32_t> numbers;
     numbers.reserve(own_.states.size());
     for (const auto& [number, state] : own_.states) numbers.push_back(number);
     std::ranges::sort(numbers);
-    return numbers;
-}
-
-bool WorkingFile::read_written(std::uint32_t number, StorePage& into) const {
-    const auto found = own_.states.find(number);
-    if (found == own_.states.end()) return false;
-    read_stored(own_.file.get(), number, found->second, into);
-    return true;
-}
-
-void WorkingFile::read_stored(platform::File* file, std::uint32_t number, const PageState& state,
-                              StorePage& into) const {
-    if (state.slot != kNone) {
-        into = *own_.slots[state.slot].bytes;
-        return;
+    auto next = numbers.begin();
+    for (const auto& [group, index] : own_.index_blocks) {
+        for (std::uint32_t i = 0; i < kEntriesPerBlock; ++i) {
+            if (!index.has_entry[i]) continue;
+            const std::uint32_t number = (group * kEntriesPerBlock) + i;
+            for (; next != numbers.end() && *next < number; ++next) action(*next);
+            action(number);
+        }
     }
-    const std::size_t length = file->read_at(state.block * kPageLength, into);
-    if ((length == into.size() && page_checksum(into) == state.checksum) ||
-        planted(Fault::store_pages_unchecked))
+    for (; next != numbers.end(); ++next) action(*next);
+}
+
+std::optional<WorkingFile::PageState> WorkingFile::find(platform::File* file,
+                                                        std::uint32_t number) const {
+    if (const auto found = own_.states.find(number); found != own_.states.end())
+        return found->second;
+    const auto index = own_.index_blocks.find(number / kEntriesPerBlock);
+    if (index == own_.index_blocks.end() || !index->second.has_entry[number % kEntriesPerBlock])
+        return std::nullopt;
+    Entry entry;
+    file->read_at(index->second.offset_of(number), std::as_writable_bytes(std::span(&entry, 1)));
+    return PageState{.block = entry.block, .checksum = entry.checksum};
+}
+
+/// A damaged entry could name another page's block, so it must match its page before that is
+/// overwritten.
+void WorkingFile::recall_entry(std::uint32_t number) {
+    const auto index = own_.index_blocks.find(number / kEntriesPerBlock);
+    if (index == own_.index_blocks.end() || !index->second.has_entry[number % kEntriesPerBlock])
         return;
+    own_.states.emplace(number, find(own_.file.get(), number).value_or(PageState{}));
+    index->second.has_entry.reset(number % kEntriesPerBlock);
+    StorePage page;
+    read_stored(own_.file.get(), number, page);
+}
+
+void WorkingFile::spill_entry(std::uint32_t number, const PageState& state) {
+    IndexBlock& index = own_.index_blocks[number / kEntriesPerBlock];
+    if (index.block == kNone) index.block = take_block();
+    const Entry entry{state.block, state.checksum};
+    own_.file->write_at(index.offset_of(number), std::as_bytes(std::span(&entry, 1)));
+    index.has_entry.set(number % kEntriesPerBlock);
+    own_.states.erase(number);
+}
+
+std::uint32_t WorkingFile::take_block() {
+    if (own_.free_blocks.empty()) return own_.block_count++;
+    const std::uint32_t block = own_.free_blocks.back();
+    own_.free_blocks.pop_back();
+    return block;
+}
+
+bool WorkingFile::read_stored(platform::File* file, std::uint32_t number, StorePage& into) const {
+    const auto state = find(file, number);
+    if (!state) return false;
+    if (state->slot != kNone) {
+        into = *own_.slots[state->slot].bytes;
+        return true;
+    }
+    const std::size_t length = file->read_at(state->block * kPageLength, into);
+    if ((length == into.size() && page_checksum(number, into) == state->checksum) ||
+        planted(Fault::store_pages_unchecked))
+        return true;
     throw AgentTermination::curable(
         fmt::format("the member must restart: page {} of the store's working file {} is damaged. "
                     "The restart rebuilds that file from a snapshot and the log. Check the disk",
@@ -133,7 +187,9 @@ void WorkingFile::read_page(std::uint32_t number, StorePage& into) const {
 
 std::int64_t WorkingFile::index_length() const noexcept {
     constexpr std::int64_t kLengthOfAState = 48;  // with the overhead of the table
-    return std::ssize(own_.states) * kLengthOfAState;
+    constexpr std::int64_t kLengthOfAnIndexBlock = 128;
+    return (std::ssize(own_.states) * kLengthOfAState) +
+           (std::ssize(own_.index_blocks) * kLengthOfAnIndexBlock);
 }
 
 std::int64_t WorkingFile::memory_length() const noexcept {
@@ -149,6 +205,7 @@ StorePage& WorkingFile::cache(std::uint32_t number, bool needs_content) {
     }
     const std::size_t index = free_slot();
     Slot& slot = own_.slots[index];
+    recall_entry(number);
     if (needs_content) read_page(number, *slot.bytes);
     own_.states[number].slot = static_cast<std::uint32_t>(index);
     slot.page = number;
@@ -185,15 +242,13 @@ void WorkingFile::write_back(Slot& slot) {
             own_.synced_file = place_.storage->open(place_.path, platform::Access::read_write);
         place_.storage->remove(place_.path);
     }
-    PageState& state = own_.states[slot.page];
-    if (state.block == kNone) {
-        if (own_.free_blocks.empty()) own_.free_blocks.push_back(own_.block_count++);
-        state.block = own_.free_blocks.back();
-        own_.free_blocks.pop_back();
-    }
+    const std::uint32_t number = std::exchange(slot.page, kNone);
+    PageState& state = own_.states[number];
+    if (state.block == kNone) state.block = take_block();
     own_.file->write_at(state.block * kPageLength, *slot.bytes);
-    state.checksum = page_checksum(*slot.bytes);
-    state.slot = slot.page = kNone;
+    state.checksum = page_checksum(number, *slot.bytes);
+    state.slot = kNone;
+    if (index_length() > place_.cache_length / kIndexDivisor) spill_entry(number, state);
     if (write_behind_ != nullptr && own_.synced_file)
         write_behind_->on_page_written(own_.synced_file);
 }

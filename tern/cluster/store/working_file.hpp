@@ -1,18 +1,22 @@
 #pragma once
 // A file that lasts as long as this object, with its latest writes in memory. It need not be
 // durable, because a restart rebuilds the store from a snapshot and the log. Each page on disk has
-// a checksum in memory.
+// a checksum, which is in memory until the index outgrows its part of the cache.
 //
 // After an exception, its content is undefined. Thread safety: its owner's thread. While nobody
-// changes it, one other thread may call written_pages() and read_in_background().
+// changes it, one other thread may call for_each_written() and read_in_background().
 
+#include <bitset>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <unordered_map>
 #include <vector>
 
 #include "tern/base/bytes.hpp"
+#include "tern/base/function_ref.hpp"
 #include "tern/cluster/store/checkpoint/page_hash.hpp"
 #include "tern/cluster/store/store_place.hpp"
 #include "tern/platform/storage.hpp"
@@ -42,13 +46,15 @@ class WorkingFile {
     void truncate(std::int64_t size);
     void grow(std::int64_t size) noexcept { size_ = size; }
 
-    /// The numbers of the pages that were written, in order.
-    [[nodiscard]] std::vector<std::uint32_t> written_pages() const;
+    /// Passes on the numbers of the pages that were written, in order.
+    void for_each_written(FunctionRef<void(std::uint32_t)> action) const;
     /// Returns false if the page was never written.
-    [[nodiscard]] bool read_written(std::uint32_t number, StorePage& into) const;
+    [[nodiscard]] bool read_written(std::uint32_t number, StorePage& into) const {
+        return read_stored(own_.file.get(), number, into);
+    }
     /// The page must have been written.
     void read_in_background(std::uint32_t number, StorePage& into) const {
-        read_stored(own_.background_file.get(), number, own_.states.at(number), into);
+        read_stored(own_.background_file.get(), number, into);
     }
     /// Frees a part of the file on disk, and returns whether any is left. No page may be read or
     /// written afterwards.
@@ -56,8 +62,7 @@ class WorkingFile {
     /// Exchanges the pages that were written with those of another file.
     void swap_pages(WorkingFile& other) noexcept { std::swap(own_, other.own_); }
 
-    /// The memory that it needs to find its pages, and that together with the cached pages.
-    [[nodiscard]] std::int64_t index_length() const noexcept;
+    /// The memory of its index and its cached pages.
     [[nodiscard]] std::int64_t memory_length() const noexcept;
     void set_cache_length(std::int64_t length) noexcept { place_.cache_length = length; }
 
@@ -70,6 +75,22 @@ class WorkingFile {
         std::uint32_t block = kNone;  ///< its place in the file on disk
         std::uint32_t checksum = 0;
     };
+    /// What the index has on disk for a page.
+    struct Entry {
+        std::uint32_t block = 0;
+        std::uint32_t checksum = 0;
+    };
+    static constexpr std::uint32_t kEntriesPerBlock = kPageLength / sizeof(Entry);
+    /// A block of the file that has the entries of consecutive pages.
+    struct IndexBlock {
+        std::uint32_t block = kNone;
+        std::bitset<kEntriesPerBlock> has_entry;
+
+        [[nodiscard]] std::int64_t offset_of(std::uint32_t number) const {
+            return (block * kPageLength) +
+                   (number % kEntriesPerBlock * std::int64_t{sizeof(Entry)});
+        }
+    };
     struct Slot {
         std::unique_ptr<StorePage> bytes;
         std::uint32_t page = kNone;
@@ -77,6 +98,7 @@ class WorkingFile {
     };
     struct Pages {
         std::unordered_map<std::uint32_t, PageState> states;
+        std::map<std::uint32_t, IndexBlock> index_blocks;  ///< for the pages that have no state
         std::vector<Slot> slots;
         std::size_t hand = 0;  // the next candidate for eviction
         std::unique_ptr<platform::File> file;
@@ -86,8 +108,13 @@ class WorkingFile {
         std::vector<std::uint32_t> free_blocks;
     };
 
-    void read_stored(platform::File* file, std::uint32_t number, const PageState& state,
-                     StorePage& into) const;
+    [[nodiscard]] std::int64_t index_length() const noexcept;
+    [[nodiscard]] std::optional<PageState> find(platform::File* file, std::uint32_t number) const;
+    /// Brings a page's entry back into memory, if it is on disk.
+    void recall_entry(std::uint32_t number);
+    void spill_entry(std::uint32_t number, const PageState& state);
+    [[nodiscard]] std::uint32_t take_block();
+    bool read_stored(platform::File* file, std::uint32_t number, StorePage& into) const;
     void read_page(std::uint32_t number, StorePage& into) const;
     StorePage& cache(std::uint32_t number, bool needs_content);
     std::size_t free_slot();
