@@ -79,7 +79,6 @@ spec:
             - --http=0.0.0.0:8080
             - --http-insecure
             - -Dtern.http.host.names=tern-http,tern-http.$(NAMESPACE),*.svc,*.svc.cluster.local
-            - -Dtern.cluster.builtin.exactly.once=true
           env:
             - name: NAMESPACE
               valueFrom:

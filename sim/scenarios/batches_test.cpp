@@ -163,7 +163,7 @@ class JournalCluster : public Journals, public MembersStage {
                     format = term && cluster::is_fence(*term) ? cluster::format_after(*term) : 0;
                 if (!cluster::is_batch_entry(entry->bytes)) continue;
                 ++count;
-                if (format != cluster::kBatchesFormat) run_.violation("no fence precedes a batch");
+                if (format < cluster::kBatchesFormat) run_.violation("no fence precedes a batch");
             }
             return count;
         });
@@ -271,26 +271,6 @@ TEST(ABatch, FollowsAFenceAfterEverySnapshotAndElection) {
         cluster.expect(cluster.call({"a", "b"}), numbers(5, 6));
         if (cluster.count_batch_entries(cluster.await_leader()) < 3)
             run.violation("a batch is missing");
-    });
-}
-
-TEST(LogFormat3, WaitsForAMemberThatKeepsTheOldOne) {
-    expect_to_work([](sim::Run& run) {
-        JournalCluster cluster(run);
-        auto& holdout = *cluster.follower();
-        holdout.node->set("tern.cluster.log.format", "2");
-        cluster.restart(holdout);
-        cluster.pass(kNanosPerSecond);
-        cluster.expect(cluster.call(growing_commands(100)), numbers(1, 100));
-        if (cluster.count_batch_entries(cluster.await_leader()) > 0)
-            run.violation("the format has changed too early");
-        holdout.node->set("tern.cluster.log.format", "3");
-        cluster.restart(holdout);
-        cluster.pass(kNanosPerSecond);
-        cluster.expect(cluster.call(growing_commands(100)), numbers(101, 200));
-        if (cluster.count_batch_entries(cluster.await_leader()) == 0)
-            run.violation("the format has not changed");
-        cluster.await_agreement();
     });
 }
 

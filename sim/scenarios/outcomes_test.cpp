@@ -4,6 +4,7 @@
 
 #include <array>
 #include <functional>
+#include <optional>
 
 #include "sim/actors/calling_actor.hpp"
 #include "sim/actors/change_actor.hpp"
@@ -29,13 +30,16 @@ struct AccountBuild {
     bool has_interest = false;  ///< Each payment starts a timer, which emits the rate.
     std::function<void()> on_payment{};
     std::int64_t balance = 0;  ///< of the running service
+    bool has_calls = true;
+    std::size_t padding = 0;  ///< Each reply ends with so many blanks.
+    std::int64_t messages = 0;
 };
 
 class AccountService final : public cluster::StateMachine {
   public:
     explicit AccountService(AccountBuild& build) : build_(build) {
         build_.balance = 0;
-        enable_exactly_once(build.limits);
+        if (build.has_calls) enable_exactly_once(build.limits);
         enable_queries();
         if (build.has_interest) enable_events({.drops_when_full = true});
     }
@@ -43,6 +47,7 @@ class AccountService final : public cluster::StateMachine {
         emit(std::to_string(build_.rate));
     }
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
+        ++build_.messages;
         const std::int64_t amount = std::stoll(std::string(as_text(message)));
         if (build_.on_payment) build_.on_payment();
         if (amount == build_.refused_amount) throw Error("the payment has failed");
@@ -50,11 +55,13 @@ class AccountService final : public cluster::StateMachine {
         if (build_.has_interest)
             cluster().schedule_timer(amount, cluster().time() + kInterestDelayMs);
         answer(sender, std::to_string(build_.balance) +
-                           std::string(build_.shows_role ? to_string(cluster().role()) : ""));
+                           std::string(build_.shows_role ? to_string(cluster().role()) : "") +
+                           std::string(build_.padding, ' '));
     }
-    void on_query(std::string_view /*caller*/, ConstBytes /*request*/,
+    void on_query(std::string_view /*caller*/, ConstBytes request,
                   std::string& reply) const override {
-        reply = std::to_string(build_.balance);
+        if (as_text(request) == "throw") throw Error("a secret");
+        reply = std::to_string(as_text(request) == "time" ? cluster().time() : build_.balance);
     }
     void save(cluster::SnapshotWriter& snapshot) override {
         snapshot.write(std::to_string(build_.balance));
@@ -149,9 +156,10 @@ class Bank : private AccountBuilds, public MembersStage {
         return tool.answer().text;
     }
 
-  private:
-    std::string ask(Member& first,
-                    const std::function<std::string(cluster::ExactlyOnceClient&)>& request) {
+    /// `meanwhile` runs at every step, outside the caller's process.
+    std::string ask(
+        Member& first, const std::function<std::string(cluster::ExactlyOnceClient&)>& request,
+        const std::function<void()>& meanwhile = [] {}) {
         std::string endpoints;
         Member* member = &first;
         for (std::size_t i = 0; i < members().size(); ++i, member = &after(*member)) {
@@ -165,14 +173,24 @@ class Bank : private AccountBuilds, public MembersStage {
                                 self.ask_to_end();
                             });
         caller.start();
-        await("a result", [&] { return result && !caller.is_running(); });
+        await("a result", [&] {
+            meanwhile();
+            return result && !caller.is_running();
+        });
         return *result;
     }
 
+  private:
     Run& run_;
 };
 
 constexpr std::int64_t kTwoWindowsNs = 2 * kNanosPerSecond;
+
+cluster::ControlRequest set_limit(std::string_view name, std::int64_t value) {
+    const auto index = std::ranges::find(cluster::kLimits, name, &cluster::LimitInfo::name) -
+                       cluster::kLimits.begin();
+    return {cluster::Operation::set_limit, static_cast<std::int32_t>(index), std::to_string(value)};
+}
 
 TEST(LoggedLimits, ChangeOnlyWhenEveryVoterHasTheNewOnes) {
     expect_to_depend_on(Fault::program_limits_used, [](sim::Run& run) {
@@ -195,12 +213,7 @@ TEST(LoggedLimits, KeepAnOperatorsChangeThroughASnapshotAndRestarts) {
         Bank bank(run, {.limits = {.max_key_bytes = 1}});
         bank.expect(bank.pay("1", "a"), "1");
         bank.expect(bank.pay("10", "b"), "refused");
-        const auto limit =
-            std::ranges::find(cluster::kLimits, "max_key_bytes", &cluster::LimitInfo::name) -
-            cluster::kLimits.begin();
-        bank.expect(
-            bank.operate({cluster::Operation::set_limit, static_cast<std::int32_t>(limit), "9000"}),
-            "9000");
+        bank.expect(bank.operate(set_limit("max_key_bytes", 9000)), "9000");
         bank.expect(bank.pay("10", "b"), "11");
         bank.operate({cluster::Operation::snapshot});
         for (auto& member : bank.members()) bank.restart(member);
@@ -483,23 +496,146 @@ TEST(AClusterWithOutcomes, LogsNothingWhileIdleAndJudgesTheLastSecondAtAnAbort) 
     });
 }
 
-TEST(LogFormat2, WaitsForAMemberThatKeepsTheOldOne) {
-    expect_to_work([](sim::Run& run) {
+TEST(TheNewestLogFormat, WaitsForAMemberThatKeepsThePreviousOne) {
+    expect_to_depend_on(Fault::format_begun_early, [](sim::Run& run) {
         Bank bank(run);
+        const auto has_begun = [&] {
+            return std::ranges::any_of(bank.members(), [](const auto& member) {
+                return has_line(member.node->notices, "the log has format 4");
+            });
+        };
         auto& holdout = bank.after(bank.await_leader());
-        holdout.node->set("tern.cluster.log.format", "1");
+        holdout.node->set("tern.cluster.log.format", "3");
         bank.restart(holdout);
+        bank.pass(kTwoWindowsNs);
         bank.expect(bank.pay("1", "a"), "1");
         bank.lose(holdout, true);
         bank.await_leader().node->kill();
         bank.expect(bank.pay("1", "b"), "2");
-        if (!bank.is(bank.await_leader(), OutcomeCondition::not_logged))
-            run.violation("the format has changed too early");
-        holdout.node->set("tern.cluster.log.format", "2");
+        if (has_begun()) run.violation("the format has changed too early");
+        holdout.node->set("tern.cluster.log.format", "4");
         bank.bring_back();
         bank.await_balance(2);
+        bank.pass(kTwoWindowsNs);
         bank.expect(bank.pay("1", "a"), "1");
-        bank.await("the new format", [&] { return bank.is(holdout, OutcomeCondition::agreed); });
+        if (!has_begun()) run.violation("the format has not changed");
+        bank.operate({cluster::Operation::snapshot});
+        bank.restart(holdout);
+        bank.expect(bank.pay("1", "c"), "3");
+        bank.await_balance(3);
+    });
+}
+
+/// Pays 1 with each of `count` keys, stamped with the beginning of the log. Returns how many were
+/// refused.
+int pay_with_keys(cluster::ExactlyOnceClient& client, int count) {
+    int refused = 0;
+    for (int i = 0; i < count; ++i) {
+        try {
+            client.call("1", {.key = std::to_string(i), .stamp = cluster::ClusterStamp{}});
+        } catch (const cluster::CallError& error) {
+            if (error.refusal() != cluster::CallRefusal::too_old) throw;
+            ++refused;
+        }
+    }
+    return refused;
+}
+
+TEST(ALoweredKeyTimeout, LetsNoStampedRepeatBeAppliedAgain) {
+    expect_to_depend_on(Fault::lowered_timeout_not_logged, [](sim::Run& run) {
+        constexpr int kKeys = 80;
+        Bank bank(run, {}, 3, {{"tern.cluster.log.format", run.seed() % 2 == 0 ? "4" : "3"}});
+        auto& first = bank.members().front();
+        bank.ask(first, [](auto& client) { return std::to_string(pay_with_keys(client, kKeys)); });
+        bank.pass(3 * kNanosPerSecond);
+        ChangeActor tool(run, *first.host, first.node->layout(),
+                         set_limit("key_timeout", 2 * kNanosPerSecond));
+        std::optional<bool> is_lowering;
+        const std::string refused = bank.ask(
+            first,
+            [&](auto& client) {
+                client.call("0");
+                is_lowering = false;
+                return std::to_string(pay_with_keys(client, kKeys));
+            },
+            [&] {
+                if (is_lowering && !std::exchange(*is_lowering, true)) tool.start();
+            });
+        if (refused == "0") run.violation("the timeout was not lowered during the repeats");
+        bank.await("the tool to exit", [&] { return !tool.is_running(); });
+        bank.expect(bank.query(first), std::to_string(kKeys));
+    });
+}
+
+/// The keys take several entries to go, and a member restarts from a snapshot in between.
+TEST(DueKeys, FillNoTableAndLeaveTheMembersEqual) {
+    expect_to_depend_on(Fault::due_keys_fill_table, [](sim::Run& run) {
+        constexpr int kKeys = 80;
+        Bank bank(run, {.padding = 7000});
+        auto& first = bank.members().front();
+        const std::string padding(7000, ' ');
+        bank.ask(first, [&](auto& client) { return std::to_string(pay_with_keys(client, kKeys)); });
+        bank.operate(set_limit("max_key_bytes", 9000));
+        bank.expect(bank.pay("1", "new"), "refused");
+        bank.operate(set_limit("key_timeout", kNanosPerSecond));
+        bank.pass(kTwoWindowsNs);
+        bank.expect(bank.pay("1", "new"), std::to_string(kKeys + 1) + padding);
+        bank.operate({cluster::Operation::snapshot});
+        bank.restart(bank.after(bank.await_leader()));
+        bank.expect(bank.pay("1", std::to_string(kKeys - 1)), std::to_string(kKeys + 2) + padding);
+        bank.await_balance(kKeys + 2);
+        bank.finish();
+    });
+}
+
+TEST(ARefusedCall, ReachesNoServiceUntilEveryMemberTakesCalls) {
+    expect_to_depend_on(Fault::probe_reaches_plain_service, [](sim::Run& run) {
+        Bank bank(run, {.has_calls = false});
+        for (auto& member : bank.members()) {
+            bank.expect(bank.pay("1"), "refused");
+            for (auto& each : bank.members()) {
+                if (bank.build_of(each).messages > 0) run.violation("a service has seen the probe");
+            }
+            bank.build_of(member).has_calls = true;
+            bank.restart(member);
+            bank.pass(kTwoWindowsNs);
+        }
+        bank.expect(bank.pay("1"), "1");
+    });
+}
+
+TEST(AQuery, SeesTheLeadersTimeWhateverItsMembersClockSays) {
+    expect_to_depend_on(Fault::query_time_stands, [](sim::Run& run) {
+        Bank bank(run);
+        auto& leader = bank.await_leader();
+        bank.after(leader).host->clock().jump(3'600 * kNanosPerSecond);
+        bank.pass(10 * kNanosPerSecond);
+        for (auto& member : bank.members()) {
+            const auto now_ms = [&] { return leader.host->clock().epoch_ms(); };
+            const std::int64_t before_ms = now_ms();
+            const auto time_ms =
+                std::stoll(bank.ask(member, [](auto& client) { return client.query("time"); }));
+            if (time_ms < before_ms || time_ms > now_ms())
+                run.violation(fmt::format("a query's time is off by {} ms", time_ms - before_ms));
+        }
+    });
+}
+
+TEST(AQuery, ShowsItsExceptionOnlyToTheOperator) {
+    expect_to_work([](sim::Run& run) {
+        Bank bank(run);
+        auto& member = bank.members().front();
+        member.node->set_may_fail(true);
+        const std::string error = bank.ask(member, [](auto& client) -> std::string {
+            try {
+                return client.query("throw");
+            } catch (const cluster::QueryError& failure) {
+                return failure.what();
+            }
+        });
+        bank.expect(error,
+                    "the service threw in on_query: `tern errors` on member 0 shows the exception");
+        await_error(run, member, "a secret");
     });
 }
 

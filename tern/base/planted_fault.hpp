@@ -386,6 +386,12 @@
     X(catchup_chases_leader, "cluster", "a follower with a slow disk never ends its catch-up")     \
     X(false_alarm_repeated, "cluster", "a follower keeps giving up on a busy leader")              \
     X(slow_query_repeated, "cluster", "a client repeats a slow query on every member")             \
+    X(keys_expire_at_once, "cluster", "one entry deletes every key that is due")                   \
+    X(due_keys_fill_table, "cluster", "keys that are due make new ones be refused")                \
+    X(lowered_timeout_not_logged, "cluster", "a repeat of a forgotten key is applied again")       \
+    X(probe_reaches_plain_service, "cluster", "a refused call changes a service's state")          \
+    X(query_time_stands, "cluster", "a query sees the time of the last entry")                     \
+    X(format_begun_early, "cluster", "a member cannot read the log during an upgrade")             \
     X(archive_peer_unchecked, "archive", "a peer's archive rights are not checked")
 
 namespace tern {

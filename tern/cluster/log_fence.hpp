@@ -1,8 +1,8 @@
 #pragma once
 // A log entry that stops every reader which would misread the entries after it (ONC-7).
 //
-// Aeron and Tern 0.3 skip entries that they do not know, but stop at a new term whose application
-// version they do not implement. A fence is therefore encoded as such a term, without a leader.
+// Aeron skips entries that it does not know, but stops at a new term whose application version it
+// does not implement. A fence is therefore encoded as such a term, without a leader.
 
 #include <cstdint>
 
@@ -12,12 +12,15 @@
 namespace tern::cluster {
 
 /// Format 1 adds extended calls, format 2 the entries of outcome_messages.hpp, and format 3 that of
-/// batch_entry.hpp.
+/// batch_entry.hpp. From format 4 on, each entry does a bounded amount of work on the tables.
 inline constexpr std::int32_t kExtendedCallsFormat = 1;
 inline constexpr std::int32_t kOutcomesFormat = 2;
 inline constexpr std::int32_t kBatchesFormat = 3;
+inline constexpr std::int32_t kBoundedWorkFormat = 4;
 /// The newest log format that this release reads.
-inline constexpr std::int32_t kLogFormat = kBatchesFormat;
+inline constexpr std::int32_t kLogFormat = kBoundedWorkFormat;
+/// The previous release reads this format, so a cluster that is held at it can be rolled back.
+inline constexpr std::int32_t kPreviousLogFormat = kBatchesFormat;
 inline constexpr std::int32_t kFenceLeaderId = -2;
 
 [[nodiscard]] constexpr bool is_fence(const wire::cluster::NewLeadershipTermEvent& event) {

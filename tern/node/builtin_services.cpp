@@ -28,11 +28,9 @@ using cluster::ClusteredService;
 /// What the three have in common: answering, and snapshots as a sequence of messages.
 class BuiltinService : public ClusteredService {
   public:
-    void announce_exactly_once(bool is_announced) noexcept { is_announced_ = is_announced; }
-
     void on_start(Cluster& cluster, client::Image* snapshot) override {
         cluster_ = &cluster;
-        calls_.emplace(cluster, cluster::ExactlyOnceLimits{}, is_announced_);
+        calls_.emplace(cluster, cluster::ExactlyOnceLimits{});
         if (snapshot == nullptr) return;
         bool complete = false;
         bool is_first = true;
@@ -61,7 +59,7 @@ class BuiltinService : public ClusteredService {
                             const client::Header&) override {
         calls_->dispatch(session, message, [&](ConstBytes command) { apply(session, command); });
     }
-    /// Until a call arrives, the snapshot has the format of earlier releases.
+    /// Until a call arrives, the snapshot has no table.
     void on_take_snapshot(client::ExclusivePublication& snapshot) final {
         if (calls_->tables().has_callers() || calls_->tables().outcomes().is_on()) {
             cluster::SnapshotWriter writer(*cluster_, snapshot);
@@ -132,14 +130,13 @@ class BuiltinService : public ClusteredService {
         return message.size() > sizeof(std::int64_t) && as_text(message).starts_with("TERNREC");
     }
     Cluster* cluster_ = nullptr;
-    bool is_announced_ = false;
     std::optional<cluster::CallDispatcher> calls_;
     SessionAnswers answers_;
 };
 
 class EchoService final : public BuiltinService {
   public:
-    /// Probes count too, as they do on a member of an earlier release.
+    /// Probes count too, because stored snapshots have counted them.
     void on_session_message(ClientSession* session, std::int64_t timestamp, ConstBytes message,
                             const client::Header& header) override {
         ++count_;
@@ -292,23 +289,13 @@ std::unique_ptr<ClusteredService> make_kv_service(std::shared_ptr<KvState> state
     return std::make_unique<KvService>(std::move(state));
 }
 
-bool announces_exactly_once(const Properties& properties) {
-    return properties.get_bool("tern.cluster.builtin.exactly.once", false);
-}
-
-std::unique_ptr<ClusteredService> make_builtin_service(std::string_view name,
-                                                       bool announces_exactly_once) {
+std::unique_ptr<ClusteredService> make_builtin_service(std::string_view name) {
     if (name == "none") return nullptr;
-    std::unique_ptr<BuiltinService> service;
-    if (name == "echo") service = std::make_unique<EchoService>();
-    if (name == "counter") service = std::make_unique<CounterService>();
-    if (name == "kv") service = std::make_unique<KvService>(std::make_shared<KvState>());
-    if (!service) {
-        throw ConfigurationError(
-            fmt::format("unknown service '{}': expected none, echo, counter or kv", name));
-    }
-    service->announce_exactly_once(announces_exactly_once);
-    return service;
+    if (name == "echo") return std::make_unique<EchoService>();
+    if (name == "counter") return std::make_unique<CounterService>();
+    if (name == "kv") return make_kv_service(std::make_shared<KvState>());
+    throw ConfigurationError(
+        fmt::format("unknown service '{}': expected none, echo, counter or kv", name));
 }
 
 }  // namespace tern::node

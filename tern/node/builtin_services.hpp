@@ -16,7 +16,6 @@
 #include <memory>
 #include <string_view>
 
-#include "tern/base/properties.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/node/kv_state.hpp"
 
@@ -26,13 +25,9 @@ namespace tern::node {
 inline constexpr std::array<std::byte, 9> kCounterLast{
     {{}, {}, {}, {}, {}, {}, {}, {}, std::byte{1}}};
 
-/// Whether a built-in service invites clients to use exactly-once commands. It is off by default,
-/// because a member of an earlier release would misread them. Throws ConfigurationError.
-[[nodiscard]] bool announces_exactly_once(const Properties& properties);
-
 /// By name; null for "none". Throws ConfigurationError for names it does not know.
 [[nodiscard]] std::unique_ptr<cluster::ClusteredService> make_builtin_service(
-    std::string_view name, bool announces_exactly_once = false);
+    std::string_view name);
 /// "kv" on a state that its owner can look at between the service's callbacks.
 [[nodiscard]] std::unique_ptr<cluster::ClusteredService> make_kv_service(
     std::shared_ptr<KvState> state);

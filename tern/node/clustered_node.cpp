@@ -386,10 +386,12 @@ void ClusteredNode::start_watcher() {
     watcher_ = std::make_unique<cluster::ServiceWatcher>(
         *container_, cluster::ServiceWatcher::Hooks{.on_warning = context_.error_handler,
                                                     .on_blocked_close = context_.on_blocked_close,
-                                                    .on_check = [this] {
-                                                        if (scheduler_)
-                                                            scheduler_->check_progress();
-                                                    }});
+                                                    .on_check =
+                                                        [this] {
+                                                            if (scheduler_)
+                                                                scheduler_->check_progress();
+                                                        },
+                                                    .on_progress = context_.on_service_progress});
 }
 
 void ClusteredNode::start_cluster() {

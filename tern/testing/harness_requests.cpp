@@ -155,7 +155,7 @@ cluster::QueryReply ServiceHarness::read(const cluster::ServiceQuery& query) {
             "query {}: {}{}", quote(as_text(query.request)), kChangingQueryCause,
             contrast("before it, the service", before, "after it, the service", after)));
     };
-    return finishing_with(compare, [&] { return host_->query(query); });
+    return finishing_with(compare, [&] { return host_->query(query, time()); });
 }
 
 std::vector<cluster::ServiceEvent> ServiceHarness::read_events(

@@ -87,7 +87,6 @@ struct ClusterParts {
 ClusterParts read_parts(const Properties& properties, const platform::Platform& platform) {
     // All parts of a node may share one file: what is for the others is no mistake.
     static_cast<void>(archive::ArchiveContext::from_properties(properties));
-    static_cast<void>(node::announces_exactly_once(properties));
     for (const char* name :
          {"tern.node.threading", "tern.node.idle.strategy", "tern.metrics.listen",
           "tern.metrics.host.names", "tern.driver.profile", "tern.driver.xdp.interfaces",
@@ -134,7 +133,7 @@ void run_service(const PartOptions& options) {
     PartProcess process(platform);
     const Properties properties = read_configuration(options.configuration, platform);
     cluster::ServiceContainerContext context = read_parts(properties, platform).container;
-    context.service = make_named_service(options.service, node::announces_exactly_once(properties));
+    context.service = make_named_service(options.service);
     context.error_handler = process.error_handler();
     context.termination_hook = process.termination_hook();
     const auto container = launch_once_free(platform, process.stop(), [&] {

@@ -209,7 +209,7 @@ def main(arguments: Sequence[str]) -> None:
     random.seed(options.seed)
     tern = options.programs / "tern"
     with running_rig() as rig:
-        service = ["--service", "kv", "-Dtern.cluster.builtin.exactly.once=true"]
+        service = ["--service", "kv"]
         cluster = NetworkCluster(rig, tern, tern, "node", *service)
         pinned = [start_pinned_gateway(rig, tern, cluster, n) for n in range(len(cluster.hosts))]
         history = record(cluster, pinned, options.faults)

@@ -28,9 +28,11 @@ class ClusterRollback : public ::testing::Test {
     }
 
     void start(std::int32_t id, Build build) {
-        rig_.start(id, [&](const RigMember& member) {
+        rig_.start(id, [&](RigMember member) {
+            if (build == Build::current && is_format_held_)
+                member.files.set("tern.cluster.log.format", "3");
             return ClusterRig::launch_node(build == Build::earlier ? earlier_ : TERN_BINARY,
-                                           "counter", member);
+                                           service_, member);
         });
     }
 
@@ -56,6 +58,8 @@ class ClusterRollback : public ::testing::Test {
     static constexpr std::int64_t kReplies = 2000;
     const char* earlier_ = std::getenv("TERN_EARLIER_BINARY");  // NOLINT(concurrency-mt-unsafe)
     ClusterRig rig_{2 * kNanosPerSecond};
+    std::string service_ = "counter";
+    bool is_format_held_ = false;
 };
 
 TEST_F(ClusterRollback, DISABLED_MembersAreUpgradedAndRolledBackUnderLoad) {
@@ -84,106 +88,107 @@ TEST_F(ClusterRollback, DISABLED_MembersAreUpgradedAndRolledBackUnderLoad) {
     rig_.shut_down();
 }
 
-TEST_F(ClusterRollback, DISABLED_TheEarlierBuildStopsBeforeACallThatItWouldSkip) {
-    const auto with_calls = [](RigMember member) {
-        member.files.set("tern.cluster.builtin.exactly.once", "true");
-        return ClusterRig::launch_tern(member);
-    };
-    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.start(id, with_calls);
-    const std::int32_t absent = (rig_.await_all_in_office() + 1) % ClusterRig::kMembers;
-    rig_.terminate(absent);
-    constexpr std::int64_t kOne = 1;
-    cluster::ClusterClientContext context;
-    context.ingress_endpoints = rig_.user().ingress_endpoints();
-    node::exactly_once_client(context)->call(as_text(std::as_bytes(std::span(&kOne, 1))),
-                                             {.key = "first"});
-
-    start(absent, Build::earlier);
-    EXPECT_NE(rig_.await_end(absent), 0);
-    EXPECT_THAT(rig_.output(absent), ::testing::ContainsRegex("incompatible version|has format 2"));
-    rig_.start(absent, with_calls);
+TEST_F(ClusterRollback, DISABLED_TheEarlierBuildStopsAtAFormatThatItCannotRead) {
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::current);
+    const std::int32_t leader = rig_.await_all_in_office();
+    rig_.await("the new format", [&] {
+        expect_exit(*start_tern({"counter", "add", "1", "-e", rig_.user().ingress_endpoints()}), 0);
+        return rig_.output(leader).contains("the log has format 4");
+    });
+    const std::int32_t follower = (leader + 1) % ClusterRig::kMembers;
+    rig_.terminate(follower);
+    start(follower, Build::earlier);
+    EXPECT_NE(rig_.await_end(follower), 0);
+    EXPECT_THAT(rig_.output(follower),
+                ::testing::ContainsRegex("incompatible version|has format 4"));
+    start(follower, Build::current);
     rig_.expect_same_snapshots();
 }
 
-TEST_F(ClusterRollback, DISABLED_ExactlyOnceCallsAreUsedOnlyBetweenUpgradeAndRollback) {
-    std::int64_t total = 0;
-    const auto add = [&] {
-        const auto tool =
-            start_tern({"counter", "add", "1", "--endpoints", rig_.user().ingress_endpoints()});
-        EXPECT_EQ(expect_exit(*tool, 0), fmt::format("{}\n", ++total));
-    };
-    const auto roll = [&](Build build, const Settings& settings) {
-        for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
-            rig_.terminate(id);
-            rig_.await_leader_after(id);
-            rig_.start(id, [&](RigMember member) {
-                for (const auto& [name, value] : settings) member.files.set(name, value);
-                return ClusterRig::launch_node(build == Build::earlier ? earlier_ : TERN_BINARY,
-                                               "counter", member);
-            });
-            rig_.await_all_in_office();
-            add();
-            rig_.expect_same_snapshots();
-            add();  // The next member replays this one.
-        }
-    };
-    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::earlier);
-    rig_.await_all_in_office();
-    add();
-    roll(Build::current, {});
-    const Settings::value_type old_format{"tern.cluster.log.format", "1"};
-    roll(Build::current, {old_format, {"tern.cluster.builtin.exactly.once", "true"}});
-    roll(Build::current, {old_format});
-    roll(Build::earlier, {});
-}
-
-/// Every command adds 1, so the replies count up exactly if each call is applied once.
-TEST_F(ClusterRollback, DISABLED_CallsAndKeysSurviveAnUpgradeUnderLoad) {
-    rig_.set("tern.cluster.builtin.exactly.once", "true");
-    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::earlier);
-    rig_.await_all_in_office();
-    constexpr std::int64_t kOne = 1;
-    const auto one = std::as_bytes(std::span(&kOne, 1));
-    cluster::ClusterClientContext context;
-    context.ingress_endpoints = rig_.user().ingress_endpoints();
-    const auto call_with_key = [&] {
-        return node::exactly_once_client(context)->call(as_text(one), {.key = "first"});
-    };
-    const auto first_reply = call_with_key();
-
-    std::int64_t total = 1;
-    const auto on_result = [&](const cluster::CallResult& result) {
-        if (result.status != cluster::CallStatus::ok) throw Error(std::string(result.error));
-        if (load<std::int64_t>(result.reply.data()) != ++total)
-            throw Error(fmt::format("the reply to call {} is not {}", result.id, total));
-    };
-    const auto client = node::exactly_once_client(
-        context, {.on_result = on_result, .timeout_ns = 2 * kPatienceNs, .max_calls = 256});
-    const auto call_until = [&](const std::function<bool()>& is_done) {
-        const auto least = total + kReplies;
-        rig_.await("the replies", [&] {
-            client->poll();
-            while (client->call_async(one)) {
-            }  // These are in flight during the next step.
-            return total >= least && is_done();
-        });
-    };
-    const auto has_format_2 = [&] {
-        return (rig_.output(0) + rig_.output(1) + rig_.output(2)).contains("log format 2");
-    };
-    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
-        call_until([] { return true; });
-        EXPECT_FALSE(has_format_2()) << "member " << id << " cannot read it yet";
-        rig_.terminate(id);
-        call_until([] { return true; });
-        start(id, Build::current);
-        call_until([&] { return rig_.is_in_office(id); });
-        rig_.expect_same_snapshots();
+/// Every call adds 1, so the replies count up exactly if each is applied once. Each has its own
+/// key, and keys expire throughout, so members with different rules would write different
+/// snapshots.
+class ClusterRollbackWithCalls : public ClusterRollback,
+                                 public ::testing::WithParamInterface<const char*> {
+  protected:
+    ClusterRollbackWithCalls() {
+        service_ = GetParam();
+        rig_.set("tern.cluster.builtin.exactly.once", "true");  // The earlier build needs it.
+        context_.ingress_endpoints = rig_.user().ingress_endpoints();
     }
-    call_until(has_format_2);
-    EXPECT_EQ(call_with_key(), first_reply);
-    rig_.expect_same_snapshots();
+
+    [[nodiscard]] bool is_sql() const { return service_ == "sql"; }
+    [[nodiscard]] std::int64_t total_in(std::string_view reply) const {
+        return is_sql() ? std::stoll(std::string(reply.substr(reply.find("[[") + 2)))
+                        : load<std::int64_t>(as_bytes(reply).data());
+    }
+    void begin_calls() {
+        const auto on_result = [this](const cluster::CallResult& result) {
+            if (result.status != cluster::CallStatus::ok) throw Error(std::string(result.error));
+            if (total_in(as_text(result.reply)) != ++total_)
+                throw Error(fmt::format("the reply to call {} is not {}", result.id, total_));
+        };
+        client_ = node::exactly_once_client(
+            context_, {.on_result = on_result, .timeout_ns = 2 * kPatienceNs, .max_calls = 256});
+        if (is_sql()) client_->call("CREATE TABLE total AS SELECT 0 AS n");
+        expect_exit(*start_tern({"cluster-tool", rig_.member(0).files.cluster_directory(),
+                                 "set-limit", "key_timeout", "15s"}),
+                    0);
+    }
+    /// Calls are still in flight when it returns.
+    void call_until(const std::function<bool()>& is_done) {
+        constexpr std::int64_t kOne = 1;
+        const ConstBytes command = is_sql() ? as_bytes("UPDATE total SET n = n + 1 RETURNING n")
+                                            : std::as_bytes(std::span(&kOne, 1));
+        const auto least = total_ + kReplies;
+        rig_.await("the replies", [&] {
+            client_->poll();
+            while (client_->call_async(command, {.key = std::to_string(keys_)})) ++keys_;
+            return total_ >= least && is_done();
+        });
+        const std::int64_t acknowledged = total_;
+        EXPECT_GE(total_in(client_->query("SELECT n FROM total")), acknowledged);
+    }
+    void roll(Build build, const std::function<void()>& before_each) {
+        for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) {
+            call_until([] { return true; });
+            before_each();
+            rig_.terminate(id);
+            call_until([] { return true; });
+            start(id, build);
+            call_until([&] { return rig_.is_in_office(id); });
+            rig_.expect_same_snapshots();
+        }
+    }
+    [[nodiscard]] bool has_new_format() const {
+        return (rig_.output(0) + rig_.output(1) + rig_.output(2)).contains("the log has format 4");
+    }
+
+  private:
+    cluster::ClusterClientContext context_;
+    decltype(node::exactly_once_client(context_)) client_;
+    std::int64_t keys_ = 0;
+    std::int64_t total_ = 0;
+};
+
+TEST_P(ClusterRollbackWithCalls, DISABLED_LoseNoCallWhileTheFormatIsHeldAndWhenItChanges) {
+    for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) start(id, Build::earlier);
+    rig_.await_all_in_office();
+    begin_calls();
+    const auto expect_old_format = [&] { EXPECT_FALSE(has_new_format()); };
+    is_format_held_ = true;
+    roll(Build::current, expect_old_format);
+    const auto expiry_ns = rig_.platform().clock.nano_time() + (16 * kNanosPerSecond);
+    call_until([&] { return rig_.platform().clock.nano_time() > expiry_ns; });
+    roll(Build::earlier, expect_old_format);
+
+    is_format_held_ = false;
+    roll(Build::current, expect_old_format);
+    call_until([&] { return has_new_format(); });
+    roll(Build::current, [] {});
 }
+
+INSTANTIATE_TEST_SUITE_P(Services, ClusterRollbackWithCalls, ::testing::Values("counter", "sql"));
 
 }  // namespace
 }  // namespace tern::support

@@ -15,7 +15,6 @@ namespace {
 class ExactlyOnceCalls : public ::testing::Test {
   protected:
     ExactlyOnceCalls() {
-        rig_.set("tern.cluster.builtin.exactly.once", "true");
         for (std::int32_t id = 0; id < ClusterRig::kMembers; ++id) rig_.start(id);
         rig_.await_all_in_office();
     }

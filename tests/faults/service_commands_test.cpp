@@ -12,9 +12,8 @@
 #include <vector>
 
 #include "tern/base/duration.hpp"
-#include "tern/node/builtin_services.hpp"
 #include "tern/test_paths.hpp"
-#include "tern/tools/clients/service_client.hpp"
+#include "tern/tools/clients/calling_client.hpp"
 #include "tests/support/cluster_rig.hpp"
 
 namespace tern::support {
@@ -79,12 +78,12 @@ constexpr const char* kEndpoints = "AERON_CLUSTER_INGRESS_ENDPOINTS";
 TEST(ServiceClientMain, DISABLED_Run) {
     tools::ServiceOptions options;
     options.timeout_s = 100;
-    tools::ServiceClient client(options, {.question = node::kCounterLast, .offset = 8});
+    tools::CallingClient client(options);
     const std::int64_t one = 1;
     for (int numbers = 0; std::cin >> numbers;) {
         for (int i = 0; i < numbers; ++i) {
             const auto total = client.change(std::as_bytes(std::span(&one, 1)));
-            fmt::print("{}\n", load<std::int64_t>(total.data()));
+            fmt::print("{}\n", load<std::int64_t>(as_bytes(total).data()));
             std::fflush(stdout);
         }
     }

@@ -71,6 +71,14 @@ class HttpTest(unittest.TestCase):
         server.await_log(": ready")
         return server
 
+    def test_a_query_that_outlasts_the_timeout_is_not_to_be_repeated(self) -> None:
+        api = Caller(self.member(SHORT).port)
+        pathlib.Path("hold").touch()
+        self.addCleanup(pathlib.Path("hold").absolute().unlink)
+        reply = api.send("POST /v1/query", b"hold")
+        self.assertEqual(reply.error, "500 failed failed")
+        self.assertIn(b"still running", reply.body)
+
     def test_calls_queries_and_keys(self) -> None:
         api = Caller(self.member().port)
         for _ in range(2):
@@ -235,7 +243,7 @@ class HttpTest(unittest.TestCase):
         self.assertEqual(api.send("POST /v1/query").body, b":50")
 
     def test_a_member_that_joins_serves_a_built_in_service(self) -> None:
-        node = "node --service echo --http 0 -Dtern.cluster.builtin.exactly.once=true"
+        node = "node --service echo --http 0"
         self.start("tern", f"{node} --data d0").await_log(": ready")
         listed = "localhost:9000,localhost:9100"
         api = Caller(self.start("tern", f"{node} --data d1 --id 1 --members {listed} --join").port)

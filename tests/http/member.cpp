@@ -41,6 +41,7 @@ class CallerEcho final : public tern::cluster::StateMachine {
     /// A query that is not empty gives the length of its reply.
     void on_query(std::string_view caller, tern::ConstBytes query,
                   std::string& reply) const override {
+        if (tern::as_text(query) == "hold") return hold();
         reply = fmt::format("{}:{}", caller, count_);
         if (!query.empty()) reply.resize(std::stoul(std::string(tern::as_text(query))));
     }

@@ -124,7 +124,7 @@ TEST_F(ExactlyOnceInNode, AMillionQueriesLeaveTheLogUnchanged) {
 /// The terms are short, so some bursts begin at the end of one.
 TEST_F(ExactlyOnceInNode, EveryWaitEndsWithAResult) {
     constexpr int kRequests = 20'000;
-    start(node::make_builtin_service("echo", true));
+    start(node::make_builtin_service("echo"));
     int results = 0;
     const auto count = [&](const auto& result) { results += as_text(result.reply) == "r" ? 1 : 0; };
     const auto client = node::exactly_once_client(
@@ -173,7 +173,7 @@ TEST_F(ExactlyOnceInNode, SeveralThreadsWaitThroughARestart) {
 TEST_F(ExactlyOnceInNode, RepliesKeepArrivingWhileTheCallerIsBusy) {
     constexpr int kCalls = 1000;
     const std::string command(1024, 'c');
-    start(node::make_builtin_service("echo", true));
+    start(node::make_builtin_service("echo"));
     auto with_long_terms = context("16m");
     with_long_terms.egress_channel = "aeron:udp?endpoint=localhost:0|term-length=16m";
     const auto client =
@@ -281,13 +281,10 @@ TEST_F(ExactlyOnceInNode, CallsEndWhenThereIsNoCluster) {
     expect_error(*client, "count", Status::not_applied, "closed");
 }
 
-TEST_F(ExactlyOnceInNode, ABuiltInServiceTakesNewClientsOnlyWhenAnnounced) {
+TEST_F(ExactlyOnceInNode, ABuiltInServiceTakesCalls) {
     const auto put = node::encode_kv_command(node::KvOperation::put, "key", "value");
     start(node::make_builtin_service("kv"));
     const auto client = node::exactly_once_client(context());
-    expect_error(*client, as_text(put), Status::not_applied, "tern.cluster.builtin.exactly.once");
-    node_.close();
-    start(node::make_builtin_service("kv", true));
     EXPECT_EQ(client->call(put), std::string(1, '\0'));
     EXPECT_EQ(tool({"kv", "put", "colour", "green"}, 0), "done\n");
     EXPECT_EQ(tool({"kv", "delete", "key"}, 0), "done\n");

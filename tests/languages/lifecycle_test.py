@@ -109,6 +109,6 @@ def check_all(command):
 
 
 if __name__ == "__main__":
-    node = f"{shlex.quote(str(TERN))} node --service echo -Dtern.cluster.builtin.exactly.once=true"
+    node = f"{shlex.quote(str(TERN))} node --service echo"
     with concurrent.futures.ThreadPoolExecutor(2) as pool:
         list(pool.map(check_all, [node, *sys.argv[1:]]))

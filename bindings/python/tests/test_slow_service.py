@@ -77,6 +77,38 @@ def test_a_cluster_survives_a_slow_burst_replay_save_and_load():
         assert all("loaded 10" in member.output() for member in cluster.members)
 
 
+MANY_RECORDS = """
+import pathlib, sys, time
+import tern_cluster as tern
+
+class Slow(tern.StateMachine):
+    def on_message(self, sender, message):
+        pass
+
+    def save(self):
+        return [bytes(20_000)] * 2000
+
+    def load(self, record):
+        if not pathlib.Path({go!r}).exists():
+            time.sleep(0.05)
+
+tern.run_service(Slow)
+"""
+
+
+def test_a_long_load_of_many_records_shows_its_progress(tmp_path):
+    program = MANY_RECORDS.format(go=str(tmp_path / "go"))
+    with running_cluster([sys.executable, "-c", program]) as cluster:
+        [member] = cluster.members
+        assert member.tool("snapshot")
+        member.kill()
+        member.start()
+        member.await_output("service 0 is loading its snapshot: ")
+        (tmp_path / "go").touch()
+        member.await_output(": ready")
+        assert "has been in" not in member.output()
+
+
 def test_sigterm_ends_a_member_whose_callback_never_returns(tmp_path):
     with running_cluster(IMPATIENT) as cluster, tern.PlainClient(cluster.endpoints) as client:
         [member] = cluster.members

@@ -30,8 +30,7 @@ bool has_call_flag(ConstBytes call, std::byte flag) {
 }
 
 constexpr std::string_view kNotEnabledAdvice =
-    "check that the service calls enable_exactly_once(), or that a built-in service runs with "
-    "tern.cluster.builtin.exactly.once=true";
+    "check that the service calls enable_exactly_once() on every member, and that none runs Aeron";
 
 }  // namespace
 
@@ -330,8 +329,8 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
             error, kind == Kind::cancelled ? refusal : CallRefusal::none);
     } else if (kind == Kind::cancelled) {
         finish_first(CallStatus::not_applied, {},
-                     "keys, consumers and gateways need a later release of Tern than one member "
-                     "runs: finish the upgrade",
+                     "keys, consumers and gateways need exactly-once calls in every service of "
+                     "every member, and no member may run Aeron",
                      CallRefusal::unsupported);
     } else if (kind == Kind::refused) {
         const auto refusal =

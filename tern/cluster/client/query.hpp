@@ -58,6 +58,8 @@ struct QueryResult {
     std::optional<EventCursor> cursor{};
     /// It is empty unless a service with exactly-once calls has answered.
     std::optional<ClusterStamp> stamp{};
+    /// It is `unavailable` because it ran for most of its timeout, as a repeat would.
+    bool is_too_slow = false;
 };
 
 struct QueryReply {

@@ -10,6 +10,12 @@
 #include "tern/cluster/client/ingress_members.hpp"
 
 namespace tern::cluster {
+namespace {
+
+constexpr std::string_view kSlowQueryText =
+    "the service was still running it. Make the query cheaper, or read in parts";
+
+}  // namespace
 
 QueryClient::QueryClient(const ClusterClientContext& context, CallOptions options,
                          client::Aeron& aeron, platform::Random& random)
@@ -65,6 +71,7 @@ std::unique_ptr<ReaderConnection> QueryClient::connect(std::size_t member) {
 void QueryClient::use(std::unique_ptr<ReaderConnection> connection, std::int64_t now_ns) {
     connection_ = std::move(connection);
     last_sent_id_ = 0;
+    for (auto& [id, query] : queries_) query.first_heartbeat_ns.reset();
     progress_ns_ = now_ns;
     trial_.reset();
     trial_ns_ = now_ns + kReturnIntervalNs;
@@ -108,8 +115,7 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
         end = {QueryStatus::unavailable, std::string(describe_refusal(CallRefusal::other_cluster))};
     if (!responses_.empty() || was_open != connection_->is_open())
         progress_ns_ = replied_ns_ = now_ns;
-    // A query that has outlasted its timeout may never end, so the others move on.
-    if (connection_->take_heartbeat() && expired_ns_ < replied_ns_) progress_ns_ = now_ns;
+    if (const auto running = connection_->take_heartbeat()) on_heartbeat(*running, now_ns);
     if (!responses_.empty()) {
         failures_ = timeouts_ = foreign_failures_ = 0;
         refusal_.reset();
@@ -129,6 +135,15 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
     try_next_member(*end, now_ns);
     if (is_foreign && ++foreign_failures_ > endpoints_.size()) fail_event_queries(end->reason);
     return work;
+}
+
+void QueryClient::on_heartbeat(QueryId running, std::int64_t now_ns) {
+    // A query that has outlasted its timeout may never end, so the others move on.
+    if (expired_ns_ < replied_ns_) progress_ns_ = now_ns;
+    const auto query = queries_.find(running);
+    if (query == queries_.end()) return;
+    if (!query->second.first_heartbeat_ns) query->second.first_heartbeat_ns = now_ns;
+    query->second.running_ns = now_ns - *query->second.first_heartbeat_ns;
 }
 
 /// Only another cluster has replied, round after round, so a consumer would wait in vain.
@@ -215,10 +230,13 @@ void QueryClient::expire(std::int64_t now_ns) {
         if (age_ns < options_.timeout_ns) break;
         if (query.waits_for_events && age_ns - kEventWaitNs < options_.timeout_ns) continue;
         expired_ns_ = now_ns;
+        const bool is_too_slow = query.running_ns >= options_.timeout_ns / 2;
         finish({.id = id,
                 .status = QueryStatus::unavailable,
                 .error = fmt::format("the query timed out after {}: {}",
-                                     format_duration_ns(options_.timeout_ns), obstacle_)});
+                                     format_duration_ns(options_.timeout_ns),
+                                     is_too_slow ? kSlowQueryText : obstacle_),
+                .is_too_slow = is_too_slow});
     }
 }
 

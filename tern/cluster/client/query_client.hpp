@@ -39,6 +39,8 @@ class QueryClient {
         std::vector<std::byte> request;
         bool waits_for_events;
         std::optional<std::int64_t> begin_ns{};
+        std::optional<std::int64_t> first_heartbeat_ns{};
+        std::int64_t running_ns = 0;  // A member has spent at least this long on it.
     };
 
     [[nodiscard]] std::unique_ptr<ReaderConnection> connect(std::size_t member);
@@ -47,6 +49,7 @@ class QueryClient {
     int poll_connection(std::int64_t now_ns);
     /// Learns the cluster's identity. Returns false, and drops the responses, if it is another's.
     [[nodiscard]] bool check_cluster();
+    void on_heartbeat(QueryId running, std::int64_t now_ns);
     void try_next_member(const ReaderConnection::End& end, std::int64_t now_ns);
     int send(ReaderConnection& connection);
     void expire(std::int64_t now_ns);

@@ -86,7 +86,7 @@ struct ReadRequest {
 };
 
 /// Query id 0 stands for the connection: `ok` opens it, and any other status ends it. A further
-/// `ok` says that a query is still running.
+/// `ok` says that the query `running_id` is still running.
 struct ReadResponse {
     static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReadResponse};
     static constexpr ClusterStamp kNoStamp{0, -1};
@@ -97,6 +97,7 @@ struct ReadResponse {
     std::uint8_t has_cursor = 0;
     ConstBytes body{};  ///< the reply, or the text of the error
     ClusterStamp stamp = kNoStamp;
+    QueryId running_id = 0;
 
     [[nodiscard]] static ReadResponse of(std::int64_t correlation_id, const QueryResult& result) {
         return {correlation_id,
@@ -127,8 +128,9 @@ struct ReadResponse {
         visit("checksum", m.cursor.checksum);
         visit("status", m.status);
         visit("hasCursor", m.has_cursor);
-        visit("cluster", m.stamp.cluster, 1);  // Tern 1.0 sends neither of these two.
+        visit("cluster", m.stamp.cluster, 1);
         visit("elapsedMs", m.stamp.elapsed_ms, 1);
+        visit("runningId", m.running_id, 1);
         visit.data("body", m.body);
     }
 };

@@ -40,7 +40,7 @@ void ReaderConnection::on_message(ConstBytes message) {
         if (response->query_id != 0) return responses_->push(message);
         const QueryResult result = response->result();
         if (result.status == QueryStatus::ok && is_open_) {
-            has_heartbeat_ = true;
+            heartbeat_ = response->running_id;
             return;
         }
         is_open_ = result.status == QueryStatus::ok;

@@ -30,8 +30,10 @@ class ReaderConnection {
     int poll(MessageQueue& responses);
     [[nodiscard]] bool is_open() const noexcept { return is_open_ && !end_; }
     [[nodiscard]] const std::optional<End>& end() const noexcept { return end_; }
-    /// Whether the member has said, since the last call, that it is running one of the queries.
-    [[nodiscard]] bool take_heartbeat() noexcept { return std::exchange(has_heartbeat_, false); }
+    /// The query that the member has said it is running since the last call, or 0 if it names none.
+    [[nodiscard]] std::optional<QueryId> take_heartbeat() noexcept {
+        return std::exchange(heartbeat_, std::nullopt);
+    }
     /// The ingress endpoints of all members, once it is open.
     [[nodiscard]] const std::string& members() const noexcept { return members_; }
     /// Returns false if there is no room now. Throws Error if the request is too long for the
@@ -58,7 +60,7 @@ class ReaderConnection {
     std::vector<std::byte> handshake_;  // the message that is still to be sent
     bool has_asked_ = false;
     bool is_open_ = false;
-    bool has_heartbeat_ = false;
+    std::optional<QueryId> heartbeat_;
     std::string members_;
     std::optional<End> end_;
 };

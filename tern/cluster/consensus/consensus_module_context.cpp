@@ -89,7 +89,7 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
                                                 ctx.background_snapshot_length, 0, INT64_MAX);
     ctx.is_saving_read_only = p.get_bool("tern.cluster.snapshot.read.only", false);
     ctx.log_format = static_cast<std::int32_t>(
-        p.get_int("tern.cluster.log.format", kLogFormat, kExtendedCallsFormat, kLogFormat));
+        p.get_int("tern.cluster.log.format", kLogFormat, kPreviousLogFormat, kLogFormat));
     ctx.snapshot_log_length = p.get_size("tern.cluster.snapshot.log.length", 0, 0, INT64_MAX);
     ctx.retained_snapshots = get_i32(p, "tern.cluster.retention.snapshots", 0, 0);
     ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 0, 0);

@@ -213,9 +213,9 @@ struct ConsensusModuleContext {
     /// Looks a name up in the driver's peers file, where a revoked one has the role `none`. A node
     /// sets it.
     std::function<std::optional<PeerRole>(std::string_view name)> role_of_peer{};
-    /// The newest log format that this member lets its cluster begin. With 1, the cluster keeps the
-    /// rules of Tern 1.0 and can be rolled back to it. With 2, each call has its own log entry.
-    std::int32_t log_format = 3;
+    /// The newest log format that this member lets its cluster begin. With 3, the cluster can be
+    /// rolled back to Tern 1.1.
+    std::int32_t log_format = 4;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an

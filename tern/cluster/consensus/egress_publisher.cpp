@@ -31,6 +31,11 @@ bool EgressPublisher::session_event(client::Publication& to, msg::SessionEvent e
     return send(to, event);
 }
 
+bool EgressPublisher::session_message(client::Publication& to,
+                                      const msg::SessionMessageHeader& header, ConstBytes payload) {
+    return send(to, header, payload);
+}
+
 bool EgressPublisher::store_notice(client::Publication& to, const StoreNotice& notice) {
     return send(to, notice);
 }

@@ -32,6 +32,8 @@ class EgressPublisher {
 
     /// `event.version` is filled in here.
     bool session_event(client::Publication& to, wire::cluster::SessionEvent event);
+    bool session_message(client::Publication& to, const wire::cluster::SessionMessageHeader& header,
+                         ConstBytes payload);
     bool new_leader_event(client::Publication& to, std::int64_t leadership_term_id,
                           std::int64_t session_id, std::int32_t leader_member_id,
                           std::string_view ingress_endpoints);

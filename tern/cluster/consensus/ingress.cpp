@@ -223,6 +223,10 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         return ControlledAction::continue_;
     }
     const auto envelope = CallEnvelope::read(payload);
+    if (envelope && envelope->kind == CallEnvelope::Kind::probe && !takes_calls()) [[unlikely]] {
+        if (session != nullptr) core_.sessions.refuse_probe(*session, *envelope, core_.now());
+        return ControlledAction::continue_;
+    }
     const std::size_t batched = envelope && envelope->version == CallEnvelope::kBatchVersion
                                     ? count_batched_calls(payload)
                                     : 0;
@@ -251,13 +255,23 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
     return ControlledAction::continue_;
 }
 
-/// Any other batch goes into the log as it is. Every release responds to it with `unsupported`, and
+/// A service without calls would apply a probe, and all that follows it, as a command. Once the
+/// cluster has callers, one member that lacks them must not stop the others.
+[[gnu::noinline]] bool Ingress::takes_calls() const {
+    if (core_.outcomes.is_logged() || core_.reports.is_used() ||
+        planted(Fault::probe_reaches_plain_service))
+        return true;
+    // Where only some of each member's services have calls, no peer reports them.
+    return core_.versions.has_calls() &&
+           (!core_.versions.have_all_calls() ||
+            std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_extended_calls));
+}
+
+/// Any other batch goes into the log as it is. The service responds to it with `unsupported`, and
 /// the client then sends its calls one by one.
 [[gnu::noinline]] std::size_t Ingress::count_batched_calls(ConstBytes payload) const {
     const bool is_allowed =
-        core_.outcomes.is_logged() && core_.ctx.log_format >= kBatchesFormat &&
-        std::ranges::none_of(core_.standing.peers().all(), &Peer::lacks_batches) &&
-        core_.log_publisher.takes_batch(payload.size());
+        core_.outcomes.is_logged() && core_.log_publisher.takes_batch(payload.size());
     return is_allowed ? CallBatchReader(payload).count() : 0;
 }
 

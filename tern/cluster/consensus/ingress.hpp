@@ -81,6 +81,7 @@ class Ingress {
                                                       const client::Header& header);
     [[nodiscard]] client::ControlledAction on_session_message(ConstBytes message,
                                                               const client::Header& header);
+    [[nodiscard]] bool takes_calls() const;
     /// Returns the number of calls in a batch that the log can take as one entry, and otherwise 0.
     [[nodiscard]] std::size_t count_batched_calls(ConstBytes payload) const;
     /// Returns a copy of an extended call that says what the services are to do with it.

@@ -227,13 +227,9 @@ void Recovery::await_services() {
     if (!all_started) throw AgentTermination("failed to start clustered service(s)", false);
     check_services_are_there();
     core_.versions.on_services_started(snapshot_app_version_);
-    if (const auto conflict = core_.reports.find_conflict(); !conflict.empty()) {
-        const auto text = "this member's services could apply different calls, because " + conflict;
-        if (core_.ctx.log_format >= kOutcomesFormat)
-            throw fatal_error(text +
-                              ". To keep the old rules meanwhile, set tern.cluster.log.format=1");
-        core_.errors.event(text);
-    }
+    if (const auto conflict = core_.reports.find_conflict(); !conflict.empty())
+        throw fatal_error("this member's services could apply different calls, because " +
+                          conflict);
     state_ = State::done;
 }
 

@@ -438,6 +438,17 @@ void SessionManager::refuse_for_space(ClusterSession& session, std::int64_t now_
     send_event(session, EventCode::error, kNoSpaceText);
 }
 
+void SessionManager::refuse_probe(ClusterSession& session, const CallEnvelope& probe,
+                                  const ClusterNow& now) {
+    session.time_of_last_activity_ns = now.monotonic_ns;
+    auto* const response = session.connected_response();
+    if (response == nullptr) return;
+    std::array<std::byte, CallEnvelope::kLength> refusal{};
+    probe.response(CallEnvelope::Kind::unsupported).write(refusal);
+    egress_.session_message(*response, {leadership_term_id_, session.id, now.cluster_time},
+                            refusal);
+}
+
 void SessionManager::on_service_close(std::int64_t session_id, bool may_append,
                                       const ClusterNow& now) {
     auto* session = find(session_id);

@@ -20,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/consensus/cluster_session.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/cluster/consensus/egress_publisher.hpp"
@@ -88,6 +89,8 @@ class SessionManager {
     /// Reports a message that is too long for the log to the client and to the operator.
     void refuse_long_message(ClusterSession& session, std::size_t length);
     void refuse_for_space(ClusterSession& session, std::int64_t now_ns);
+    /// Responds `unsupported` in the service's place. If that is lost, the client probes again.
+    void refuse_probe(ClusterSession& session, const CallEnvelope& probe, const ClusterNow& now);
     void on_ingress_image_unavailable(std::int64_t image_correlation_id, const ClusterNow& now);
     /// A service wants the session closed; only an active leader appends it at once.
     void on_service_close(std::int64_t session_id, bool may_append, const ClusterNow& now);

@@ -60,6 +60,8 @@ LogEntry outcome_entry(const OutcomeEntry& entry) {
             return action({{"action", "SET_LIMIT"}, {kLimits.at(entry.detail).name, entry.value}});
         case OutcomeEntry::Kind::elapsed:
             return action({{"action", "ELAPSED"}, {"ns", entry.value}});
+        case OutcomeEntry::Kind::format:
+            return action({{"action", "FORMAT"}, {"format", entry.value}});
         case OutcomeEntry::Kind::window_end:
             return action({{"action", "WINDOW_END"}});
         case OutcomeEntry::Kind::verdict: {

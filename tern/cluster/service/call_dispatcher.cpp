@@ -43,11 +43,9 @@ bool CallDispatcher::are_events_full() {
 
 [[gnu::noinline]] void CallDispatcher::respond(ClientSession& sender, const CallEnvelope& request,
                                                ConstBytes decided) {
-    if (request.kind == CallEnvelope::Kind::probe && !is_announced_) {
-        send(sender, request.response(CallEnvelope::Kind::unsupported));
-    } else if ((request.kind == CallEnvelope::Kind::probe ||
-                request.kind == CallEnvelope::Kind::register_client) &&
-               tables_.elapsed_ns()) {
+    if ((request.kind == CallEnvelope::Kind::probe ||
+         request.kind == CallEnvelope::Kind::register_client) &&
+        tables_.elapsed_ns()) {
         std::string response(as_text(decided));
         append_packed(response, ProbeReply{tables_.stamp(),
                                            tables_.limits().key_timeout_ns / kNanosPerMilli});

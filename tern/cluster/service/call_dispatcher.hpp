@@ -16,11 +16,9 @@ namespace tern::cluster {
 
 class CallDispatcher {
   public:
-    /// Without `is_announced`, new clients are turned away at their probe. That changes no state,
-    /// so members may differ in it.
-    CallDispatcher(Cluster& cluster, const ExactlyOnceLimits& limits, bool is_announced = true,
+    CallDispatcher(Cluster& cluster, const ExactlyOnceLimits& limits,
                    std::vector<EventOptions> events = {})
-        : cluster_(cluster), tables_(limits, std::move(events)), is_announced_(is_announced) {}
+        : cluster_(cluster), tables_(limits, std::move(events)) {}
 
     [[nodiscard]] ServiceTables& tables() noexcept { return tables_; }
     /// Returns null while the service's version has no events.
@@ -86,7 +84,6 @@ class CallDispatcher {
 
     Cluster& cluster_;
     ServiceTables tables_;
-    bool is_announced_;
     ClientSession* caller_ = nullptr;  // while the handler applies a command
     bool has_reply_ = false;
     bool is_reply_exempt_ = false;

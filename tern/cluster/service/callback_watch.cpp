@@ -40,13 +40,34 @@ void CallbackWatch::withdraw_report() noexcept {
     if (id && aeron_ && *id != kNullValue) aeron_->abandon(*id);
 }
 
+std::string CallbackWatch::describe_snapshot(std::int64_t now_ns) {
+    const char* const verb = snapshot_verb_.load(std::memory_order_relaxed);
+    if (verb == nullptr) {
+        snapshot_since_ns_.reset();
+        return {};
+    }
+    if (!snapshot_since_ns_) {
+        snapshot_since_ns_ = now_ns;
+        next_progress_ns_ = now_ns + kCallbackTimeoutNs;
+    }
+    if (now_ns < next_progress_ns_) return {};
+    next_progress_ns_ = now_ns + kCallbackTimeoutNs;
+    return fmt::format(
+        "service {} is {} its snapshot: {:.1f} MiB after {} s", service_id_, verb,
+        static_cast<double>(snapshot_bytes_.load(std::memory_order_relaxed)) / (1 << 20),
+        (now_ns - *snapshot_since_ns_) / kNanosPerSecond);
+}
+
 SlowCallback CallbackWatch::check(std::int64_t interrupt_ns) {
     const std::scoped_lock lock(mutex_);
     const char* const callback = callback_.load(std::memory_order_acquire);
     const std::int64_t position = log_position_.load(std::memory_order_relaxed);
     const std::uint64_t progress = progress_.load(std::memory_order_relaxed);
     if (callback == nullptr || progress != seen_progress_) withdraw_report();
-    if (callback == nullptr) return {};
+    if (callback == nullptr) {
+        snapshot_since_ns_.reset();
+        return {};
+    }
     const std::int64_t now_ns = clock_.nano_time();
     const std::int64_t now_ms = clock_.epoch_ms();
     const auto aeron = aeron_;
@@ -57,7 +78,8 @@ SlowCallback CallbackWatch::check(std::int64_t interrupt_ns) {
     }
     if (remind_ != nullptr && seen_progress_ == progress) (*remind_)();
     if (std::exchange(seen_progress_, progress) != progress) seen_ns_ = now_ns;
-    if (now_ns - seen_ns_ < kCallbackTimeoutNs) return {};
+    if (now_ns - seen_ns_ < kCallbackTimeoutNs)
+        return {.text = {}, .progress = describe_snapshot(now_ns)};
 
     SlowCallback slow{
         .text = fmt::format("service {} has been in {}{} for more than {} s", service_id_, callback,

@@ -77,6 +77,12 @@ class CallbackWatch {
     void note_progress() noexcept {
         progress_.store(progress_.load(std::memory_order_relaxed) + 1, std::memory_order_relaxed);
     }
+    /// The current callback has loaded or saved this much of a snapshot. `verb` is a string
+    /// literal, or null when that has ended.
+    void note_snapshot(const char* verb, std::int64_t bytes = 0) noexcept {
+        snapshot_bytes_.store(bytes, std::memory_order_relaxed);
+        snapshot_verb_.store(verb, std::memory_order_relaxed);
+    }
     /// The container is about to process the driver's events.
     void note_tick() noexcept { checks_since_tick_.store(0, std::memory_order_relaxed); }
     /// Events may be waiting, so the container should tick before it reads on.
@@ -89,6 +95,7 @@ class CallbackWatch {
 
   private:
     void withdraw_report() noexcept;
+    [[nodiscard]] std::string describe_snapshot(std::int64_t now_ns);
 
     const platform::Clock& clock_;
     std::int32_t cluster_id_;
@@ -98,6 +105,8 @@ class CallbackWatch {
     std::atomic<std::int64_t> log_position_{0};
     std::atomic<std::uint64_t> progress_{0};
     std::atomic<std::int64_t> checks_since_tick_{0};
+    std::atomic<const char*> snapshot_verb_{nullptr};
+    std::atomic<std::int64_t> snapshot_bytes_{0};
 
     // This guards the rest. It is recursive because simulated threads share a real one.
     std::recursive_mutex mutex_;
@@ -106,6 +115,8 @@ class CallbackWatch {
     const std::function<void()>* remind_ = nullptr;
     std::uint64_t seen_progress_ = 0;
     std::int64_t seen_ns_ = 0;
+    std::optional<std::int64_t> snapshot_since_ns_;
+    std::int64_t next_progress_ns_ = 0;
     std::optional<std::int64_t> report_id_;  // the counter's registration
 };
 

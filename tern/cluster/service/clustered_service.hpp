@@ -65,8 +65,10 @@ class ClientSession {
     /// Asks the cluster to close the session; harmless when it is closing. Always returns true.
     virtual bool close() = 0;
 
-    /// For Tern's own use. It makes encoded_principal() name the caller behind a gateway for the
-    /// duration of one call.
+  private:
+    friend class CallDispatcher;
+
+    /// Makes encoded_principal() name the caller behind a gateway for the duration of one call.
     virtual void swap_principal(std::string& /*principal*/) noexcept {}
 };
 
@@ -80,6 +82,7 @@ class Cluster {
     [[nodiscard]] virtual Role role() const = 0;
     [[nodiscard]] virtual std::int64_t log_position() const = 0;
     /// Time of the current log message in time_unit(); the only clock that a service may use.
+    /// In a query, it is the leader's current time.
     [[nodiscard]] virtual std::int64_t time() const = 0;
     [[nodiscard]] virtual TimeUnit time_unit() const = 0;
     [[nodiscard]] virtual client::Aeron& aeron() = 0;
@@ -120,7 +123,9 @@ class Cluster {
     /// Throws Error if the current callback may not send messages, schedule timers or emit events.
     virtual void check_may_send() const {}
 
-    // These two are for Tern's own use, in a service with a store.
+  private:
+    friend class ServiceStore;
+
     [[nodiscard]] virtual StorePlace store_place() const { return {}; }
     /// Until the next call with null, what the service sends or requests is only added to
     /// `effects`.

@@ -12,6 +12,7 @@ namespace {
 /// Twice this stays in memory. It shapes a snapshot, so members with another value would report a
 /// difference.
 constexpr std::size_t kStoredBatchBytes = 32 << 10;
+constexpr std::size_t kEventsFreedAtOnce = 64;
 
 }  // namespace
 
@@ -33,6 +34,7 @@ EventCursor EventQueue::read(EventCursor after, std::size_t max_bytes, std::stri
 }
 
 void EventQueue::push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns) {
+    free_dropped(kEventsFreedAtOnce);
     const EventCursor last = newest();
     const std::array<std::int64_t, 3> facts{log_position, time_ns, std::ssize(data)};
     const EventCursor cursor{last.sequence + 1,
@@ -46,17 +48,31 @@ void EventQueue::push(ConstBytes data, std::int64_t log_position, std::int64_t t
                        std::string(as_text(data))});
 }
 
-void EventQueue::pop() {
-    const Event& first = at(oldest_.sequence + 1);
-    oldest_ = first.header.cursor;
-    stored_.begin_offset = first.end_offset;
-    if (oldest_.sequence <= stored_.last.sequence) return;
-    stored_ = {oldest_, first.end_offset, first.end_offset};
-    recent_.pop_front();
+void EventQueue::drop_until(std::uint64_t sequence) {
+    const Event& last = at(sequence);
+    oldest_ = last.header.cursor;
+    stored_.begin_offset = last.end_offset;
+    if (sequence <= stored_.last.sequence) return;
+    dropped_ += sequence - stored_.last.sequence;
+    stored_ = {oldest_, last.end_offset, last.end_offset};
+    free_dropped(kEventsFreedAtOnce);
+}
+
+void EventQueue::free_dropped(std::size_t most) {
+    for (; dropped_ > 0 && most > 0; --dropped_, --most) recent_.pop_front();
+}
+
+std::uint64_t EventQueue::bytes_of_last_entry() const {
+    auto event = recent_.rbegin() + 1;
+    while (event != recent_.rend() &&
+           event->header.log_position == recent_.back().header.log_position)
+        ++event;
+    return end_offset_ - (event == recent_.rend() ? stored_.end_offset : event->end_offset);
 }
 
 const EventQueue::Event& EventQueue::at(std::uint64_t sequence) const {
-    if (sequence > stored_.last.sequence) return recent_[sequence - stored_.last.sequence - 1];
+    if (sequence > stored_.last.sequence)
+        return recent_[dropped_ + (sequence - stored_.last.sequence - 1)];
     const auto index_in = [&](const std::vector<Event>& batch) {
         return batch.empty() ? 0 : sequence - batch.front().header.cursor.sequence;
     };
@@ -97,8 +113,14 @@ void EventQueue::begin_storing() {
 }
 
 /// Each new batch deletes up to eight that are no longer retained, so that no entry takes long.
-void EventQueue::move_to_store() {
-    while (end_offset_ - stored_.end_offset > 2 * kStoredBatchBytes && recent_.size() > 1) {
+void EventQueue::move_to_store(bool is_bounded) {
+    std::uint64_t kept = 2 * kStoredBatchBytes;
+    const std::uint64_t length = end_offset_ - stored_.end_offset;
+    if (length <= kept) return;
+    free_dropped(dropped_);
+    // A service that has just got its store may have all its events in memory.
+    if (is_bounded) kept = std::max(kept, length - std::min(length, bytes_of_last_entry() + 1));
+    while (end_offset_ - stored_.end_offset > kept && recent_.size() > 1) {
         if (!stored()) begin_storing();
         std::string batch;
         const std::uint64_t begin_offset = stored_.end_offset;

@@ -41,11 +41,13 @@ class EventQueue {
     EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;
 
     void push(ConstBytes data, std::int64_t log_position, std::int64_t time_ns);
-    void pop();
+    /// Drops the events up to this one. Later calls free their memory, a little at a time.
+    void drop_until(std::uint64_t sequence);
 
     void use_store(SqlExecutor* store) noexcept { store_ = store; }
-    /// It writes to the store, which the other functions only read.
-    void move_to_store();
+    /// It writes to the store, which the other functions only read. With `is_bounded`, it moves
+    /// little more than the last entry has emitted.
+    void move_to_store(bool is_bounded);
     [[nodiscard]] std::optional<Stored> stored() const {
         return stored_.last == oldest_ ? std::nullopt : std::optional(stored_);
     }
@@ -65,11 +67,14 @@ class EventQueue {
     [[nodiscard]] const Event& at(std::uint64_t sequence) const;
     [[nodiscard]] std::vector<Event> load_batch(std::uint64_t sequence) const;
     void begin_storing();
+    void free_dropped(std::size_t most);
+    [[nodiscard]] std::uint64_t bytes_of_last_entry() const;
 
     SqlExecutor* store_ = nullptr;
     EventCursor oldest_;
     Stored stored_;             // It is empty if its last cursor is the oldest.
     std::deque<Event> recent_;  // They follow the stored ones.
+    std::size_t dropped_ = 0;   // This many at its front are only waiting to be freed.
     std::uint64_t end_offset_ = 0;
     mutable std::array<std::vector<Event>, kCachedBatches> cache_;  // the latest used first
 };

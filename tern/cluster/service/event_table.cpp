@@ -111,9 +111,16 @@ void EventTable::trim(bool may_overflow) {
     const bool drops = options().drops_when_full || planted(Fault::unread_events_dropped);
     // Before log format 2, every change of the table drops what has overflowed.
     const bool drops_overflow = may_overflow || !leaves_room_;
-    while (is_full() &&
-           (drops || oldest().sequence < acknowledged_ || (drops_overflow && overflows(bytes()))))
-        events_.pop();
+    const auto must_drop_after = [&](std::uint64_t sequence) {
+        const std::uint64_t length = events_.bytes_after(sequence);
+        return length > max_bytes() &&
+               (drops || sequence < acknowledged_ || (drops_overflow && overflows(length)));
+    };
+    // The steps grow, because a lowered limit can drop millions of events.
+    for (std::uint64_t step = 1; must_drop_after(oldest().sequence); step *= 2) {
+        while (step > 1 && !must_drop_after(oldest().sequence + step - 1)) step /= 2;
+        events_.drop_until(oldest().sequence + step);
+    }
 }
 
 void EventTable::on_consumers_changed() {

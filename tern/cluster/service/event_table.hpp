@@ -61,7 +61,7 @@ class EventTable {
     EventCursor read(EventCursor after, std::size_t max_bytes, std::string& batch) const;
 
     void use_store(SqlExecutor* store) noexcept { events_.use_store(store); }
-    void move_to_store() { events_.move_to_store(); }
+    void move_to_store(bool is_bounded) { events_.move_to_store(is_bounded); }
 
     void save(const std::function<void(ConstBytes)>& write) const;
     /// Takes the records of save() in order, and returns true for the last. Throws Error.

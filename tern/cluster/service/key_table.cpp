@@ -21,6 +21,10 @@ constexpr std::uint32_t kStoredKeysMark = UINT32_MAX;
 // These two shape a snapshot, so members with other values would report a difference.
 constexpr std::size_t kKeyBytesInMemory = 256 << 10;
 constexpr std::size_t kKeyBytesMovedAtOnce = 16 << 10;
+// So do these. A debt waits until it is worth a transaction of the store.
+constexpr std::size_t kLeastKeyDebt = 24 << 10;
+constexpr std::size_t kMostKeyDebtPerMessage = 48 << 10;
+constexpr std::size_t kKeyBytesPerSweep = 128 << 10;
 
 }  // namespace
 
@@ -42,17 +46,63 @@ void KeyTable::restart_clock() {
 }
 
 void KeyTable::expire(std::int64_t now_ns) {
-    if (!stored_.is_empty()) stored_.expire(now_ns - timeout_ns_);
-    while (stored_.is_empty() && !keys_.empty() && keys_.front().used_ns <= now_ns - timeout_ns_)
-        remove_oldest();
+    if (!due_until_ns_) {
+        remove_due(now_ns - timeout_ns_, SIZE_MAX);
+    } else if (debt_ >= kLeastKeyDebt) {
+        pay_debt(std::min<std::size_t>(debt_, kMostKeyDebtPerMessage));
+    }
 }
 
-[[gnu::noinline]] void KeyTable::remove_oldest() {
-    Key& key = keys_.front();
-    clear_results(key);
-    bytes_ -= kKeyOverhead + key.name.size();
-    index_.erase(key.name);
-    keys_.pop_front();
+void KeyTable::sweep() {
+    pay_debt(planted(Fault::keys_expire_at_once) ? SIZE_MAX : kKeyBytesPerSweep);
+}
+
+[[gnu::noinline]] void KeyTable::pay_debt(std::size_t wanted) {
+    const std::size_t freed = remove_due(due_until_ns_.value_or(INT64_MIN), wanted);
+    debt_ = freed < wanted ? 0 : debt_ - std::min<std::uint64_t>(debt_, freed);
+}
+
+/// Each call pays for half as much again as it adds, so a backlog shrinks under any load.
+void KeyTable::add_debt(std::size_t bytes_before) noexcept {
+    if (due_until_ns_) debt_ += (bytes() - bytes_before) * 3 / 2;
+}
+
+/// It counts the same bytes wherever a key is, so services with and without a store agree.
+std::size_t KeyTable::remove_due(std::int64_t until_ns, std::size_t wanted) {
+    const std::size_t before = bytes();
+    const auto wants_more = [&] { return before - bytes() < wanted; };
+    if (!stored_.is_empty()) stored_.expire(until_ns, wants_more);
+    while (stored_.is_empty() && !keys_.empty() && keys_.front().used_ns <= until_ns &&
+           wants_more())
+        remove(keys_.begin());
+    return before - bytes();
+}
+
+[[gnu::noinline]] bool KeyTable::is_making_room() {
+    if (!due_until_ns_ || debt_ > max_bytes_ + kLeastKeyDebt || planted(Fault::due_keys_fill_table))
+        return false;
+    if (!stored_.is_empty()) return stored_.has_due(*due_until_ns_);
+    return !keys_.empty() && keys_.front().used_ns <= *due_until_ns_;
+}
+
+[[gnu::noinline]] void KeyTable::remove(std::list<Key>::iterator key) {
+    clear_results(*key);
+    bytes_ -= kKeyOverhead + key->name.size();
+    index_.erase(key->name);
+    keys_.erase(key);
+}
+
+bool KeyTable::find() {
+    if (keys_.empty() || keys_.back().name != name_) {
+        if (const auto found = index_.find(name_); found != index_.end()) {
+            keys_.splice(keys_.end(), keys_, found->second);
+        } else if (!recall()) {
+            return false;
+        }
+    }
+    if (!due_until_ns_ || keys_.back().used_ns > *due_until_ns_) return true;
+    remove(std::prev(keys_.end()));
+    return false;
 }
 
 KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCall& call,
@@ -61,21 +111,17 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     name_.clear();
     append_short_text(name_, attributes.key);
     name_ += principal;
+    const bool is_known = find();
     const bool was_full = is_full();
-    if (keys_.empty() || keys_.back().name != name_) {
-        if (const auto found = index_.find(name_); found != index_.end()) {
-            keys_.splice(keys_.end(), keys_, found->second);
-        } else if (recall()) {
-            // It is now the most recently used.
-        } else if (call.sent_ms && forgotten_until_ns >= 0 &&
-                   *call.sent_ms <= forgotten_until_ns / kNanosPerMilli &&
-                   !planted(Fault::old_request_applied)) {
+    if (!is_known) {
+        if (call.sent_ms && forgotten_until_ns >= 0 &&
+            *call.sent_ms <= forgotten_until_ns / kNanosPerMilli &&
+            !planted(Fault::old_request_applied))
             return {CallRefusal::too_old};
-        } else if (was_full) {
-            return {CallRefusal::keys_full};
-        } else {
-            add({name_});
-        }
+        if (was_full) return {CallRefusal::keys_full};
+        const std::size_t before = bytes();
+        add({name_});
+        add_debt(before);
     }
     Key& key = keys_.back();
     key.used_ns = std::max(key.used_ns, now_ns);
@@ -95,8 +141,9 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
 
 [[gnu::noinline]] void KeyTable::store(bool has_failed, ConstBytes reply) {
     const bool is_lost = is_shared_ && !reply.empty() && all_reply_bytes() >= max_bytes_;
-    if (is_lost) return insert(kKeyReplyLost, {});
-    insert(has_failed ? kKeyFailed : kKeyApplied, reply);
+    const std::size_t before = bytes();
+    is_lost ? insert(kKeyReplyLost, {}) : insert(has_failed ? kKeyFailed : kKeyApplied, reply);
+    add_debt(before);
 }
 
 std::vector<KeyTable::Entry>::const_iterator KeyTable::Key::place_of(std::uint32_t index) const {
@@ -126,15 +173,16 @@ void KeyTable::clear_results(Key& key) {
 
 void KeyTable::move_to_store() {
     if (bytes_ + reply_bytes_ <= kKeyBytesInMemory || keys_.size() < 2) return;
+    std::size_t kept = kKeyBytesInMemory - kKeyBytesMovedAtOnce;
+    // A service that has just got its store may have a whole table in memory.
+    if (due_until_ns_) kept = std::max(kept, bytes_ + reply_bytes_ - (2 * kKeyBytesMovedAtOnce));
     stored_.begin_adding();
-    for (std::string state;
-         keys_.size() > 1 && bytes_ + reply_bytes_ > kKeyBytesInMemory - kKeyBytesMovedAtOnce;
-         state.clear()) {
+    for (std::string state; keys_.size() > 1 && bytes_ + reply_bytes_ > kept; state.clear()) {
         const StoredKeys::Size before{bytes_, reply_bytes_};
         const std::string name = keys_.front().name;
         const std::int64_t used_ns = keys_.front().used_ns;
         append_state(state, keys_.front());
-        remove_oldest();
+        remove(keys_.begin());
         stored_.add(name, used_ns, {before.bytes - bytes_, before.reply_bytes - reply_bytes_},
                     state);
     }

@@ -44,13 +44,24 @@ class KeyTable {
     [[nodiscard]] std::size_t bytes() const noexcept {
         return bytes_ + stored_.totals().bytes + (is_shared_ ? 0 : all_reply_bytes());
     }
-    [[nodiscard]] bool is_full() const noexcept { return bytes() >= max_bytes_; }
+    /// Keys that are due fill no table, as long as their removal keeps up.
+    [[nodiscard]] bool is_full() { return bytes() >= max_bytes_ && !is_making_room(); }
     /// With `is_shared`, other services decide on the same calls. Replies then have a limit of
     /// their own, so that their lengths decide nothing.
     void set_limits(std::int64_t timeout_ns, std::size_t max_bytes, bool is_shared);
     /// Times count from 0 again, and every key has just been used.
     void restart_clock();
+    /// Call it before each message. It removes all keys that are due, or after set_due() about as
+    /// many as the calls before it have added.
     void expire(std::int64_t now_ns);
+    /// Keys that were last used at or before this time are unknown from now on, and are removed
+    /// gradually. It is the rule of log format 4.
+    void set_due(std::int64_t until_ns) noexcept { due_until_ns_ = until_ns; }
+    /// Removes some of those keys, so that they also go while few calls arrive.
+    void sweep();
+    /// The bytes of due keys that the next messages remove. A snapshot has it.
+    [[nodiscard]] std::uint64_t debt() const noexcept { return debt_; }
+    void restore_debt(std::uint64_t debt) noexcept { debt_ = debt; }
     /// A call with an unknown key is too old if its stamp is at or before `forgotten_until_ns`.
     [[nodiscard]] Decision decide(std::string_view principal, const ExtendedCall& call,
                                   std::int64_t now_ns, std::int64_t forgotten_until_ns = -1);
@@ -97,8 +108,15 @@ class KeyTable {
     }
     static void append_state(std::string& record, const Key& key);
     void add_state(std::string_view name, PackedReader& reader);
+    /// Makes the key `name_` the most recently used. Returns false if it is unknown.
+    [[nodiscard]] bool find();
     [[nodiscard]] bool recall();
-    void remove_oldest();
+    void remove(std::list<Key>::iterator key);
+    /// Removes due keys until it has freed `wanted` bytes, and returns how many it has freed.
+    std::size_t remove_due(std::int64_t until_ns, std::size_t wanted);
+    void pay_debt(std::size_t wanted);
+    void add_debt(std::size_t bytes_before) noexcept;
+    [[nodiscard]] bool is_making_room();
     /// Adds the result of admitted_ to the most recently used key.
     void insert(std::uint32_t status, ConstBytes reply);
     void add(Key key);
@@ -112,6 +130,8 @@ class KeyTable {
     std::size_t bytes_ = 0;  // It counts the keys in memory, without their replies.
     std::size_t reply_bytes_ = 0;
     bool is_shared_ = false;
+    std::optional<std::int64_t> due_until_ns_;
+    std::uint64_t debt_ = 0;
     std::string name_;  // scratch
     Entry admitted_;
     Result earlier_;

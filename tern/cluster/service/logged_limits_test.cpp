@@ -1,9 +1,12 @@
-// The tables of a service under log format 2.
+// The tables of a service from log format 2 on.
 
 #include <gtest/gtest.h>
 
+#include <random>
+
 #include "tern/cluster/client/read_messages.hpp"
 #include "tern/cluster/service/service_tables.hpp"
+#include "tern/cluster/store/database.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -22,6 +25,13 @@ class LoggedTables : public ServiceTables {
         std::string all;
         while (services-- > 0) all += limits.encode();
         log(OutcomeEntry::Kind::limits, {.data = as_bytes(all)});
+    }
+    void begin_format_4(const CallLimits& limits, int services = 1) {
+        log_limits(limits, services);
+        log(OutcomeEntry::Kind::format, {.value = kBoundedWorkFormat});
+    }
+    void pass_seconds(std::int64_t seconds) {
+        log(OutcomeEntry::Kind::elapsed, {.value = seconds * kNanosPerSecond});
     }
     /// The leader's wall clock is at `wall_ns`.
     KeyTable::Decision use(const std::string& key, std::int64_t wall_ns = 0,
@@ -103,6 +113,133 @@ TEST(LoggedLimits, RefuseTheSameKeysInServicesWhoseRepliesDiffer) {
     EXPECT_EQ(talkative.use("20").refusal, CallRefusal::keys_full);
     EXPECT_FALSE(talkative.use("0").earlier->is_reply_lost);
     EXPECT_TRUE(talkative.use("5").earlier->is_reply_lost);
+}
+
+TEST(BoundedWork, RemovesDueKeysAFewAtATimeButForgetsThemAtOnce) {
+    constexpr std::size_t kKeys = 20'000;
+    const auto database = make_database({});
+    LoggedTables tables({});
+    tables.use_store(database->own_tables());
+    tables.begin_format_4({{.max_key_bytes = kKeys * 200}});
+    std::size_t count = 0;
+    for (; tables.use(std::to_string(count)).refusal == CallRefusal::none; ++count)
+        tables.move_to_store();
+    tables.pass_seconds(601);
+    EXPECT_GT(tables.keys().size(), count - 1000);
+    EXPECT_EQ(tables.use(std::to_string(count / 2)).earlier, nullptr);
+
+    // Calls alone remove the rest, and none is refused.
+    for (std::size_t i = 0; i < count * 3 / 4; ++i) {
+        const std::size_t before = tables.keys().size();
+        tables.move_to_store();
+        ASSERT_EQ(tables.use("n" + std::to_string(i)).refusal, CallRefusal::none) << i;
+        ASSERT_LT(before, tables.keys().size() + 250);
+    }
+    EXPECT_EQ(tables.keys().size(), (count * 3 / 4) + 1);
+}
+
+TEST(BoundedWork, KeepsLongRepliesFromOutgrowingTheLimitBehindDueKeys) {
+    constexpr std::size_t kLimit = 4 << 20;
+    LoggedTables tables({});
+    tables.begin_format_4({{.max_key_bytes = kLimit}});
+    for (int i = 0; tables.use(std::to_string(i)).refusal == CallRefusal::none; ++i) {
+    }
+    tables.pass_seconds(601);
+    for (int i = 0; i < 100; ++i) {
+        tables.use("long" + std::to_string(i), 0, std::string(1 << 20, 'r'));
+        ASSERT_LT(tables.keys().bytes(), 2 * kLimit);
+    }
+}
+
+/// One service has a store, replies at length, and restarts. Both must decide alike.
+TEST(BoundedWork, DecidesTheSameInEveryServiceAndAfterASnapshot) {
+    const auto database = make_database({});
+    LoggedTables plain({});
+    std::optional<LoggedTables> stored(std::in_place, CallLimits{});
+    stored->use_store(database->own_tables());
+    for (auto* tables : {&plain, &*stored})
+        tables->begin_format_4({{.max_key_bytes = 600 << 10}}, 2);
+    std::mt19937_64 random(1);  // NOLINT(bugprone-random-generator-seed)
+    for (int step = 1; step <= 20'000; ++step) {
+        const std::string key = std::to_string(random() % 6000);
+        stored->move_to_store();
+        const auto expected = plain.use(key, 0, "");
+        const auto decision = stored->use(key, 0, std::string(random() % 200, 'r'));
+        ASSERT_EQ(decision.refusal, expected.refusal) << step;
+        ASSERT_EQ(decision.earlier == nullptr, expected.earlier == nullptr) << step;
+        ASSERT_EQ(stored->keys().size(), plain.keys().size()) << step;
+        if (step % 4000 == 0) {
+            for (auto* tables : {&plain, &*stored}) tables->pass_seconds(601);
+        }
+        if (step % 333 != 0) continue;
+        const auto records = stored->records();
+        stored.emplace(CallLimits{}).use_store(database->own_tables());
+        for (const auto& record : records) ASSERT_TRUE(stored->load(0, as_bytes(record)));
+    }
+}
+
+TEST(BoundedWork, EvictsIdleClientsAFewAtATimeAndRefusesNoNewOne) {
+    constexpr std::size_t kClients = 5000;
+    LoggedTables tables({});
+    tables.begin_format_4({{.max_clients = kClients}});
+    const auto is_registered = [&](std::uint64_t id) {
+        const CallEnvelope request{.kind = CallEnvelope::Kind::register_client, .client = id};
+        const auto decision = tables.replies().decide(request, 1, tables.age_clock_ns(0));
+        return CallEnvelope::read(decision.response).value_or(request).kind ==
+               CallEnvelope::Kind::registered;
+    };
+    for (std::uint64_t id = 0; id < kClients; ++id) ASSERT_TRUE(is_registered(id));
+    tables.log_limits({{.max_clients = 1000}});
+    tables.pass_seconds(601);
+    EXPECT_GT(tables.replies().client_count(), kClients / 2);
+    for (std::uint64_t id = 0; id < 1000; ++id) ASSERT_TRUE(is_registered(kClients + id));
+    EXPECT_EQ(tables.replies().client_count(), 1000U);
+    EXPECT_FALSE(is_registered(0));
+}
+
+TEST(BoundedWork, MovesTheTablesOfAServiceThatGetsAStoreAFewEntriesAtATime) {
+    const auto database = make_database({});
+    LoggedTables tables({});
+    tables.use_store(database->own_tables());
+    tables.begin_format_4({{}, {{.consumers = {"audit"}}}});
+    for (int i = 0; i < 10'000; ++i) {
+        tables.use(std::to_string(i));
+        tables.events(0)->append(as_bytes(std::string(200, 'e')), i, 0);
+    }
+    for (int entry = 0; entry < 100; ++entry) {
+        const std::int64_t before = database->page_count();
+        tables.move_to_store();
+        ASSERT_LT(database->page_count() - before, 32);
+    }
+    EXPECT_LT(tables.records().size(), 1200U);
+}
+
+TEST(BoundedWork, DropsEventsBeyondALoweredLimitWithoutReadingThem) {
+    struct CountingStore final : SqlExecutor {
+        SqlResult execute_with(std::string_view sql,
+                               std::span<const SqlParameter> parameters) override {
+            ++statements;
+            return database->own_tables().execute_with(sql, parameters);
+        }
+        std::unique_ptr<Database> database = make_database({});
+        int statements = 0;
+    } store;
+    LoggedTables tables({});
+    tables.use_store(store);
+    tables.begin_format_4({{}, {{}}});
+    constexpr int kEvents = 20'000;
+    for (int i = 0; i < kEvents; ++i) {
+        tables.move_to_store();
+        tables.events(0)->append(as_bytes(std::string(960, 'e')), i, 0);
+    }
+    store.statements = 0;
+    tables.log(OutcomeEntry::Kind::limit_change, {.value = 10'500, .detail = kEventBytesLimit});
+    EXPECT_LT(store.statements, 50);
+    EXPECT_EQ(tables.events(0)->oldest().sequence, kEvents - 10U);
+    std::string batch;
+    EXPECT_EQ(tables.events(0)->read(tables.events(0)->oldest(), 1 << 20, batch).sequence,
+              kEvents + 0U);
+    EXPECT_EQ(batch.size(), 10'000U);
 }
 
 /// Logs hold these values, so no release may compute others.

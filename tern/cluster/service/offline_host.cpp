@@ -250,6 +250,9 @@ class OfflineHost::Impl final : public Cluster {
     }
 
     void set_time_unit(TimeUnit unit) { time_unit_ = unit; }
+    ScopedValue<std::int64_t> advance_time(std::int64_t time) {
+        return {point_.time, std::max(point_.time, time)};
+    }
 
     /// Returns the previous version.
     std::int32_t set_version(std::int32_t version, std::string_view source) {
@@ -432,7 +435,8 @@ void OfflineHost::terminate() {
 
 OfflineSnapshot OfflineHost::take_snapshot() { return impl_->save(); }
 
-QueryReply OfflineHost::query(const ServiceQuery& query) {
+QueryReply OfflineHost::query(const ServiceQuery& query, std::int64_t time) {
+    const auto now = impl_->advance_time(time);
     QueryReply answer;
     const QueryResult result = impl_->call_silently("on_query", [&](auto& service) {
         return answer_query(service.service_interfaces(), query, answer.reply);

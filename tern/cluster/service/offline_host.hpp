@@ -129,7 +129,8 @@ class OfflineHost {
     [[nodiscard]] OfflineSnapshot take_snapshot();
 
     /// Answers a query as a member would, but never waits for events. Throws QueryError.
-    [[nodiscard]] QueryReply query(const ServiceQuery& query);
+    /// The service sees `time`, unless the last entry is later.
+    [[nodiscard]] QueryReply query(const ServiceQuery& query, std::int64_t time = 0);
 
     /// The cluster as the service sees it.
     [[nodiscard]] Cluster& cluster() noexcept;

@@ -26,6 +26,7 @@ struct OutcomeEntry {
         /// `value` is the window's end, `detail` an Agreement, and `data` has each service's
         /// OutcomeDigest.
         verdict,
+        format,  ///< The rules of the log format `value` apply from here on.
     };
 
     std::int64_t leadership_term_id = -1;
@@ -60,6 +61,9 @@ struct OutcomeProgress {
     std::int16_t is_holding = 0;    ///< Its responses wait for a verdict.
     std::int16_t is_used = 0;       ///< Its tables hold clients, keys or events.
     std::uint16_t full_tables = 0;  ///< as in outage.hpp
+    // A container of Tern 1.1 ends its report here.
+    std::int32_t format = 0;         ///< the value of the last entry of the kind `format`
+    std::int32_t newest_format = 0;  ///< the newest whose rules this container implements
 
     bool operator==(const OutcomeProgress&) const = default;
 };

@@ -46,6 +46,10 @@ client::ControlledAction QueryServer::on_message(ConstBytes message) {
     const auto [id, read_index] = load<ReadStreamHeader>(message.data());
     if (read_index > applied_position_ && !planted(Fault::query_answered_early))
         return ControlledAction::abort;
+    if (id == ReadStreamTime::kId && message.size() >= sizeof(ReadStreamTime)) {
+        time_ = load<ReadStreamTime>(message.data()).time;
+        return ControlledAction::continue_;
+    }
     message = message.subspan(sizeof(ReadStreamHeader));
     if (id == ReadStreamHeader::kAllReaders) {
         while (!readers_.empty()) close(readers_.begin()->first);
@@ -109,7 +113,7 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
     query.principal = query.principal.value_or(reader.principal);
     query.max_bytes = std::min(query.max_bytes, max_length);
     QueryResult result = is_allowed
-                             ? run(reader, query)
+                             ? run(reader, request->query_id, query)
                              : QueryResult{.status = QueryStatus::forbidden,
                                            .error = describe_refusal(CallRefusal::forbidden)};
     now_ns_ = clock_.nano_time();
@@ -136,12 +140,13 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
 }
 
 /// A client that heard nothing would repeat a slow query on one member after the other.
-QueryResult QueryServer::run(Reader& reader, const ServiceQuery& query) {
-    const std::function<void()> send_heartbeat = [this, &reader] {
-        std::vector<std::byte> heartbeat;
+QueryResult QueryServer::run(Reader& reader, QueryId id, const ServiceQuery& query) {
+    const std::pair<Reader&, ReadResponse> heartbeat{
+        reader, {.correlation_id = reader.correlation_id, .running_id = id}};
+    const std::function<void()> send_heartbeat = [this, &heartbeat] {
+        std::vector<std::byte> bytes;
         if (!planted(Fault::slow_query_repeated))
-            static_cast<void>(
-                send(reader, encode_into(heartbeat, ReadResponse::of(reader.correlation_id, {}))));
+            static_cast<void>(send(heartbeat.first, encode_into(bytes, heartbeat.second)));
     };
     const CallbackWatch::Reminder reminder(watch_, send_heartbeat);
     return answer_query(service_, query, reply_);

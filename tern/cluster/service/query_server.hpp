@@ -30,6 +30,9 @@ class QueryServer {
 
     /// Call it between log entries. While the log is busy, queries get at most half of the time.
     int poll(std::int64_t applied_position, bool is_log_busy);
+    /// The leader's clock when it confirmed the current query, or later. It is 0 if that is
+    /// unknown.
+    [[nodiscard]] std::int64_t time() const noexcept { return time_; }
 
   private:
     struct Waiting {
@@ -56,7 +59,7 @@ class QueryServer {
     void close(std::int64_t id);
     /// Returns the queue in which the query has to wait, or null if it is finished.
     std::deque<Waiting>* serve(Reader& reader, ConstBytes message, std::int64_t arrival_ns);
-    [[nodiscard]] QueryResult run(Reader& reader, const ServiceQuery& query);
+    [[nodiscard]] QueryResult run(Reader& reader, QueryId id, const ServiceQuery& query);
     int serve_waiting();
     int serve_delayed(Reader& reader);
     int send_confirmed(Reader& reader);
@@ -77,6 +80,7 @@ class QueryServer {
     std::size_t waiting_bytes_ = 0;
     EventCursor newest_event_;
     std::int64_t applied_position_ = 0;
+    std::int64_t time_ = 0;
     std::int64_t now_ns_ = 0;
     std::int64_t turn_end_ns_ = 0;
     std::int64_t next_turn_ns_ = INT64_MIN;

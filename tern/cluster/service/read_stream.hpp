@@ -46,6 +46,13 @@ struct ReadStreamHeader {
     std::int64_t read_index = 0;
 };
 
+/// The cluster time for the queries that follow.
+struct ReadStreamTime {
+    static constexpr std::int64_t kId = -2;
+    ReadStreamHeader header{.reader_id = kId};
+    std::int64_t time = 0;
+};
+
 struct ReaderOpened {
     static constexpr wire::Template kId{wire::cluster::kSchema, template_id::kReaderOpened};
     std::int64_t correlation_id = -1;

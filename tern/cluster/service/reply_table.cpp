@@ -53,10 +53,9 @@ void ReplyTable::restart_clock() {
     for (Client& client : clients_) client.active_ns = 0;
 }
 
-void ReplyTable::evict_idle(std::int64_t now_ns) {
-    while (!clients_.empty() && clients_.front().active_ns <= now_ns - idle_ns_) {
+void ReplyTable::evict_idle(std::int64_t now_ns, std::size_t most) {
+    for (std::size_t count = 0; has_idle(now_ns) && (count < most || !is_gradual_); ++count)
         erase(clients_.begin());
-    }
 }
 
 ReplyTable::Decision ReplyTable::decide(const CallEnvelope& request, std::int64_t session_id,
@@ -98,7 +97,8 @@ ReplyTable::Decision ReplyTable::respond(const CallEnvelope& response) {
                                                                    std::int64_t now_ns,
                                                                    std::int64_t cluster_time_ns) {
     const auto known = index_.find(request.client);
-    has_refused_ = known == index_.end() && client_count() >= limits_.max_clients;
+    has_refused_ =
+        known == index_.end() && client_count() >= limits_.max_clients && !has_idle(now_ns);
     if (has_refused_) return respond(request.response(Kind::table_full));
     const auto client =
         known != index_.end()

@@ -22,6 +22,10 @@ inline constexpr std::string_view kReplyTableMark = "\xF7TERN-REPLY-TABLE";
 
 class ReplyTable {
   public:
+    /// These two shape a snapshot, so they never change.
+    static constexpr std::size_t kEvictionsPerMessage = 16;
+    static constexpr std::size_t kEvictionsPerSweep = 1024;
+
     struct Decision {
         bool is_new_command = false;  ///< Apply it, and then call store().
         ConstBytes response{};        ///< Send it unless it is empty. Valid until the next call.
@@ -45,7 +49,10 @@ class ReplyTable {
     /// Times count from 0 again, and every client has just been active.
     void restart_clock();
 
-    void evict_idle(std::int64_t now_ns);
+    /// From here on, an entry evicts only some of the idle clients. It is a rule of log format 4.
+    void evict_gradually() noexcept { is_gradual_ = true; }
+    /// `most` counts only after evict_gradually().
+    void evict_idle(std::int64_t now_ns, std::size_t most = kEvictionsPerMessage);
     /// A new registration's number comes from `cluster_time_ns`, or else from `now_ns`.
     [[nodiscard]] Decision decide(const CallEnvelope& request, std::int64_t session_id,
                                   std::int64_t now_ns,
@@ -76,6 +83,9 @@ class ReplyTable {
     using Clients = std::list<Client>;
     using Kind = CallEnvelope::Kind;
 
+    [[nodiscard]] bool has_idle(std::int64_t now_ns) const noexcept {
+        return !clients_.empty() && clients_.front().active_ns <= now_ns - idle_ns_;
+    }
     [[nodiscard]] Decision respond(const CallEnvelope& response);
     [[nodiscard]] Decision register_client(const CallEnvelope& request, std::int64_t session_id,
                                            std::int64_t now_ns, std::int64_t cluster_time_ns);
@@ -91,6 +101,7 @@ class ReplyTable {
     ExactlyOnceLimits limits_;
     std::int64_t idle_ns_ = limits_.client_timeout_ns;
     bool is_shared_ = false;
+    bool is_gradual_ = false;
     bool has_refused_ = false;  // It decides nothing, so snapshots omit it.
     Clients clients_;           // the least recently active first
     std::map<std::uint64_t, Clients::iterator> index_;

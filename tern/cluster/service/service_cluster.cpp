@@ -151,12 +151,22 @@ std::int64_t ServiceContainer::Impl::timed_idle() {
     return std::min(platform_.clock.nano_time() - began_ns, kMaxCountedIdleNs);
 }
 
+/// A snapshot may be of any size, so a callback that works on one is not stuck.
+void ServiceContainer::Impl::note_snapshot_progress() {
+    watch_.note_progress();
+    if (saved_snapshot_ != nullptr) {
+        watch_.note_snapshot("saving", saved_snapshot_->position());
+    } else if (loader_ && loader_->image() != nullptr) {
+        watch_.note_snapshot("loading", loader_->image()->position());
+    }
+}
+
 void ServiceContainer::Impl::idle(int work_count) {
     if (platform_.clock.nano_time() >= interrupt_ns_.load(std::memory_order_relaxed)) {
         throw AgentTermination(
             "interrupted: the container is closing and its service was still waiting", false);
     }
-    if (state_ != State::active) watch_.note_progress();  // A snapshot may be of any size.
+    if (state_ != State::active) note_snapshot_progress();
     wait_idle(work_count + flush_responses());
     if (work_count > 0) return;
     tick();

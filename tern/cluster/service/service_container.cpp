@@ -372,6 +372,7 @@ int ServiceContainer::Impl::close_snapshot() {
         if (!loader_->is_finished()) return work;
         if (!loader_->error().empty()) start_error_ = loader_->error();
         loader_.reset();
+        watch_.note_snapshot(nullptr);
     }
     module_->queue_ack(log_position_, cluster_time_,
                        start_error_.empty() ? aeron_->client_id() : kNullValue);
@@ -460,6 +461,7 @@ int ServiceContainer::Impl::take_snapshot() {
     if (duration_ns > context_.snapshot_threshold_ns) counters_.slow_snapshots->increment();
     module_->queue_ack(log_position_, cluster_time_, taker_->recording_id());
     taker_.reset();
+    watch_.note_snapshot(nullptr);
     state_ = State::active;
     return work;
 }

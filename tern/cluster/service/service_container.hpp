@@ -46,6 +46,8 @@ struct SlowCallback {
     std::string text;           ///< names it and its log position; empty if there is none
     bool is_new = false;        ///< This is the first report of it.
     bool blocks_close = false;  ///< It has also outlasted interrupt_after() by that time.
+    /// Every kCallbackTimeoutNs, how far the service has got with loading or saving a snapshot.
+    std::string progress{};
 };
 
 /// What a test or a tool in the same process may want to know.

@@ -165,12 +165,14 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     bool hold(const HeldEffects::Effect& effect, ConstBytes bytes = {});
     /// Idles once, and returns the time that counts as waited.
     std::int64_t timed_idle();
+    void note_snapshot_progress();
     int flush_responses();
     [[nodiscard]] bool is_in_snapshot_pause() const;
     bool is_store_busy();
 
     // service_reads.cpp
     void declare_interfaces();
+    void run_query(FunctionRef<void()> query);
     void tick_reads();
 
     // service_outcomes.cpp
@@ -184,6 +186,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void call_service(const CallbackSite& site, const Action& action);
     /// The same for an entry other than a message, which the service makes atomic by itself.
     void call_for_entry(const CallbackSite& site, FunctionRef<void()> action);
+    void tick_if_overdue();
     void begin_join();
     int do_join();
     void attach_image();
@@ -256,6 +259,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::unique_ptr<ServiceSnapshotLoader> loader_;
     std::string start_error_;
     std::unique_ptr<ServiceSnapshotTaker> taker_;
+    const client::ExclusivePublication* saved_snapshot_ = nullptr;  // during on_take_snapshot
     std::int64_t snapshot_started_ns_ = 0;
     std::int64_t termination_deadline_ns_ = 0;
     std::optional<std::int64_t> last_flush_since_ns_;

@@ -7,6 +7,7 @@
 #include "tern/cluster/batch_entry.hpp"
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/reading_turn.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/wire/channel_uri.hpp"
@@ -51,6 +52,10 @@ void ServiceContainer::Impl::call_service(const CallbackSite& site, const Action
         if (site.callback != "on_role_change") outcomes_->add_failure(log_position_);
         report_callback_error(site, error);
     }
+    tick_if_overdue();
+}
+
+void ServiceContainer::Impl::tick_if_overdue() {
     if (!watch_.is_tick_overdue()) return;
     // The log's image may have closed meanwhile. Its position counter must then not be written.
     was_callback_slow_ = true;
@@ -382,6 +387,8 @@ client::ControlledAction ServiceContainer::Impl::on_action(ConstBytes bytes) {
                 if (outcomes_->has_diverged())
                     throw Error("its outcomes differ from the log's, so its state is not saved");
                 const CallbackWatch::Scope watched(watch_, "on_take_snapshot", log_position_);
+                const ScopedValue<const client::ExclusivePublication*> saving(saved_snapshot_,
+                                                                              &publication);
                 context_.service->on_take_snapshot(publication);
             }});
     state_ = State::take_snapshot;

@@ -38,6 +38,8 @@ void ServiceContainer::Impl::on_outcome_entry(ConstBytes entry, std::int64_t pos
     log_position_ = position;
     try {
         if (interfaces_.tables == nullptr) throw Error(std::string(kNeedsCallsText));
+        // Before log format 4, one entry can expire a whole table.
+        const CallbackWatch::Scope watched(watch_, "the expiry of keys and clients", position);
         interfaces_.tables->apply(entry, position, context_.service_id, service_version_);
     } catch (const AgentTermination&) {
         throw;
@@ -47,6 +49,7 @@ void ServiceContainer::Impl::on_outcome_entry(ConstBytes entry, std::int64_t pos
             false);
     }
     backlog_.confirm(outcomes_->confirmed());
+    tick_if_overdue();
 }
 
 }  // namespace tern::cluster

@@ -1,6 +1,8 @@
 // Connects a service's queries and events to its container (chapter 55).
 #include "tern/cluster/service/event_table.hpp"
+#include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
+#include "tern/cluster/store/database.hpp"
 
 namespace tern::cluster {
 
@@ -14,8 +16,23 @@ void ServiceContainer::Impl::declare_interfaces() {
     if (!interfaces_.query) return;
     interfaces_.query = [this, query = interfaces_.query](std::string_view caller,
                                                           ConstBytes request, std::string& reply) {
-        within(Callback::query, [&] { query(caller, request, reply); });
+        run_query([&] { query(caller, request, reply); });
     };
+}
+
+/// An exception may quote data that the caller must not see, so only the operator gets its text.
+void ServiceContainer::Impl::run_query(FunctionRef<void()> query) {
+    const bool has_time = queries_ && !planted(Fault::query_time_stands);
+    const ScopedValue now(cluster_time_, std::max(cluster_time_, has_time ? queries_->time() : 0));
+    try {
+        within(Callback::query, query);
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (const std::exception& error) {
+        report_callback_error({"on_query"}, error);
+        if (dynamic_cast<const QueryLimitError*>(&error) != nullptr) throw;
+        throw Error(fmt::format("`tern errors` on member {} shows the exception", member_id_));
+    }
 }
 
 void ServiceContainer::Impl::tick_reads() {

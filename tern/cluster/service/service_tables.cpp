@@ -13,6 +13,7 @@ namespace tern::cluster {
 namespace {
 
 constexpr std::uint32_t kLoggedTablesVersion = 3;
+constexpr std::uint32_t kBoundedTablesVersion = 4;
 /// About 146 years. Sums of two such durations do not overflow.
 constexpr std::int64_t kLongestAgeNs = INT64_MAX / 2;
 
@@ -53,6 +54,9 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
         case elapsed:
             reader.require(entry.value >= 0, "the time is negative");
             return add_elapsed(entry.value);
+        case format:
+            reader.require(entry.value == kBoundedWorkFormat, "its log format is unknown");
+            return bound_work();
         case window_end:
             reader.require(outcomes_.windows().pending_end == 0, "another window is pending");
             return outcomes_.end_window(position);
@@ -104,8 +108,16 @@ void ServiceTables::add_elapsed(std::int64_t duration_ns) {
     logged_.elapsed_ns += std::min(duration_ns, kLongestAgeNs - logged_.elapsed_ns);
     logged_.forgotten_until_ns = std::max(logged_.forgotten_until_ns,
                                           logged_.elapsed_ns - with_margin(limits_.key_timeout_ns));
-    replies_.evict_idle(logged_.elapsed_ns);
-    keys_.expire(logged_.elapsed_ns);
+    replies_.evict_idle(logged_.elapsed_ns, ReplyTable::kEvictionsPerSweep);
+    if (format_ < kBoundedWorkFormat) return keys_.expire(logged_.elapsed_ns);
+    keys_.set_due(logged_.forgotten_until_ns);
+    keys_.sweep();
+}
+
+void ServiceTables::bound_work() {
+    format_ = kBoundedWorkFormat;
+    replies_.evict_gradually();
+    keys_.set_due(logged_.forgotten_until_ns);
 }
 
 OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
@@ -129,15 +141,21 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
             .full_tables = static_cast<std::uint16_t>(
                 (table != nullptr && table->is_full() ? full_table::kEvents : 0) |
                 (keys_.is_full() ? full_table::kKeys : 0) |
-                (replies_.is_refusing() ? full_table::kClients : 0))};
+                (replies_.is_refusing() ? full_table::kClients : 0)),
+            .format = format_,
+            .newest_format = kLogFormat};
 }
 
-void ServiceTables::load_logged(PackedReader reader) {
+void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {
     logged_ = reader.value<Logged>();
     outcomes_.restore(reader.value<OutcomeLedger::Windows>());
     reader.require(
         outcomes_.is_on() && logged_.elapsed_ns >= 0 && logged_.elapsed_ns <= kLongestAgeNs,
         "a position or a time is out of range");
+    if (version == kBoundedTablesVersion) {
+        bound_work();
+        keys_.restore_debt(reader.value<std::uint64_t>());
+    }
     CallLimits limits = CallLimits::read(reader);
     put_in_force(limits.calls);
     events_ = EventTable(std::move(limits.events));
@@ -149,16 +167,18 @@ void ServiceTables::save(std::int32_t service_version,
                          const std::function<void(ConstBytes)>& write) {
     const bool has_events = events(service_version) != nullptr;
     if (has_events || keys_.size() > 0 || outcomes_.is_on()) {
+        const bool is_bounded = format_ >= kBoundedWorkFormat;
+        const auto version = is_bounded ? kBoundedTablesVersion : kLoggedTablesVersion;
         std::string first(kReplyTableMark);
         append_packed(
-            first,
-            Contents{.version = outcomes_.is_on() ? kLoggedTablesVersion : Contents{}.version,
-                     .has_replies = static_cast<std::uint16_t>(replies_.client_count() > 0),
-                     .has_events = static_cast<std::uint16_t>(has_events),
-                     .key_count = keys_.record_count()});
+            first, Contents{.version = outcomes_.is_on() ? version : Contents{}.version,
+                            .has_replies = static_cast<std::uint16_t>(replies_.client_count() > 0),
+                            .has_events = static_cast<std::uint16_t>(has_events),
+                            .key_count = keys_.record_count()});
         if (outcomes_.is_on()) {
             append_packed(first, logged_);
             append_packed(first, outcomes_.windows());
+            if (is_bounded) append_packed(first, keys_.debt());
             first += CallLimits{limits_, events_.all_options()}.encode();
         }
         write(as_bytes(first));
@@ -173,11 +193,13 @@ bool ServiceTables::load(std::int32_t service_version, ConstBytes record) {
         const ConstBytes rest = record.subspan(kReplyTableMark.size());
         const auto version =
             rest.size() < sizeof(Contents) ? 0 : tern::load<Contents>(rest.data()).version;
-        if (version == kLoggedTablesVersion ||
-            (version == unread_.version && rest.size() == sizeof(Contents))) {
+        const bool is_logged = version == kLoggedTablesVersion || version == kBoundedTablesVersion;
+        if (is_logged || (version == unread_.version && rest.size() == sizeof(Contents))) {
             unread_ = tern::load<Contents>(rest.data());
-            if (std::exchange(unread_.version, Contents{}.version) == kLoggedTablesVersion)
-                load_logged({rest.subspan(sizeof(Contents)), "the snapshot's record of limits"});
+            unread_.version = Contents{}.version;
+            if (is_logged)
+                load_logged({rest.subspan(sizeof(Contents)), "the snapshot's record of limits"},
+                            version);
             events_.use_version(service_version);
             return true;
         }

@@ -2,6 +2,7 @@
 // snapshot. Spec: chapter 54 ONC-5.
 #pragma once
 
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/event_table.hpp"
 #include "tern/cluster/service/key_table.hpp"
 #include "tern/cluster/service/outcome_messages.hpp"
@@ -43,7 +44,7 @@ class ServiceTables {
     /// Call it before each entry's transaction, once the store exists.
     void move_to_store() {
         keys_.move_to_store();
-        events_.move_to_store();
+        events_.move_to_store(format_ >= kBoundedWorkFormat);
     }
 
     /// What the program asks for. From log format 2 on, only the log's limits are in force.
@@ -92,7 +93,8 @@ class ServiceTables {
   private:
     /// Follows the reply table's mark, so that an earlier release refuses the snapshot.
     struct Contents {
-        std::uint32_t version = 2;  ///< 3 if the state of log format 2 follows
+        std::uint32_t version =
+            2;  ///< 3 if the state of log format 2 follows, 4 with that of format 4
         std::uint16_t has_replies = 0;
         std::uint16_t has_events = 0;
         std::uint64_t key_count = 0;
@@ -113,11 +115,13 @@ class ServiceTables {
     void change_limit(std::size_t limit, std::int64_t value, std::int32_t service_version);
     void put_in_force(const ExactlyOnceLimits& limits);
     void add_elapsed(std::int64_t duration_ns);
-    void load_logged(PackedReader reader);
+    void bound_work();
+    void load_logged(PackedReader reader, std::uint32_t version);
 
     CallLimits program_;
     ExactlyOnceLimits limits_;
     Logged logged_;
+    std::int32_t format_ = 0;  // as in OutcomeProgress
     bool has_current_rules_ = false;
     SqlExecutor* store_ = nullptr;
     OutcomeLedger outcomes_;

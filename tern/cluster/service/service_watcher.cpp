@@ -36,6 +36,11 @@ void ServiceWatcher::check() {
                                             "log with --replay DIR --until POSITION",
                                 kGenericError, Severity::warn));
     }
+    if (!slow.progress.empty() && hooks_.on_progress) {
+        hooks_.on_progress(slow.progress);
+    } else if (!slow.progress.empty() && hooks_.on_warning) {
+        hooks_.on_warning(Error(slow.progress, kGenericError, Severity::warn));
+    }
     if (slow.blocks_close && hooks_.on_blocked_close) {
         hooks_.on_blocked_close("cannot stop gracefully, because " + slow.text);
     }

@@ -21,6 +21,8 @@ class ServiceWatcher final : private Agent {
         /// Called at every check while a callback keeps the container from closing.
         std::function<void(const std::string& failure)> on_blocked_close;
         std::function<void()> on_check{};
+        /// Without it, on_warning gets the progress of a long load or save.
+        std::function<void(std::string_view)> on_progress{};
     };
 
     ServiceWatcher(ServiceContainer& container, Hooks hooks);

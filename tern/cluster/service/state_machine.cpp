@@ -94,7 +94,7 @@ bool StateMachine::events_full() const { return calls_ && calls_->are_events_ful
 void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
     cluster_ = &cluster;
     if (exactly_once_)
-        calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, true, event_options_);
+        calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, event_options_);
     if (!schema_.empty()) {
         const std::int32_t last_step = static_cast<std::int32_t>(schema_.size()) - 1;
         if (last_step > implemented_versions().value_or(ServiceVersions{}).newest) {

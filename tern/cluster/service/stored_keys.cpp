@@ -58,19 +58,28 @@ std::optional<StoredKeys::Key> StoredKeys::take(std::string_view name) {
     }
 }
 
-[[gnu::noinline]] void StoredKeys::expire(std::int64_t until_ns) {
+SqlResult StoredKeys::read_first(std::int64_t count) {
+    SqlResult first = store_->execute(
+        "SELECT id, used_ns, bytes, reply_bytes FROM __tern_keys WHERE bytes > 0 ORDER BY id LIMIT "
+        "?",
+        count);
+    if (first.empty()) throw AgentTermination("the store has lost idempotency keys", false);
+    return first;
+}
+
+bool StoredKeys::has_due(std::int64_t until_ns) {
+    if (first_used_ns_ <= until_ns) first_used_ns_ = read_first(1).rows.front()[1].integer();
+    return first_used_ns_ <= until_ns;
+}
+
+[[gnu::noinline]] void StoredKeys::expire(std::int64_t until_ns, FunctionRef<bool()> wants_more) {
     constexpr std::int64_t kMostRowsAtOnce = 4096;
-    for (std::int64_t count = 1; !is_empty() && first_used_ns_ <= until_ns;
-         count = std::min(count * 16, kMostRowsAtOnce)) {
-        const SqlResult first = store_->execute(
-            "SELECT id, used_ns, bytes, reply_bytes FROM __tern_keys WHERE bytes > 0 ORDER BY id "
-            "LIMIT ?",
-            count);
-        if (first.empty()) throw AgentTermination("the store has lost idempotency keys", false);
+    for (std::int64_t count = 1; !is_empty() && first_used_ns_ <= until_ns && wants_more();
+         count = std::min(count * 4, kMostRowsAtOnce)) {
         std::optional<std::int64_t> last_id;
-        for (const SqlRow& row : first) {
+        for (const SqlRow& row : read_first(count)) {
             first_used_ns_ = row[1].integer();
-            if (first_used_ns_ > until_ns) break;
+            if (first_used_ns_ > until_ns || !wants_more()) break;
             subtract(row);
             last_id = row[0].integer();
         }

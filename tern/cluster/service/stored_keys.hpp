@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "tern/base/function_ref.hpp"
 #include "tern/cluster/store/store.hpp"
 
 namespace tern::cluster {
@@ -40,12 +41,15 @@ class StoredKeys {
 
     /// Removes the key, and returns it.
     [[nodiscard]] std::optional<Key> take(std::string_view name);
-    /// Removes the first keys, as long as they were last used at or before this time.
-    void expire(std::int64_t until_ns);
+    /// Whether the first key, which must exist, was last used at or before this time.
+    [[nodiscard]] bool has_due(std::int64_t until_ns);
+    /// Removes the first keys, as long as that holds and `wants_more` returns true.
+    void expire(std::int64_t until_ns, FunctionRef<bool()> wants_more);
     void restart_clock();
 
   private:
     void subtract(const SqlRow& row);
+    [[nodiscard]] SqlResult read_first(std::int64_t count);
 
     SqlExecutor* store_ = nullptr;
     Totals totals_;

@@ -123,6 +123,8 @@ Response unstamped_response(const Operation& operation, const cluster::QueryResu
         case failed:
             return error_response(500, "failed", text, "failed");
         case unavailable:
+            // After a 503, a client would run the query on every member in turn.
+            if (result.is_too_slow) return error_response(500, "failed", text, "failed");
             return error_response(503, "unavailable", text);
         case unsupported:
             return error_response(501, "unsupported", text);

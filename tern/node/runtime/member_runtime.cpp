@@ -38,7 +38,6 @@ constexpr int kMaxRestarts = 3;
 /// Returns an empty function if the services run in other processes.
 ServiceFactory choose_service(const MemberProgram& program, const std::string& name,
                               const Properties& properties) {
-    const bool exactly_once = announces_exactly_once(properties);
     if (program.make_service) {
         if (properties.find("aeron.cluster.members")) return program.make_service;
         throw ConfigurationError("--data DIR is required; --help lists the options");
@@ -48,8 +47,8 @@ ServiceFactory choose_service(const MemberProgram& program, const std::string& n
             "the data directory belongs to a program that contains its own service; start that "
             "program instead of `tern node`");
     }
-    if (!program.make_named_service(name, exactly_once)) return {};
-    return [=, make = program.make_named_service] { return make(name, exactly_once); };
+    if (!program.make_named_service(name)) return {};
+    return [=, make = program.make_named_service] { return make(name); };
 }
 
 void check_settings(const Properties& properties, const NodeContext& context,
@@ -197,6 +196,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     context.callback_error_handler = std::ref(callback_errors);
     context.archive.event_sink = [](std::string_view line) { tools::say("archive: {}", line); };
     log_elections(context.module);
+    context.on_service_progress = [](std::string_view line) { tools::say("{}", line); };
     context.on_blocked_close = [&](const std::string& failure) {
         if (!process.stop().is_raised()) return;  // A restart can wait.
         errors(Error(failure));

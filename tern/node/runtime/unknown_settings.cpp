@@ -53,6 +53,8 @@ void refuse_unknown_settings(const Properties& properties, bool shares_environme
     for (const std::string& warning : properties.warnings())
         tools::warn("{}", tools::printable_lines(warning));
     report_missing_event_logs(properties);
+    // Tern 1.1 needs it, and a member keeps its settings through an upgrade and a rollback.
+    static_cast<void>(properties.find("tern.cluster.builtin.exactly.once"));
     for (const std::string& name : properties.unused()) {
         const bool is_upstreams = Properties::fold(name).starts_with("AERON_");
         if (is_upstreams && !is_own(name)) continue;  // It may belong to another component.

@@ -194,8 +194,7 @@ double bare_round_trip_us(int idle_sessions, const std::string& parent) {
 
 void measure_defaults(const DefaultsOptions& options) {
     const std::vector<std::string> own{"bench", "echo-member"};
-    const std::vector<std::string> built_in{"node", "--service", "echo",
-                                            "-Dtern.cluster.builtin.exactly.once=true"};
+    const std::vector<std::string> built_in{"node", "--service", "echo"};
     platform::posix::raise_descriptor_limit();
     DefaultsFigures figures;
     // Only the first client shows its memory, because later ones reuse the heap.

@@ -107,7 +107,6 @@ ExactlyOnceFigures measure_echo_cluster(const ExactlyOnceBenchOptions& options,
         setup.settings = production_settings(1);
         setup.data_directory = directory.emplace(options.directory, platform).path();
     }
-    setup.settings.emplace_back("tern.cluster.builtin.exactly.once=true");
     ClusterProcesses cluster(setup, platform);
     const ClientDriver driver(cluster.member(0).directory() + "/client", platform);
     Client client(driver.place(cluster), platform);

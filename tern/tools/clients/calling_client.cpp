@@ -1,5 +1,7 @@
 #include "tern/tools/clients/calling_client.hpp"
 
+#include <fmt/format.h>
+
 #include "tern/cluster/tool/status_poll.hpp"
 #include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri_builder.hpp"
@@ -25,12 +27,33 @@ CallingClient::CallingClient(const ServiceOptions& options, std::function<bool()
       cluster_(context_for_events(setup_), {.timeout_ns = setup_.context().message_timeout_ns},
                *aeron_, setup_.platform(), idle()) {}
 
+CallingClient::CallingClient(const ServiceOptions& options)
+    : CallingClient(options, [&stop = platform::posix::ShutdownSignal::of_process()] {
+          return !stop.is_raised();
+      }) {}
+
 /// The session gets a moment to close, also after a signal.
 CallingClient::~CallingClient() {
     auto& clock = setup_.platform().clock;
     goes_on_ = [&clock, end_ns = clock.nano_time() + kNanosPerSecond] {
         return clock.nano_time() < end_ns;
     };
+}
+
+std::string CallingClient::change(ConstBytes command) try {
+    return cluster_.call(command);
+} catch (const cluster::CallError& error) {
+    if (error.status() != cluster::CallStatus::outcome_unknown) throw;
+    throw Unconfirmed(fmt::format("unconfirmed: {}", error.what()));
+} catch (const Error& error) {
+    throw Unconfirmed(
+        fmt::format("unconfirmed: {}; the command may or may not have been applied", error.what()));
+}
+
+void CallingClient::require_service(std::string_view name, std::size_t reply_length) {
+    if (cluster_.query("").size() == reply_length) return;
+    throw Error(fmt::format(
+        "the cluster runs a different service from `{}`, which this command is for", name));
 }
 
 cluster::ClusterClient::Idle CallingClient::idle() {

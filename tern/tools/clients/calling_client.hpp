@@ -15,11 +15,18 @@ class CallingClient {
   public:
     /// Every wait throws Error once `goes_on` has returned false.
     CallingClient(const ServiceOptions& options, std::function<bool()> goes_on);
+    /// A signal ends every wait.
+    explicit CallingClient(const ServiceOptions& options);
     ~CallingClient();
     CallingClient(const CallingClient&) = delete;
     CallingClient& operator=(const CallingClient&) = delete;
 
     [[nodiscard]] cluster::ExactlyOnceClient& cluster() noexcept { return cluster_; }
+    /// Makes a call. Throws Unconfirmed if its outcome is unknown, and otherwise CallError.
+    std::string change(ConstBytes command);
+    /// Throws Error unless the cluster's service is this built-in one, whose reply to an empty
+    /// query has this length. Another service would misread its commands.
+    void require_service(std::string_view name, std::size_t reply_length);
     [[nodiscard]] client::Aeron& aeron() noexcept { return *aeron_; }
     [[nodiscard]] const auto& credentials() const {
         return setup_.context().credentials.encoded_credentials;

@@ -2,8 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "tern/node/builtin_services.hpp"
-#include "tern/tools/clients/service_client.hpp"
+#include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
@@ -16,17 +15,14 @@ struct CounterOptions {
     std::int64_t number = 0;
 };
 
-/// The service answers with the total; adding 0 changes nothing.
 int add(const CounterOptions& options, bool is_query) {
-    ServiceClient client(options.service,
-                         {.question = node::kCounterLast, .offset = sizeof(std::int64_t)});
-    std::array<std::byte, sizeof(options.number)> number;
-    store(number.data(), options.number);
-    const auto answer = [&] {
-        if (is_query) return client.query(number);
-        return options.number == 0 ? client.read(number) : client.change(number);
-    }();
-    if (answer.size() < sizeof(std::int64_t)) {
+    CallingClient client(options.service);
+    if (!is_query) client.require_service("counter", sizeof(std::int64_t));
+    const std::string reply = is_query
+                                  ? client.cluster().query("")
+                                  : client.change(std::as_bytes(std::span(&options.number, 1)));
+    const ConstBytes answer = as_bytes(reply);
+    if (answer.size() != sizeof(std::int64_t)) {
         throw Error(
             "the response is not a total; check that the cluster runs the `counter` service");
     }

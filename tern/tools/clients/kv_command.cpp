@@ -2,12 +2,11 @@
 
 #include <fmt/format.h>
 
-#include <array>
 #include <cstdio>
 
 #include "tern/platform/posix/terminal.hpp"
+#include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/clients/kv_text.hpp"
-#include "tern/tools/clients/service_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
@@ -29,13 +28,8 @@ struct KvOptions {
     bool is_prefix = false;
 };
 
-ServiceClient connect(const KvOptions& options) {
-    static constexpr std::array kLast{static_cast<std::byte>(KvOperation::last)};
-    return {options.service, {.question = kLast, .offset = 1}};
-}
-
 /// Throws Error for whatever is neither done nor `not_found`.
-KvStatus status_of(const ServiceClient::Message& answer) {
+KvStatus status_of(ConstBytes answer) {
     const auto status = answer.empty() ? KvStatus::malformed : static_cast<KvStatus>(answer[0]);
     if (status == KvStatus::full) throw Error("refused: the service is full");
     if (status != KvStatus::ok && status != KvStatus::not_found) {
@@ -50,10 +44,11 @@ int complain_of_absence(const KvOptions& options) {
 }
 
 int get(const KvOptions& options) {
-    ServiceClient client = connect(options);
-    const auto answer = client.query(node::encode_kv_command(KvOperation::get, options.key));
-    if (status_of(answer) == KvStatus::not_found) return complain_of_absence(options);
-    const std::string_view value = as_text(answer).substr(1);
+    CallingClient client(options.service);
+    const std::string answer =
+        client.cluster().query(as_text(node::encode_kv_command(KvOperation::get, options.key)));
+    if (status_of(as_bytes(answer)) == KvStatus::not_found) return complain_of_absence(options);
+    const std::string_view value = std::string_view(answer).substr(1);
     write_text(stdout, options.service.json
                            ? to_line({{"key", options.key}, {"value", value}}) + "\n"
                            : kv_value_text(value, platform::posix::stdout_is_terminal()));
@@ -61,9 +56,10 @@ int get(const KvOptions& options) {
 }
 
 int change(const KvOptions& options, KvOperation operation, std::string_view value = {}) {
-    ServiceClient client = connect(options);
+    CallingClient client(options.service);
+    client.require_service("kv", sizeof(KvStatus));
     const auto answer = client.change(node::encode_kv_command(operation, options.key, value));
-    if (status_of(answer) == KvStatus::not_found) return complain_of_absence(options);
+    if (status_of(as_bytes(answer)) == KvStatus::not_found) return complain_of_absence(options);
     say("{}", options.service.json ? to_line({{"key", options.key}, {"done", true}}) : "done");
     return kExitSuccess;
 }
@@ -118,7 +114,7 @@ std::int64_t begin_watch(const KvOptions& options, ServiceClient& client, std::i
 }
 
 int watch(const KvOptions& options) {
-    ServiceClient client = connect(options);
+    ServiceClient client(options.service);
     std::int64_t position = -1;
     try {
         for (;;) {

@@ -6,8 +6,6 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/client/aeron.hpp"
-#include "tern/cluster/client/call_envelope.hpp"
-#include "tern/cluster/client/exactly_once_client.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -26,9 +24,6 @@ constexpr const char* kEndpointsSetting = "aeron.cluster.ingress.endpoints";
 constexpr const char* kDefaultEndpoints = "localhost:9000,localhost:9002";
 /// The longest message of the services, 33 KiB, needs terms of 8 times that.
 constexpr const char* kServiceTermLength = "term-length=512k";
-
-constexpr std::string_view kUnconfirmedText =
-    "unconfirmed: the command was sent, and may or may not have been applied";
 
 constexpr std::int64_t kNamedDriverTimeoutMs = 10'000;
 
@@ -108,11 +103,10 @@ void ClientSetup::start_driver(const platform::Platform& platform) {
     aeron_ = driver_.emplace(properties_, platform).context();
 }
 
-ServiceClient::ServiceClient(const ServiceOptions& options, LastAnswer last_answer)
+ServiceClient::ServiceClient(const ServiceOptions& options)
     : platform_(platform::posix::make_platform()),
       stop_(platform::posix::ShutdownSignal::of_process()),
       timeout_ns_(static_cast<std::int64_t>(options.timeout_s * kNanosPerSecond)),
-      last_answer_(last_answer),
       deadline_ns_(platform_.clock.nano_time() + timeout_ns_),
       idle_strategy_(platform::make_idle_strategy("backoff")),
       setup_(options, platform_) {
@@ -136,7 +130,6 @@ void ServiceClient::connect() {
     session_.reset();
     session_ = cluster::ClusterClient::connect(context_, aeron_context(), setup_.platform(),
                                                [this](int work_count) { idle(work_count); });
-    changes_.reset();
 }
 
 void ServiceClient::idle(int work_count) {
@@ -177,23 +170,6 @@ ServiceClient::Message ServiceClient::ask(ConstBytes question) {
     }
 }
 
-/// Members of earlier releases ignore a query, so it gets only a part of the time.
-ServiceClient::Message ServiceClient::query(ConstBytes question) {
-    constexpr std::int64_t kQueryTimeoutNs = 1'500 * kNanosPerMilli;
-    try {
-        const auto aeron = client::Aeron::connect(aeron_context(), setup_.platform());
-        cluster::ExactlyOnceClient reader(
-            setup_.context(), {.timeout_ns = std::min(kQueryTimeoutNs, timeout_ns_ / 4)}, *aeron,
-            platform_, [this](int work_count) { idle(work_count); });
-        const std::string reply = reader.query(question);
-        const ConstBytes bytes = as_bytes(reply);
-        return {bytes.begin(), bytes.end()};
-    } catch (const cluster::QueryError&) {
-        connect();
-        return read(question);
-    }
-}
-
 ServiceClient::Message ServiceClient::read(ConstBytes question) {
     deadline_ns_ = platform_.clock.nano_time() + timeout_ns_;
     for (;;) {
@@ -204,78 +180,6 @@ ServiceClient::Message ServiceClient::read(ConstBytes question) {
             return answer;
         } catch (const cluster::ClusterClientError&) {
             if (!session_->is_closed()) throw;
-        }
-    }
-}
-
-/// How many changes of this session the service has applied; `last_answer` gets the last one's.
-std::optional<std::uint64_t> ServiceClient::count_changes(const Message& told,
-                                                          Message& last_answer) const {
-    const std::size_t end = last_answer_.offset + sizeof(std::uint64_t);
-    if (told.size() < end) return std::nullopt;
-    last_answer.assign(told.begin() + static_cast<std::ptrdiff_t>(end), told.end());
-    return load<std::uint64_t>(told.data() + last_answer_.offset);
-}
-
-/// The built-in services of earlier releases answer the probe, and change nothing.
-bool ServiceClient::is_exactly_once_announced() {
-    if (!is_exactly_once_) {
-        Message probe(cluster::CallEnvelope::kLength);
-        cluster::CallEnvelope{.kind = cluster::CallEnvelope::Kind::probe}.write(probe);
-        const auto response = cluster::CallEnvelope::read(read(probe));
-        is_exactly_once_ = response && response->kind == cluster::CallEnvelope::Kind::supported;
-    }
-    return *is_exactly_once_;
-}
-
-ServiceClient::Message ServiceClient::call_exactly_once(ConstBytes command) {
-    session_->close();  // The members allow only a few sessions.
-    const auto aeron = client::Aeron::connect(aeron_context(), setup_.platform());
-    cluster::ExactlyOnceClient caller(setup_.context(), {.timeout_ns = timeout_ns_}, *aeron,
-                                      platform_, [this](int work_count) { idle(work_count); });
-    try {
-        const std::string reply = caller.call(command);
-        const ConstBytes bytes = as_bytes(reply);
-        return {bytes.begin(), bytes.end()};
-    } catch (const Error& error) {
-        const auto* result = dynamic_cast<const cluster::CallError*>(&error);
-        if (result != nullptr && result->status() == cluster::CallStatus::not_applied) throw;
-        throw Unconfirmed(fmt::format("{}: {}", kUnconfirmedText, error.what()));
-    }
-}
-
-ServiceClient::Message ServiceClient::change(ConstBytes command) {
-    // This may open another session, so it precedes the counting of the session's changes.
-    const bool is_exactly_once = is_exactly_once_announced();
-    Message answer;
-    // Once the service has answered, the cluster has the session: it outlives the leader.
-    if (session_->is_closed() || !changes_) {
-        const Message told = read(last_answer_.question);
-        if (told.size() < last_answer_.offset) {
-            throw Error(
-                "the cluster runs a different service from the one that this command is for");
-        }
-        changes_ = count_changes(told, answer);
-    }
-    if (is_exactly_once) return call_exactly_once(command);
-    deadline_ns_ = platform_.clock.nano_time() + timeout_ns_;
-    for (;;) {
-        send(command);
-        try {
-            if (auto given = next()) {
-                if (changes_) ++*changes_;
-                return *std::move(given);
-            }
-            const auto changes = count_changes(ask(last_answer_.question), answer);
-            if (!changes || !changes_)
-                throw Error("the service cannot determine whether the command was applied");
-            if (changes == changes_) continue;  // the cluster never had it, nor will it
-            changes_ = changes;
-            return answer;
-        } catch (const cluster::SessionError&) {
-            throw;  // the cluster refused the command, so it was not applied
-        } catch (const Error& error) {
-            throw Unconfirmed(fmt::format("{}: {}", kUnconfirmedText, error.what()));
         }
     }
 }

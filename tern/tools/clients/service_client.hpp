@@ -1,11 +1,6 @@
 #pragma once
-// A client of a built-in service for who types commands: finds the leader, lives through failovers,
-// and has each change applied once.
-//
-// If the service announces exactly-once commands, a change is such a call. Otherwise:
-// what became of a change whose answer was lost with the leader, it asks the next one
-// (tern/node/session_answers.hpp): then the change is confirmed, or sent again because the cluster
-// never had it. A message of an old term is not taken any more, so it cannot follow later.
+// What the commands that talk to a service share: their options, a media driver, and a plain
+// session that lives through failovers.
 //
 // It has a media driver of its own, as members take theirs with them when they die; unless one is
 // named. Errors: tern::Error; Unconfirmed. Thread safety: none; one thread.
@@ -89,24 +84,13 @@ class ServiceClient {
   public:
     using Message = std::vector<std::byte>;
 
-    /// How the service is asked for its answer to the session's last change. In what it says, that
-    /// stands behind `offset` bytes and a u64 that counts changes; or there is nothing.
-    struct LastAnswer {
-        ConstBytes question;
-        std::size_t offset;
-    };
-
-    ServiceClient(const ServiceOptions& options, LastAnswer last_answer);
+    explicit ServiceClient(const ServiceOptions& options);
     ~ServiceClient();
     ServiceClient(const ServiceClient&) = delete;
     ServiceClient& operator=(const ServiceClient&) = delete;
 
     /// The answer to what changes nothing: it may be asked more than once, and in another session.
     Message read(ConstBytes question);
-    /// The same without a log entry, if the cluster answers queries.
-    Message query(ConstBytes question);
-    /// The answer to a change that is applied once. Throws Unconfirmed when that cannot be known.
-    Message change(ConstBytes command);
     /// What comes behind an answer. Nothing when the leader has changed, or the session has ended:
     /// ask again then, and also when a signal has come, which makes that throw.
     std::optional<Message> next();
@@ -116,25 +100,19 @@ class ServiceClient {
   private:
     [[nodiscard]] client::Context aeron_context();
     void connect();
-    [[nodiscard]] bool is_exactly_once_announced();
-    Message call_exactly_once(ConstBytes command);
     void send(ConstBytes message);
     Message ask(ConstBytes question);
-    std::optional<std::uint64_t> count_changes(const Message& told, Message& last_answer) const;
     void idle(int work_count);
 
     platform::Platform platform_;
     platform::posix::ShutdownSignal& stop_;
     std::int64_t timeout_ns_;
-    LastAnswer last_answer_;
     std::int64_t deadline_ns_;
     std::unique_ptr<platform::IdleStrategy> idle_strategy_;
     ClientSetup setup_;
     cluster::ClusterClientContext context_ = setup_.context();
     std::unique_ptr<cluster::ClusterClient> session_;
-    std::int64_t term_id_ = -1;             // in which the last message was sent
-    std::optional<std::uint64_t> changes_;  // of the session, that the service has applied
-    std::optional<bool> is_exactly_once_;   // unknown until the first change
+    std::int64_t term_id_ = -1;  // in which the last message was sent
     std::deque<Message> received_;
 };
 

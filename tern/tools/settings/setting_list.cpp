@@ -139,10 +139,8 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
         (void)cluster::ConsensusModuleContext::from_properties(p);
         const node::OwnHosts hosts(p);
     });
-    add("service", [](const Properties& p) {
-        (void)cluster::ServiceContainerContext::from_properties(p);
-        (void)node::announces_exactly_once(p);
-    });
+    add("service",
+        [](const Properties& p) { (void)cluster::ServiceContainerContext::from_properties(p); });
     add("backup", [](Properties& p) {
         p.set("aeron.cluster.members", kSomeMembers);
         (void)cluster::BackupContext::from_properties(p);

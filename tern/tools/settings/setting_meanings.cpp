@@ -598,9 +598,8 @@ constexpr SettingMeaning kCluster[] = {
      "From this snapshot length on, the followers take and compare automatic snapshots while the "
      "leader serves, if the snapshots are canonical or read-only. 0 turns that off."},
     {"tern.cluster.log.format",
-     "With 1, the log does not begin to record limits and outcomes, so that the cluster can still "
-     "be rolled back to Tern 1.0. With 2, each call has its own log entry instead of sharing one "
-     "with the rest of its batch."},
+     "The newest log format that this member lets its cluster begin. With 3, the cluster can still "
+     "be rolled back to Tern 1.1."},
     {"tern.cluster.snapshot.read.only",
      "Declares that the services do not change their state while they save it."},
     {"tern.cluster.snapshot.on.follower",
@@ -742,9 +741,6 @@ constexpr SettingMeaning kService[] = {
      "callers were given."},
     {"tern.cluster.confirm.replies",
      "If true, the service holds each response until a quorum has computed the same outcomes."},
-    {"tern.cluster.builtin.exactly.once",
-     "If true, a built-in service accepts new exactly-once clients. Set it only when every member "
-     "runs Tern 0.3 or later."},
     {"aeron.cluster.service.snapshot.threshold",
      "A snapshot of the service that takes longer than this increments a counter."},
     {"aeron.cluster.service.error.buffer.length",

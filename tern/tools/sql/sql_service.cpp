@@ -137,10 +137,9 @@ class SqlService final : public cluster::StoredStateMachine {
 
 }  // namespace
 
-std::unique_ptr<cluster::ClusteredService> make_named_service(std::string_view name,
-                                                              bool announces_exactly_once) {
+std::unique_ptr<cluster::ClusteredService> make_named_service(std::string_view name) {
     if (name == "sql") return std::make_unique<SqlService>();
-    return node::make_builtin_service(name, announces_exactly_once);
+    return node::make_builtin_service(name);
 }
 
 }  // namespace tern::tools

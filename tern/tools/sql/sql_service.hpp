@@ -10,7 +10,6 @@
 namespace tern::tools {
 
 /// Like node::make_builtin_service(), but it also knows `sql`, which needs the JSON library.
-[[nodiscard]] std::unique_ptr<cluster::ClusteredService> make_named_service(
-    std::string_view name, bool announces_exactly_once = false);
+[[nodiscard]] std::unique_ptr<cluster::ClusteredService> make_named_service(std::string_view name);
 
 }  // namespace tern::tools

@@ -27,6 +27,11 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
     entry.leadership_term_id = replica_.term().value();
     entry.timestamp = timestamp.value_or(replica_.cluster_time());
     entry.kind = std::to_underlying(kind);
+    // Before format 4, a lower key timeout forgets keys at once, but only the next entry of elapsed
+    // time makes their repeats too old.
+    if ((kind == OutcomeEntry::Kind::limits || kind == OutcomeEntry::Kind::limit_change) &&
+        !planted(Fault::lowered_timeout_not_logged))
+        term_.next_elapsed_ns = INT64_MIN;
     return replica_.log_publisher.append_outcome_entry(entry);
 }
 
@@ -40,6 +45,7 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
 }
 
 bool OutcomeLog::append_elapsed(std::int64_t now_ns, std::int64_t timestamp) {
+    if (!raise_format(timestamp)) return false;
     const std::int64_t elapsed_ns = std::max<std::int64_t>(0, now_ns - term_.elapsed_at_ns);
     if (!append(OutcomeEntry::Kind::elapsed, {.value = elapsed_ns}, timestamp)) return false;
     term_.elapsed_at_ns += elapsed_ns;
@@ -51,15 +57,14 @@ bool OutcomeLog::append_elapsed(std::int64_t now_ns, std::int64_t timestamp) {
 /// that it is ready. Otherwise it is enough that none is known to lack the format.
 std::string_view OutcomeLog::find_obstacle() const {
     if (!replica_.reports.are_complete())
-        return "a service has no exactly-once calls, or runs Aeron or an earlier release of Tern";
-    if (replica_.ctx.log_format < kOutcomesFormat) return "tern.cluster.log.format is 1";
+        return "a service has no exactly-once calls, or runs on Aeron";
     const auto is_ready = [&](const Peer& peer) {
         return peer.status ? peer.status->log_format >= kOutcomesFormat
                            : !peer.unstamped_ns && !replica_.reports.is_used();
     };
     return std::ranges::all_of(standing_.peers().all(), is_ready)
                ? ""
-               : "a member is down, runs an earlier release, or has tern.cluster.log.format=1";
+               : "a member is down, runs Aeron, or has a service without exactly-once calls";
 }
 
 bool OutcomeLog::begin_format(std::int64_t timestamp) {
@@ -69,10 +74,29 @@ bool OutcomeLog::begin_format(std::int64_t timestamp) {
     term_.has_begun_format = true;
     term_.elapsed_at_ns = replica_.now_ns();
     term_.next_elapsed_ns = term_.elapsed_at_ns + kElapsedStepNs;
-    replica_.notify(
-        "the log records limits and outcomes from here on (log format 2), so Tern 1.0 and earlier "
-        "can no longer read it");
-    return true;
+    replica_.notify("the log records limits and outcomes from here on");
+    return raise_format(timestamp);
+}
+
+/// Every member must have said that it is ready, because one that is down may still run the
+/// previous release.
+bool OutcomeLog::raise_format(std::int64_t timestamp) {
+    const OutcomeReports& reports = replica_.reports;
+    const auto is_ready = [](const Peer& peer) {
+        return (peer.status && peer.status->log_format >= kLogFormat) ||
+               planted(Fault::format_begun_early);
+    };
+    if (term_.has_raised_format || reports.first().format >= kLogFormat ||
+        std::min(replica_.ctx.log_format, reports.newest_format()) < kLogFormat ||
+        !std::ranges::all_of(standing_.peers().all(), is_ready))
+        return true;
+    term_.has_raised_format = replica_.log_publisher.append_fence(timestamp, kLogFormat) &&
+                              append(OutcomeEntry::Kind::format, {.value = kLogFormat}, timestamp);
+    if (term_.has_raised_format) {
+        replica_.notify(fmt::format(
+            "the log has format {} from here on, which earlier releases cannot read", kLogFormat));
+    }
+    return term_.has_raised_format;
 }
 
 bool OutcomeLog::log_program_limits(std::int64_t timestamp) {

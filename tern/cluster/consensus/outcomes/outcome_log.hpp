@@ -57,6 +57,7 @@ class OutcomeLog {
     };
     struct Term {
         bool has_begun_format = false;
+        bool has_raised_format = false;
         bool has_logged_program_limits = false;
         std::int64_t elapsed_at_ns = 0;  // the time up to which the log has the elapsed time
         std::int64_t next_elapsed_ns = INT64_MIN;
@@ -77,6 +78,8 @@ class OutcomeLog {
     /// Says why format 2 cannot begin. It is empty if it can.
     [[nodiscard]] std::string_view find_obstacle() const;
     [[nodiscard]] bool begin_format(std::int64_t timestamp);
+    /// Begins the newest format if that is due. Returns false under back pressure.
+    [[nodiscard]] bool raise_format(std::int64_t timestamp);
     [[nodiscard]] bool log_program_limits(std::int64_t timestamp);
     [[nodiscard]] bool have_all_voters_same_limits() const;
     bool end_window(bool is_stopping);

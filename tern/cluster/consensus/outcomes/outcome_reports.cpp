@@ -3,7 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
+#include <cstddef>
 
+#include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/crc64.hpp"
 
 namespace tern::cluster {
@@ -19,7 +22,7 @@ void merge_difference(OutcomeDifference& sum, const OutcomeDifference& part) {
 
 bool OutcomeReports::on_report(const OutcomeReport& report) {
     if (report.service_id < 0 || report.service_id >= std::ssize(services_) ||
-        report.progress.size() < sizeof(OutcomeProgress))
+        report.progress.size() < offsetof(OutcomeProgress, format))
         return false;
     Service& service = services_[static_cast<std::size_t>(report.service_id)];
     if (!service.program) {
@@ -30,7 +33,10 @@ bool OutcomeReports::on_report(const OutcomeReport& report) {
             return false;
         }
     }
-    service.progress = load<OutcomeProgress>(report.progress.data());
+    std::array<std::byte, sizeof(OutcomeProgress)> whole{};
+    std::copy_n(report.progress.begin(), std::min(report.progress.size(), whole.size()),
+                whole.begin());
+    service.progress = load<OutcomeProgress>(whole.data());
     ++revision_;
     if (std::ranges::all_of(services_,
                             [](const Service& each) { return each.program.has_value(); }))
@@ -101,6 +107,13 @@ std::uint8_t OutcomeReports::full_tables() const {
     unsigned tables = 0;
     for (const Service& service : services_) tables |= service.progress.full_tables;
     return static_cast<std::uint8_t>(tables);
+}
+
+std::int32_t OutcomeReports::newest_format() const {
+    std::int32_t newest = kLogFormat;
+    for (const Service& service : services_)
+        newest = std::min(newest, service.progress.newest_format);
+    return std::max(newest, kPreviousLogFormat);
 }
 
 bool OutcomeReports::is_used() const {

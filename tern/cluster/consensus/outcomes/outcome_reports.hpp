@@ -34,6 +34,9 @@ class OutcomeReports {
     [[nodiscard]] ConstBytes program_limits() const noexcept { return as_bytes(program_limits_); }
     [[nodiscard]] bool has_events() const;
     [[nodiscard]] bool is_used() const;
+    /// The newest log format that all services read. One in its own process may be of an earlier
+    /// release. Until they have reported, it is the previous release's.
+    [[nodiscard]] std::int32_t newest_format() const;
     /// The tables that refuse calls in any service. It does not require complete reports.
     [[nodiscard]] std::uint8_t full_tables() const;
     /// The limits for calls are the same in all services.

@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
-#include "tern/cluster/log_fence.hpp"
 
 namespace tern::cluster {
 
@@ -30,10 +29,6 @@ struct Peer {
     }
     [[nodiscard]] bool lacks_extended_calls() const {
         return unstamped_ns || (status && !status->has_extended_calls);
-    }
-    /// A member reports format 1 while its services start, which says nothing about later ones.
-    [[nodiscard]] bool lacks_batches() const {
-        return status && status->log_format == kOutcomesFormat;
     }
 };
 

@@ -145,7 +145,9 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
     const auto versions =
         core_.versions.supported().value_or(ServiceVersions{kNoServiceVersion, kNoServiceVersion});
     const bool may_log_outcomes = core_.reports.are_complete() || !core_.versions.supported();
-    const auto log_format = may_log_outcomes ? core_.ctx.log_format : kExtendedCallsFormat;
+    const auto log_format = may_log_outcomes
+                                ? std::min(core_.ctx.log_format, core_.reports.newest_format())
+                                : kExtendedCallsFormat;
     core_.send(member,
                StatusReply{.query_nonce = query.nonce,
                            .query_sent_ns = query.sent_ns,

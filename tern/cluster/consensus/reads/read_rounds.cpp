@@ -63,6 +63,7 @@ std::optional<rules::Position> ReadRounds::take_result() {
     if (!index) return std::nullopt;
     timeout_ns_ = std::clamp(4 * (replica_.now_ns() - begin_ns_), kMinTimeoutNs, kMaxTimeoutNs);
     last_success_ = std::exchange(round_, std::nullopt);
+    if (replica_.role() == Role::leader) leader_time_ = replica_.cluster_time();
     return index;
 }
 
@@ -73,7 +74,8 @@ void ReadRounds::on_probe(const ReadProbe& probe, rules::ConfigurationId configu
     ++count_;
     links_->send(*asker,
                  ReadConfirmation{probe.round, vote->read_index ? vote->read_index->value() : -1,
-                                  replica_.ctx.member_id, static_cast<std::uint8_t>(vote->counts)});
+                                  replica_.ctx.member_id, static_cast<std::uint8_t>(vote->counts),
+                                  replica_.cluster_time()});
 }
 
 void ReadRounds::on_confirmation(const ReadConfirmation& confirmation) {
@@ -81,6 +83,7 @@ void ReadRounds::on_confirmation(const ReadConfirmation& confirmation) {
     const auto voter = std::ranges::find(voters, confirmation.member_id, &ClusterMember::id);
     if (!round_ || round_->read_index() || voter == voters.end() || view_ != own_view()) return;
     const bool has_index = confirmation.read_index >= 0 && voter->id == replica_.leader_id();
+    if (has_index && confirmation.round == number_) leader_time_ = confirmation.timestamp;
     round_->on_vote(
         confirmation.round, static_cast<std::size_t>(voter - voters.begin()),
         {confirmation.counts != 0,

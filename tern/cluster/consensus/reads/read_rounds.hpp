@@ -26,6 +26,8 @@ class ReadRounds {
     [[nodiscard]] bool try_begin();
     /// Returns the read index of a round that has succeeded, once.
     [[nodiscard]] std::optional<rules::Position> take_result();
+    /// The leader's clock during that round, or a later one. Commands get their time from it too.
+    [[nodiscard]] std::int64_t leader_time() const noexcept { return leader_time_; }
     void cancel() noexcept { round_.reset(); }
     [[nodiscard]] std::int64_t count() const noexcept { return count_; }
 
@@ -43,6 +45,7 @@ class ReadRounds {
     const std::unique_ptr<MemberLinks>& links_;
     std::uint64_t number_ = 0;
     std::int64_t count_ = 0;
+    std::int64_t leader_time_ = 0;
     rules::ReadView view_{};
     std::optional<rules::ReadRound> round_;
     std::optional<rules::ReadRound> last_success_;

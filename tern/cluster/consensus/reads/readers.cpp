@@ -143,6 +143,7 @@ void Readers::close_all(std::string_view reason) {
 void Readers::disconnect() {
     close_all("this member is stopping");
     stream_.close();
+    sent_time_ = 0;
 }
 
 void Readers::take_result() {
@@ -154,6 +155,14 @@ void Readers::take_result() {
               index->value());
 }
 
+bool Readers::send_time() {
+    const ReadStreamTime message{.time = rounds_.leader_time()};
+    if (message.time != sent_time_ && stream_.get()->offer(record_bytes(message)) <= 0)
+        return false;
+    sent_time_ = message.time;
+    return true;
+}
+
 int Readers::poll() {
     if (waiting_.empty() || stream_.get() == nullptr) return 0;
     int work = 0;
@@ -163,6 +172,7 @@ int Readers::poll() {
         take_result();  // A lone voter needs nobody else.
         ++work;
     }
+    if (confirmed_ > 0 && !send_time()) return work;
     for (; confirmed_ > 0 && stream_.get()->offer(ConstBytes(waiting_[0])) > 0;
          --confirmed_, ++work)
         waiting_.pop();

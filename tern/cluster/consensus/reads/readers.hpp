@@ -58,6 +58,8 @@ class Readers {
     [[nodiscard]] bool open_stream();
     void push(std::int64_t id, ConstBytes message);
     void take_result();
+    /// Returns false if there is no room now.
+    [[nodiscard]] bool send_time();
 
     ReplicaState& replica_;
     const MemberStanding& standing_;
@@ -71,6 +73,7 @@ class Readers {
     MessageQueue waiting_;
     std::size_t confirmed_ = 0;
     std::size_t in_round_ = 0;
+    std::int64_t sent_time_ = 0;
     std::int64_t next_check_ns_ = INT64_MIN;
     std::vector<std::byte> scratch_;
     EgressPublisher egress_{replica_.ctx.written_publications.get()};

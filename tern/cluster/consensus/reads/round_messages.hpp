@@ -1,6 +1,7 @@
 // The messages of a round of reads, on the consensus stream (QRY-3).
 #pragma once
 
+#include "tern/cluster/consensus/peers/peer_messages.hpp"
 #include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_messages.hpp"
 
@@ -25,12 +26,14 @@ struct ReadConfirmation {
     std::int64_t read_index = -1;  ///< Only the leader sends one.
     std::int32_t member_id = -1;
     std::uint8_t counts = 0;
+    std::int64_t timestamp = 0;  ///< the sender's clock, in the cluster's unit
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("round", m.round);
         visit("readIndex", m.read_index);
         visit("memberId", m.member_id);
         visit("counts", m.counts);
+        visit("timestamp", m.timestamp, kOptionalField);
     }
 };
 
