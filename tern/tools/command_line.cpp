@@ -4,7 +4,11 @@
 
 #include <CLI/CLI.hpp>
 #include <algorithm>
+#include <charconv>
+#include <cmath>
+#include <limits>
 #include <optional>
+#include <type_traits>
 #include <utility>
 
 #include "tern/node/runtime/misspelling.hpp"
@@ -24,13 +28,66 @@ class UsageFormatter : public CLI::Formatter {
     std::string usage_;
 };
 
-/// As `validator`, but what it refuses is "<value> is <complaint>".
-CLI::Validator in_words(const CLI::Validator& validator, const std::string& complaint,
-                        const std::string& description = "") {
-    const auto check = [=](const std::string& text) {
-        return validator(text).empty() ? std::string() : fmt::format("{} is {}", text, complaint);
+/// CLI11 takes some values for its own syntax, such as `[a,b]`, `++` and an empty one. Each value
+/// therefore reaches it behind this mark, which no argument can contain.
+constexpr char kValueMark = '\0';
+constexpr const char* kRefusesEmpty = "refuses empty";
+
+std::string unmarked(std::string word) {
+    if (word.starts_with(kValueMark)) word.erase(0, 1);
+    return word;
+}
+
+std::vector<std::string> unmarked_all(std::vector<std::string> words) {
+    for (std::string& word : words) word = unmarked(word);
+    return words;
+}
+
+/// Rewrites a decimal or hexadecimal integer in plain decimal, because CLI11 would read 010 as
+/// octal, an empty text as 0, and a number that is too large as the largest one.
+template <typename Integer>
+std::string normalise_integer(std::string& text) {
+    std::string_view digits = text;
+    const bool is_hex = digits.starts_with("0x") || digits.starts_with("0X");
+    const std::size_t prefix = is_hex ? 2 : (digits.starts_with('+') ? 1 : 0);
+    digits.remove_prefix(prefix);
+    Integer number = 0;
+    const char* const end = digits.data() + digits.size();
+    const auto [rest, error] = std::from_chars(digits.data(), end, number, is_hex ? 16 : 10);
+    if (error != std::errc{} || rest != end || (prefix > 0 && digits.starts_with('-'))) {
+        return fmt::format("'{}' is not a whole number from {} to {}", text,
+                           std::numeric_limits<Integer>::min(),
+                           std::numeric_limits<Integer>::max());
+    }
+    text = fmt::to_string(number);
+    return {};
+}
+
+/// Takes the mark off a value for a variable of this type, and returns what is wrong with it.
+template <typename T>
+std::string take_value(std::string& text) {
+    text = unmarked(text);
+    if constexpr (std::is_integral_v<T>) {
+        return normalise_integer<T>(text);
+    } else if constexpr (std::is_floating_point_v<T>) {
+        T number = 0;
+        if (!CLI::detail::lexical_cast(text, number) || !std::isfinite(number))
+            return fmt::format("{} is not a number", text.empty() ? "an empty value" : text);
+    } else if constexpr (!std::is_same_v<T, std::string>) {
+        return take_value<typename T::value_type>(text);
+    }
+    return {};
+}
+
+CLI::Validator with_unit(bool is_k_1000) {
+    const auto expand = [units = CLI::AsSizeValue(is_k_1000)](std::string& text) {
+        const std::string typed = text = unmarked(text);
+        const std::size_t digits = std::min(text.find_first_not_of("0123456789"), text.size());
+        if (digits > 0) text.erase(0, std::min(text.find_first_not_of('0'), digits - 1));
+        if (digits > 0 && text.find_first_of("xX") == std::string::npos) return units(text);
+        return fmt::format("'{}' is not a whole number, such as 4096 or 64k", typed);
     };
-    return {check, description};
+    return {expand, ""};
 }
 
 /// Of one that it does not know CLI11 says only that a subcommand is required.
@@ -41,6 +98,53 @@ bool has_command(const CLI::App& app, const std::string& name) {
     } catch (const CLI::OptionNotFound&) {
         return false;
     }
+}
+
+/// Returns the arguments with each value marked and in a word of its own.
+std::vector<std::string> mark_values(const CLI::App& root, int argc, char** argv) {
+    std::vector<std::string> words;
+    const CLI::App* command = &root;
+    const CLI::Option* open = nullptr;  // The previous word, if a value may follow it.
+    bool has_options_ended = false;
+    for (int i = 1; i < argc; ++i) {
+        const std::string word = argv[i];
+        const CLI::Option* const previous = std::exchange(open, nullptr);
+        const bool is_value =
+            has_options_ended || (previous != nullptr && previous->get_items_expected_min() > 0);
+        if (!is_value && word == "--") {
+            has_options_ended = true;
+            if (previous != nullptr) words.push_back(word);  // It ends an optional value.
+        } else if (!is_value && word.starts_with('-') && !word.starts_with("-.")) {
+            const bool is_long = word.starts_with("--");
+            const std::string name = word.substr(0, is_long ? word.find('=') : 2);
+            const CLI::Option* const option = command->get_option_no_throw(name);
+            // A value such as -hello must not print the help and report a success.
+            if (name == "-h" && word != name) throw CLI::ExtrasError(std::vector{word});
+            const bool takes_value = option != nullptr && option->get_items_expected_max() > 0;
+            words.push_back(takes_value ? name : word);
+            if (takes_value && word == name) open = option;
+            if (takes_value && word != name)
+                words.push_back(kValueMark + word.substr(name.size() + (is_long ? 1 : 0)));
+        } else if (!is_value && has_command(*command, word)) {
+            command = command->get_subcommand(word);
+            words.push_back(word);
+        } else {
+            words.push_back(kValueMark + word);
+            if (previous != nullptr || !command->get_prefix_command()) continue;
+            words.insert(words.end(), argv + i + 1, argv + argc);
+            break;
+        }
+    }
+    return words;
+}
+
+/// As `validator`, but what it refuses is "<value> is <complaint>".
+CLI::Validator in_words(const CLI::Validator& validator, const std::string& complaint,
+                        const std::string& description = "") {
+    const auto check = [=](const std::string& text) {
+        return validator(text).empty() ? std::string() : fmt::format("{} is {}", text, complaint);
+    };
+    return {check, description};
 }
 
 /// The option that a word of the command line may have been meant for: one that is a slip of the
@@ -89,6 +193,11 @@ Option& Option::one_at_a_time() {
     return *this;
 }
 
+Option& Option::may_be_empty() {
+    option_->get_validator(kRefusesEmpty)->active(false);
+    return *this;
+}
+
 template <typename T>
 Option& Option::in_range(T low, T high) {
     const std::string limits = fmt::format("{} to {}", low, high);
@@ -130,12 +239,12 @@ Option& Option::needs(const std::string& name) {
 }
 
 Option& Option::as_size() {
-    option_->transform(CLI::Validator(CLI::AsSizeValue(false)).description(""));
+    option_->transform(with_unit(false));
     return value_name("SIZE");
 }
 
 Option& Option::as_count() {
-    option_->transform(CLI::Validator(CLI::AsSizeValue(true)).description(""));
+    option_->transform(with_unit(true));
     return value_name("COUNT");
 }
 
@@ -149,7 +258,16 @@ void Command::require_command() { app_->require_subcommand(1); }
 
 template <typename T>
 Option Command::add_option(const std::string& names, T& value, const std::string& help) {
-    return Option(app_->add_option(names, value, help));
+    CLI::Option* const option = app_->add_option(names, value, help);
+    option->transform(CLI::Validator(take_value<T>, ""));
+    if constexpr (std::is_same_v<T, std::string>) {
+        // A command would take it for an option that was left out, and use the default.
+        const auto refuse = [](const std::string& text) -> std::string {
+            return text.empty() ? "the value is empty; check that your shell variable is set" : "";
+        };
+        option->check(refuse, "", kRefusesEmpty);
+    }
+    return Option(option);
 }
 
 Option Command::add_flag(const std::string& names, bool& is_given, const std::string& help) {
@@ -162,7 +280,9 @@ Option Command::add_seconds_flag(const std::string& names, bool& is_given, doubl
         is_given = true;
         if (!text.empty()) seconds = std::stod(text);
     };
-    Option option(app_->add_option_function<std::string>(names, take, help)->expected(0, 1));
+    Option option(app_->add_option_function<std::string>(names, take, help)
+                      ->expected(0, 1)
+                      ->transform(CLI::Validator(take_value<double>, "")));
     return option.in_range(low, high).value_name("[SECONDS]");
 }
 
@@ -171,7 +291,7 @@ void Command::take_words(const std::string& usage) {
     app_->formatter(std::make_shared<UsageFormatter>(usage));
 }
 
-std::vector<std::string> Command::words() const { return app_->remaining(); }
+std::vector<std::string> Command::words() const { return unmarked_all(app_->remaining()); }
 
 void Command::footer(const std::string& text) { app_->footer(text); }
 
@@ -208,7 +328,11 @@ template Option Command::add_option(const std::string&, std::optional<std::uint6
 // --- CommandLine -----------------------------------------------------------------------------
 
 CommandLine::CommandLine(const std::string& name, const std::string& description)
-    : app_(std::make_unique<CLI::App>(description, name)), root_(*app_, exit_code_) {}
+    : app_(std::make_unique<CLI::App>(description, name)), root_(*app_, exit_code_) {
+    app_->failure_message([](const CLI::App* app, const CLI::Error& error) {
+        return printable_lines(CLI::FailureMessage::simple(app, error));
+    });
+}
 
 CommandLine::~CommandLine() = default;
 
@@ -225,14 +349,21 @@ int CommandLine::run(int argc, char** argv) {
         complain("there is no command {}; {} --help lists them", argv[1], app_->get_name());
         return kExitUsage;
     }
+    std::vector<std::string> words;
     try {
-        app_->parse(argc, argv);
+        words = mark_values(*app_, argc, argv);
+        app_->parse(std::vector(words.rbegin(), words.rend()));
     } catch (const CLI::ExtrasError& error) {
-        app_->exit(error);
-        const std::vector<std::string> words = app_->remaining(true);
+        const auto extras = words.empty() ? words : unmarked_all(app_->remaining(true));
+        app_->exit(extras.empty() ? error
+                                  : CLI::ExtrasError(std::vector(extras.rbegin(), extras.rend())));
         const auto meant =
-            words.empty() ? std::nullopt : meant_option(chosen(*app_), words.front());
-        if (meant) write_text(stderr, fmt::format("Did you mean {}?\n", *meant));
+            extras.empty() ? std::nullopt : meant_option(chosen(*app_), extras.front());
+        if (meant) {
+            write_text(stderr, fmt::format("Did you mean {}?\n", *meant));
+        } else if (extras.empty() || extras.front().starts_with('-')) {
+            write_text(stderr, "If that is a value, put it after the options and --.\n");
+        }
         return kExitUsage;
     } catch (const CLI::ParseError& error) {
         return app_->exit(error) == 0 ? kExitSuccess : kExitUsage;

@@ -9,7 +9,8 @@
 //     }
 //
 // CLI11 does the work. Its header takes longer to compile than a command does, so that
-// command_line.cpp alone includes it.
+// command_line.cpp alone includes it. Values reach their variables as they were typed, and all
+// words after `--` are values.
 //
 // Command and Option are handles, cheap to copy and good as long as the CommandLine lives. The
 // variables that options fill have to live until it has run. Thread safety: none; one thread.
@@ -41,6 +42,8 @@ class Option {
     Option& value_name(const std::string& name);
     /// An option that may be repeated takes one value each time, not all that follow.
     Option& one_at_a_time();
+    /// For a std::string, which otherwise refuses an empty value.
+    Option& may_be_empty();
 
     // What is refused, as a mistake in the command line:
     template <typename T>  // int, double, std::size_t

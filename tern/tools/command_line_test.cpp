@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <initializer_list>
+#include <optional>
 
 #include "tern/base/error.hpp"
 
@@ -66,6 +67,55 @@ TEST_F(CommandLineTest, tells_a_mistake_in_words) {
     EXPECT_THAT(complaint_, Not(HasSubstr("Did you mean")));
     EXPECT_EQ(run({"greet", "--size", "64k", "--number", "10"}), kExitSuccess);
     EXPECT_EQ(size, 65536);
+}
+
+TEST_F(CommandLineTest, values_stay_as_they_were_typed) {
+    std::string first;
+    std::vector<std::string> rest;
+    std::optional<std::string> text;
+    command_.add_option("FIRST", first, "").required();
+    command_.add_option("REST", rest, "");
+    command_.add_option("-t,--text", text, "");
+    command_.run([] {});
+    for (const std::string value : {"[draft]", "[a,b]", "[]", "[[a]]", "{}", "%%", "++", "", "a,b",
+                                    "'a'", "@file", "greet", "-", "-5", "-.5", "007", "\xff"}) {
+        ASSERT_EQ(run({"greet", "you", value, value, "--text", value}), kExitSuccess) << value;
+        EXPECT_THAT(rest, ElementsAre(value, value));
+        EXPECT_EQ(text, value);
+        ASSERT_EQ(run({"greet", "--text=" + value, "you"}), kExitSuccess) << value;
+        EXPECT_EQ(text, value);
+    }
+    ASSERT_EQ(run({"greet", "-t", "--", "you", "a", "--", "-h", "--", "--text=b"}), kExitSuccess);
+    EXPECT_EQ(text, "--");
+    EXPECT_THAT(rest, ElementsAre("a", "-h", "--", "--text=b"));
+    for (const char* value : {"-hello", "-x"}) {
+        EXPECT_EQ(run({"greet", "you", value}), kExitUsage);
+        EXPECT_THAT(complaint_, HasSubstr(value));
+        EXPECT_THAT(complaint_, HasSubstr("put it after the options and --"));
+    }
+    EXPECT_EQ(run({"greet", ""}), kExitUsage);
+    EXPECT_THAT(complaint_, HasSubstr("FIRST: the value is empty"));
+}
+
+TEST_F(CommandLineTest, numbers_are_decimal_or_refused) {
+    std::int64_t number = 0;
+    std::size_t count = 0;
+    std::size_t size = 0;
+    double seconds = 0;
+    command_.add_option("--number", number, "");
+    command_.add_option("--count", count, "");
+    command_.add_option("--size", size, "").as_size();
+    command_.add_option("--seconds", seconds, "").in_range(0.0, 10.0);
+    command_.run([] {});
+    ASSERT_EQ(run({"greet", "--number", "-010", "--count", "0x10", "--size", "010k"}),
+              kExitSuccess);
+    EXPECT_EQ(number, -10);
+    EXPECT_EQ(count, 16U);
+    EXPECT_EQ(size, 10240U);
+    for (const char* word :
+         {"--number=", "--number=9223372036854775808", "--number=0x-1", "--count=-1", "--size=k",
+          "--size=0x1b", "--size=-1", "--size=99999999999999999999", "--seconds=nan", "--seconds="})
+        EXPECT_EQ(run({"greet", word}), kExitUsage) << word;
 }
 
 TEST_F(CommandLineTest, seconds_may_follow_a_flag) {

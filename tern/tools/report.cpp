@@ -51,7 +51,8 @@ void add_report_options(Command& command, ReportOptions& options) {
     command
         .add_option("--filter", options.view.filter,
                     "With --watch: show only rows with this text (key /)")
-        .value_name("TEXT");
+        .value_name("TEXT")
+        .may_be_empty();
     command.add_flag("--json", options.json, "Print one JSON object per line");
 }
 

@@ -144,7 +144,8 @@ void add_certs_command(Command& tern) {
     issue.command
         .add_option("--archive", issue.options->rights,
                     "A client's rights in archives: read, record, replicate; default: none")
-        .value_name("RIGHTS");
+        .value_name("RIGHTS")
+        .may_be_empty();
     issue.command
         .add_option(
             "--host", issue.options->hosts,

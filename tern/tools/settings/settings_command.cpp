@@ -42,8 +42,10 @@ void add_settings_command(Command& tern) {
     auto options = std::make_shared<SettingsOptions>();
     Command command =
         tern.add_command("settings", "List the settings with their defaults and descriptions");
-    command.add_option("NAME", options->part_of_name,
-                       "List only settings whose name contains this text");
+    command
+        .add_option("NAME", options->part_of_name,
+                    "List only settings whose name contains this text")
+        .may_be_empty();
     command.add_flag("--json", options->json, "Print a JSON array");
     command.add_flag("--markdown", options->markdown, "Print the manual page docs/settings.md")
         .excludes("--json")
