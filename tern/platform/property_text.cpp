@@ -7,6 +7,18 @@
 #include "tern/base/error.hpp"
 
 namespace tern::platform {
+namespace {
+
+/// A pipe has a size of 0, so its content would be ignored. Unlike an empty file, it cannot be read
+/// at an offset.
+void refuse_pipe(File& file) try {
+    std::byte first{};
+    static_cast<void>(file.read_at(0, {&first, 1}));
+} catch (const Error&) {
+    throw Error("it is not a regular file. Save the content of a pipe in a file first");
+}
+
+}  // namespace
 
 std::string read_property_text(const std::string& path, Storage& storage) {
     try {
@@ -16,6 +28,7 @@ std::string read_property_text(const std::string& path, Storage& storage) {
         if (length > kMaxPropertyFileLength) {
             throw Error(fmt::format("it is longer than {} bytes", kMaxPropertyFileLength));
         }
+        if (length == 0) refuse_pipe(*file);
         std::string text(static_cast<std::size_t>(length), '\0');
         text.resize(file->read_at(0, std::as_writable_bytes(std::span(text))));
         return text;

@@ -2,7 +2,9 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <unistd.h>
 
+#include <array>
 #include <filesystem>
 
 #include "tern/driver/configuration.hpp"
@@ -55,6 +57,18 @@ TEST_F(UpstreamProfiles, GiveWayToAFileThatIsThere) {
     const Properties properties = read("low-latency.properties");
     EXPECT_EQ(properties.get("aeron.threading.mode", ""), "SHARED");
     EXPECT_FALSE(properties.find("aeron.sender.idle.strategy"));
+}
+
+TEST(PropertyFiles, APipeIsNotTakenForAnEmptyFile) {
+    const platform::Platform platform = platform::posix::make_platform();
+    const auto read = [&](const std::string& file) {
+        return read_configuration({.defines = {}, .files = {file}}, platform);
+    };
+    std::array<int, 2> ends{};
+    ASSERT_EQ(::pipe(ends.data()), 0);
+    EXPECT_THROW((void)read("/dev/fd/" + std::to_string(ends[0])), ConfigurationError);
+    for (const int end : ends) ::close(end);
+    EXPECT_NO_THROW((void)read("/dev/null"));
 }
 
 }  // namespace
