@@ -9,12 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/service/run_service.hpp"
-#include "tern/cluster/service/service_container_context.hpp"
-#include "tern/node/event_text.hpp"
 #include "tern/node/hosted_member.hpp"
 #include "tern/node/member_directory.hpp"
+#include "tern/node/replay_flags.hpp"
 #include "tern/node/runtime/member_runtime.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
 #include "tern/node/runtime/self_restart.hpp"
@@ -54,18 +52,17 @@ constexpr std::string_view kServiceUsage =
     "  -Dname=value     Set one property; may be repeated\n"
     "  FILE             Read a property file\n";
 
-constexpr std::string_view kReplayUsage =
-    "Options for replaying a member's log on one thread, which changes no file:\n"
-    "  --replay DIR     The member's data directory or cluster directory, or a copy of it\n"
-    "  --until POSITION The last entry to apply; default: the last one in the log\n"
-    "  --from-start     Ignore snapshots; default: load the latest one before that entry\n"
-    "  --outcomes       Print what each entry produces, to compare two programs with diff\n"
-    "  --events-after CURSOR  Print the service's events after this cursor, as lines of JSON\n"
-    "  --archive DIR    The archive directory; default: the one beside the cluster directory\n\n"
-    "Example: stop in a debugger just before the entry at position 4096 is applied.\n"
-    "  gdb -ex 'break tern_replay_break' -ex run --args PROGRAM --replay DIR --until 4096\n\n"
-    "Exit codes of a replay: 0 success, 1 failure, 2 usage error, 3 the service threw,\n"
-    "4 its outcomes differ from those that the log records.\n";
+std::string replay_usage() {
+    std::string usage =
+        "Options for replaying a member's log on one thread, which changes no file:\n";
+    for (const auto& [flag, value_name, help] : kReplayFlags)
+        usage += fmt::format("  {:<21}  {}\n", fmt::format("{} {}", flag.flag, value_name), help);
+    return fmt::format(
+        "{}\nExample: stop in a debugger just before the entry at position 4096 is applied.\n"
+        "  gdb -ex 'break tern_replay_break' -ex run --args PROGRAM --replay DIR --until "
+        "4096\n\n{}",
+        usage, kReplayExitCodes);
+}
 
 MemberEnd log_failure(int exit_code, const std::exception& error) {
     tools::begin_log();
@@ -75,30 +72,9 @@ MemberEnd log_failure(int exit_code, const std::exception& error) {
 
 ReplayOptions read_replay_options(int argc, const char* const* argv,
                                   const platform::Platform& platform) {
-    std::vector<const char*> arguments(argv, argv + argc);
-    const auto take_switch = [&](std::string_view flag) {
-        return std::erase_if(arguments, [&](std::string_view word) { return word == flag; }) > 0;
-    };
-    const bool from_start = take_switch("--from-start");
-    const bool shows_outcomes = take_switch("--outcomes");
-    constexpr std::array kFlags{cluster::SettingFlag{"--replay", "tern.replay.dir"},
-                                cluster::SettingFlag{"--until", "tern.replay.until"},
-                                cluster::SettingFlag{"--events-after", "tern.replay.events.after"},
-                                cluster::SettingFlag{"--archive", "tern.replay.archive.dir"}};
-    const Properties properties = cluster::read_program_arguments(
-        static_cast<int>(arguments.size()), arguments.data(), kFlags, platform);
-    ReplayOptions options{
-        .directory = properties.get("tern.replay.dir", ""),
-        .archive_directory = properties.get("tern.replay.archive.dir", ""),
-        .from_start = from_start,
-        .service_id = cluster::ServiceContainerContext::from_properties(properties).service_id,
-        .shows_outcomes = shows_outcomes};
-    if (const auto until = properties.find("tern.replay.until")) {
-        options.until = cluster::parse_typed_number("--until", *until);
-    }
-    if (const auto after = properties.find("tern.replay.events.after"))
-        options.events_after = parse_typed_cursor("--events-after", *after);
-    return options;
+    std::vector<cluster::SettingFlag> flags;
+    for (const ReplayFlag& each : kReplayFlags) flags.push_back(each.flag);
+    return replay_options_from(cluster::read_program_arguments(argc, argv, flags, platform));
 }
 
 /// Handles what both kinds of program have in common, and leaves the rest to `run`.
@@ -110,7 +86,7 @@ MemberEnd run_or_replay(const ServiceFactory& make_service, int argc, const char
         return cluster::has_program_flag(argc, argv, flag);
     };
     if (has("--help") || has("-h")) {
-        fmt::print("{}\n{}", usage, kReplayUsage);
+        fmt::print("{}\n{}", usage, replay_usage());
         std::fflush(stdout);
         return {};
     }

@@ -6,11 +6,11 @@
 
 #include "tern/archive/archive_context.hpp"
 #include "tern/cluster/consensus/consensus_module.hpp"
-#include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/service/service_container.hpp"
 #include "tern/cluster/service/service_watcher.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/node/builtin_services.hpp"
+#include "tern/node/replay_flags.hpp"
 #include "tern/node/runtime/member_log.hpp"
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/service_process.hpp"
@@ -31,9 +31,11 @@ namespace {
 struct PartOptions {
     ConfigurationArguments configuration;
     std::string service;  ///< of `tern service`
-    std::optional<std::string> replay_directory;
-    std::optional<std::string> replay_until;
-    node::ReplayOptions replay;
+    struct Given {
+        std::optional<std::string> value;
+        bool is_switched_on = false;
+    };
+    std::array<Given, node::kReplayFlags.size()> replay;
 };
 
 /// One part: what it tells of errors, and what ends it.
@@ -150,39 +152,34 @@ void run_service(const PartOptions& options) {
     say("service closed");
 }
 
-int replay_builtin_service(const PartOptions& options, const std::string& directory) {
+int replay_builtin_service(const PartOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
-    const Properties properties = read_configuration(options.configuration, platform);
-    node::ReplayOptions replay = options.replay;
-    replay.directory = directory;
-    replay.service_id = cluster::ServiceContainerContext::from_properties(properties).service_id;
-    if (options.replay_until) {
-        replay.until = cluster::parse_typed_number("--until", *options.replay_until);
+    Properties properties = read_configuration(options.configuration, platform);
+    for (std::size_t i = 0; i < options.replay.size(); ++i) {
+        const auto& [value, is_switched_on] = options.replay.at(i);
+        if (value || is_switched_on)
+            cluster::set_from_flag(properties, node::kReplayFlags.at(i).flag,
+                                   value.value_or("true"));
     }
-    return node::replay_service(make_named_service(options.service), replay, platform);
+    return node::replay_service(make_named_service(options.service),
+                                node::replay_options_from(properties), platform);
 }
 
 void add_replay_options(Command& command, PartOptions& options) {
-    command
-        .add_option("--replay", options.replay_directory,
-                    "Do not attach; apply the log in this member's directory, changing no file")
-        .value_name("DIR");
-    command
-        .add_option("--until", options.replay_until,
-                    "The last entry to apply; default: the last one in the log")
-        .value_name("POSITION")
-        .needs("--replay");
-    command.add_flag("--from-start", options.replay.from_start, "Replay without loading a snapshot")
-        .needs("--replay");
-    command
-        .add_option("--archive", options.replay.archive_directory,
-                    "Archive directory to replay; default: the one beside the cluster directory")
-        .value_name("DIR")
-        .needs("--replay");
+    for (std::size_t i = 0; i < options.replay.size(); ++i) {
+        const auto& [flag, value_name, help] = node::kReplayFlags.at(i);
+        auto& given = options.replay.at(i);
+        const std::string name(flag.flag);
+        Option option = flag.is_switch
+                            ? command.add_flag(name, given.is_switched_on, help)
+                            : command.add_option(name, given.value, help).value_name(value_name);
+        if (i > 0) option.needs("--replay");
+    }
 }
 
 constexpr std::string_view kServiceReplayHelp =
-    "To see how the service replied to the entry at position 4096:\n"
+    "With --replay, the service applies a member's log instead of attaching, and changes no file.\n"
+    "To see how it replied to the entry at position 4096:\n"
     "  tern service kv --replay data --until 4096\n";
 
 constexpr std::string_view kPartHelp =
@@ -213,12 +210,10 @@ void add_service_command(Command& tern) {
         .required();
     add_configuration_arguments(command, options->configuration);
     add_replay_options(command, *options);
-    command.footer(
-        fmt::format("{}\n\n{}\n{}", configuration_help(), kPartHelp, kServiceReplayHelp));
+    command.footer(fmt::format("{}\n\n{}\n{}\n{}", configuration_help(), kPartHelp,
+                               kServiceReplayHelp, node::kReplayExitCodes));
     command.run_for_code([options] {
-        if (const auto& directory = options->replay_directory) {
-            return replay_builtin_service(*options, *directory);
-        }
+        if (options->replay.front().value) return replay_builtin_service(*options);
         run_service(*options);
         return kExitSuccess;
     });
