@@ -78,8 +78,8 @@ constexpr std::string_view kReplayHelp =
     "end cannot be detected, so stop the command with SIGINT. Positions and lengths count\n"
     "stream bytes, including frame headers. A position must be on a frame boundary, such as\n"
     "those that --print --json shows.\n\n"
-    "Exit codes: 0 success, 1 no driver or archive, request refused or verification failed,\n"
-    "2 usage error.";
+    "Exit codes: 0 success, 1 no driver or archive, request refused, replay ended early or\n"
+    "verification failed, 2 usage error.";
 
 void add_replay_options(Command& command, ReplayCommand& options) {
     ReplayOptions& replay = options.replay;

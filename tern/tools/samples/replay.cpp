@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "tern/archive/archive_counters.hpp"
 #include "tern/base/append_format.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/memory/counter_keys.hpp"
@@ -79,14 +80,16 @@ std::optional<std::int64_t> end_of(const ReplayOptions& options,
 
 /// A replay that fails in the middle looks like one that has ended.
 void check_end(const ReplayOptions& options, ArchiveSession& session,
-               const archive::RecordingDescriptor& recording, const Subscriber& subscriber) {
+               const archive::RecordingDescriptor& recording,
+               std::optional<std::int64_t> position) {
     const auto stop = session.archive().get_stop_position(options.recording);
+    (void)session.poll();  // It throws what the archive has reported meanwhile.
     const auto end = end_of(options, recording, stop);
-    const auto position = subscriber.position();
     if (!end || !position || *position >= *end) return;
-    throw Error(fmt::format(
-        "the replay ended at position {} instead of {}; the archive's error log says why",
-        group_thousands(*position), group_thousands(*end)));
+    throw Error(
+        fmt::format("the replay ended at position {} instead of {}. Its subscriber has left, or "
+                    "the archive's error log says why",
+                    group_thousands(*position), group_thousands(*end)));
 }
 
 /// The counter with the position of the replay's publication, if the archive has the same driver.
@@ -100,6 +103,21 @@ std::optional<std::int32_t> find_position_counter(const memory::CountersReader& 
         if (key && key->session_id == session_id && key->stream_id == options.stream) found = id;
     });
     return found;
+}
+
+/// Waits until the replay's publication has gone, or for the stop signal. Returns its position, or
+/// nothing if the driver no longer has it.
+std::optional<std::int64_t> await_replay(ArchiveSession& session, std::int32_t counter,
+                                         std::int64_t registration_id) {
+    SampleSession& sample = session.sample();
+    const auto& counters = sample.aeron().counters_reader();
+    while (sample.is_running() &&
+           counters.find(memory::counter_type::kPublisherPosition, registration_id) == counter)
+        sample.idle(session.poll());
+    // A freed counter keeps its last value until the driver reuses it.
+    const std::int64_t position = counters.value(counter);
+    if (counters.registration_id(counter) != registration_id) return std::nullopt;
+    return position;
 }
 
 }  // namespace
@@ -174,7 +192,7 @@ void replay_here(const ReplayOptions& options, ArchiveSession& session) {
     sample.check_driver();
     if (subscriber.is_done()) {
         tell_received(subscribe, subscriber);
-        check_end(options, session, recording, subscriber);
+        check_end(options, session, recording, subscriber.position());
         return;
     }
     session.archive().stop_replay(replay_id);
@@ -182,33 +200,30 @@ void replay_here(const ReplayOptions& options, ArchiveSession& session) {
 }
 
 void replay_to(const ReplayOptions& options, ArchiveSession& session) {
-    (void)describe(options, session);
+    const auto recording = describe(options, session);
     SampleSession& sample = session.sample();
     const auto replay_id = start_replay(options, session, options.to);
     const auto session_id = static_cast<std::int32_t>(replay_id);
     const std::string channel = wire::add_session_id(options.to, session_id);
+    const auto& counters = sample.aeron().counters_reader();
+    const auto counter = find_position_counter(counters, options, session_id);
+    const std::int64_t registration_id = counter ? counters.registration_id(*counter) : 0;
     sample.note("Replaying recording {} to {} on stream id {} session id {}", options.recording,
                 options.to, options.stream, session_id);
     sample.note("  tern subscribe -c '{}' -s {}", channel, options.stream);
-    const auto& counters = sample.aeron().counters_reader();
-    const auto counter = find_position_counter(counters, options, session_id);
-    if (!counter) {
+    std::optional<std::int64_t> position;
+    if (counter) {
+        position = await_replay(session, *counter, registration_id);
+    } else if (!archive::has_archive_counters(counters, session.archive().archive_id())) {
         sample.note(
             "The archive uses another driver, so the end of the replay cannot be detected; stop "
             "this command with SIGINT");
-    }
-    std::int64_t position = counter ? counters.value(*counter) : 0;
-    while (sample.is_running()) {
-        // The counter goes with the replay's publication.
-        if (counter && find_position_counter(counters, options, session_id) != counter) break;
-        if (counter) position = std::max(position, counters.value(*counter));
-        sample.idle(session.poll());
+        while (sample.is_running()) sample.idle(session.poll());
     }
     sample.check_driver();
     const bool has_ended = sample.is_running();
     if (has_ended) {
-        // Throws when it was the archive that has ended.
-        (void)session.archive().get_stop_position(options.recording);
+        check_end(options, session, recording, position);
     } else {
         session.archive().stop_replay(replay_id);
     }
@@ -216,10 +231,11 @@ void replay_to(const ReplayOptions& options, ArchiveSession& session) {
         say("{}", to_line({{"type", "summary"},
                            {"recording_id", options.recording},
                            {"session_id", session_id},
-                           {"position", position},
+                           {"position", position ? nlohmann::ordered_json(*position) : nullptr},
                            {"has_ended", has_ended}}));
     } else {
-        say("Replay {} at position {}", has_ended ? "ended" : "stopped", group_thousands(position));
+        say("Replay {} at {}", has_ended ? "ended" : "stopped",
+            position ? "position " + group_thousands(*position) : "an unknown position");
     }
 }
 
