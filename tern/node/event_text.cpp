@@ -48,8 +48,10 @@ std::string json_string(std::string_view text) {
     while (!text.empty()) {
         const std::size_t length = utf8_length(text);
         const auto first = static_cast<unsigned char>(text.front());
-        if (length == 0 || first < ' ') {
-            append_format(json, "\\u{:04x}", length == 0 ? 0xFFFD : first);
+        if (length == 0 || begins_with_control(text)) {
+            // The last byte of a control character is its code point.
+            append_format(json, "\\u{:04x}",
+                          length == 0 ? 0xFFFD : static_cast<unsigned char>(text[length - 1]));
         } else {
             if (first == '"' || first == '\\') json += '\\';
             for (const char c : text.substr(0, length)) json += c;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/escaped.hpp"
 #include "tern/cluster/log/entry_delivery.hpp"
 #include "tern/cluster/log/log_entry.hpp"
 #include "tern/cluster/restore/recording_extent.hpp"
@@ -25,15 +26,9 @@ namespace {
 
 constexpr std::int64_t kMaxReportedExceptions = 100;
 
-/// Writes ASCII only, and at once, because the service may be about to crash.
+/// Writes at once, because the service may be about to crash.
 void print_replay_line(std::FILE* stream, std::string_view text) {
-    std::string line;
-    for (const char c : text) {
-        const auto byte = static_cast<unsigned char>(c);
-        line += byte < ' ' || byte > '~' ? fmt::format("\\x{:02x}", byte) : std::string(1, c);
-    }
-    line += '\n';
-    std::fputs(line.c_str(), stream);
+    std::fputs((escaped(text) + '\n').c_str(), stream);
     std::fflush(stream);
 }
 

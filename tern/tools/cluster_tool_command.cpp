@@ -54,7 +54,7 @@ int run(const ClusterToolArguments& line) {
     }
     if (!platform.storage.is_directory(line.directory)) {
         fmt::print(stderr, "ERR: cluster directory not found: {}\n",
-                   platform.storage.absolute(line.directory));
+                   printable(platform.storage.absolute(line.directory)));
         print_line(ClusterTool::help());
         return kExitRefused;
     }

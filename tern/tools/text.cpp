@@ -58,13 +58,7 @@ std::string format_date_time(std::int64_t epoch_ms) {
     return fmt::format("{:%Y-%m-%d %H:%M:%S}", local(believable(epoch_ms)));
 }
 
-std::string printable(std::string_view text) {
-    std::string safe(text);
-    for (char& c : safe) {
-        if (c < ' ' || c > '~') c = '?';
-    }
-    return safe;
-}
+std::string printable(std::string_view text) { return escaped(text); }
 
 std::string one_line(std::string_view text) {
     std::string line(text);
@@ -74,13 +68,12 @@ std::string one_line(std::string_view text) {
 }
 
 std::string printable_lines(std::string_view text) {
-    std::string safe(text);
-    for (char& c : safe) {
-        const bool is_control =
-            (static_cast<unsigned char>(c) < ' ' && c != '\n' && c != '\t') || c == 0x7f;
-        if (is_control) c = '?';
+    std::string safe;
+    for (std::size_t end = 0; (end = text.find_first_of("\n\t")) != std::string_view::npos;) {
+        safe += escaped(text.substr(0, end)) + text[end];
+        text.remove_prefix(end + 1);
     }
-    return safe;
+    return safe + escaped(text);
 }
 
 bool write_text(std::FILE* stream, std::string_view text) noexcept {
@@ -106,7 +99,8 @@ void begin_log() { is_log.store(true, std::memory_order_relaxed); }
 bool write_line(std::FILE* stream, Level level, std::string_view text) noexcept {
     static constexpr std::array<std::string_view, 3> kLevels{"INFO", "WARN", "ERROR"};
     if (!is_log.load(std::memory_order_relaxed))
-        return write_text(stream, std::string(text) + "\n");
+        return write_text(
+            stream, (level == Level::info ? std::string(text) : printable_lines(text)) + "\n");
     return platform::posix::write_log_line(
         stream, fmt::format("{} {:<5} {}\n", log_time(),
                             kLevels.at(static_cast<std::size_t>(level)), escaped(text)));
@@ -133,7 +127,7 @@ int guarded(const std::function<void()>& action) {
         action();
         return kExitSuccess;
     } catch (const ConfigurationError& error) {  // before anything runs: no event of a log
-        write_text(stderr, fmt::format("tern: {}\n", error.what()));
+        write_text(stderr, fmt::format("tern: {}\n", printable_lines(error.what())));
         return kExitUsage;
     } catch (const std::exception& error) {
         complain("{}", error.what());

@@ -23,14 +23,14 @@ namespace tern::tools {
 [[nodiscard]] std::string format_time(std::int64_t epoch_ms);
 [[nodiscard]] std::string format_date_time(std::int64_t epoch_ms);
 
-/// The text with every byte that is not printable ASCII replaced by '?'; for JSON and terminals.
+/// The text as escaped() writes it, for a message or a name. It may be applied twice, so it leaves
+/// backslashes alone. For a user's data, see user_data.hpp.
 [[nodiscard]] std::string printable(std::string_view text);
 
 /// The same with line breaks as blanks: an error of several lines as one.
 [[nodiscard]] std::string one_line(std::string_view text);
 
-/// The same for text of people, in their language and of several lines: only control characters
-/// are replaced.
+/// The same, but it keeps line breaks and tabs.
 [[nodiscard]] std::string printable_lines(std::string_view text);
 
 /// A number of a message header as upstream's decoders print it: "2", or "3/2" when what was

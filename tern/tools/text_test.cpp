@@ -32,8 +32,8 @@ TEST(Text, GuardedTellsMistakesFromFailures) {
 }
 
 TEST(Text, PrintableKeepsATerminalSafe) {
-    EXPECT_EQ(printable("a\033[2J\xff"), "a?[2J?");
-    EXPECT_EQ(printable_lines("Grüße\n\033[2J\x7f"), "Grüße\n?[2J?");
+    EXPECT_EQ(printable("Zoë\033[2J\xff"), "Zoë\\x1b[2J\\xff");
+    EXPECT_EQ(printable_lines("Grüße\n\033[2J\x7f\u009b"), "Grüße\n\\x1b[2J\\x7f\\xc2\\x9b");
 }
 
 TEST(ErrorLines, OutliveAStreamThatTakesNothing) {

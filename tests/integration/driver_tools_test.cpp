@@ -302,8 +302,7 @@ TEST_F(DriverTools, TextArrivesAsItWasSent) {
     await_line(*person, "Subscribing to");
     auto publisher = start(
         "publish", {"-c", "aeron:ipc", "-m", "0", "--rate", "100", "--text", "Grüße\n\x1b[2J"});
-    EXPECT_THAT(await_line(*person, "<<"), HasSubstr("<<Grüße"));
-    EXPECT_THAT(await_line(*person, ">>"), StartsWith("?[2J>>"));
+    EXPECT_THAT(await_line(*person, "<<"), HasSubstr(R"(<<Grüße\n\x1b[2J>>)"));
     EXPECT_EQ(json::parse(await_line(*machine, R"("type":"message")"))["text"], "Grüße\n\x1b[2J");
     publisher->signal(SIGINT);
     expect_exit(*publisher, 0);

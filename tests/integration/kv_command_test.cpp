@@ -1,4 +1,4 @@
-// `tern kv` and `tern counter`, as people and scripts use them, with a cluster of one member.
+// `tern kv`, `counter` and `sql`, as people and scripts use them, with a cluster of one member.
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -88,6 +88,75 @@ TEST_F(ServiceCommands, KvReadsChangesAndWatches) {
     EXPECT_THAT(expect({"kv", "get", "colour", "--timeout", "1"}, 1), HasSubstr("within 1s"));
 }
 
+TEST_F(ServiceCommands, KvKeepsEveryByte) {
+    start("kv");
+    auto watcher = run({"kv", "watch"});
+    await_line(*watcher, "watching");
+    expect({"kv", "put", "++", "\x89PNG\\n\n"}, 0);
+    EXPECT_EQ(expect({"kv", "get", "++"}, 0), "\x89PNG\\n\n");
+    EXPECT_EQ(await_line(*watcher, "put"), R"(put ++ \x89PNG\\n\n)");
+    EXPECT_EQ(expect({"kv", "get", "++", "--json"}, 0),
+              R"({"key":"++","value":null,"value_base64":"iVBOR1xuCg=="})"
+              "\n");
+    expect({"kv", "put", "flag", "--", "-Zoë\u009b"}, 0);
+    EXPECT_EQ(expect({"kv", "get", "flag", "--json"}, 0),
+              "{\"key\":\"flag\",\"value\":\"-Zoë\\u009b\"}\n");
+    EXPECT_THAT(expect({"kv", "delete", "flag", "--endpoints", ""}, 2), HasSubstr("is empty"));
+}
+
+TEST_F(ServiceCommands, SqlStoresAndPrintsTextsAsTheyWereTyped) {
+    start("sql");
+    expect({"sql", "CREATE TABLE notes(text TEXT)"}, 0);
+    std::vector<std::string> words{"sql", "INSERT INTO notes VALUES ('C:\\new' || char(9, 27))",
+                                   "--"};
+    std::string printed = "text\nC:\\\\new\\t\\x1b\n";
+    for (const std::string text : {"[draft]",
+                                   "[1,2]",
+                                   "Zoë 東京",
+                                   "",
+                                   "++",
+                                   "-h",
+                                   "007",
+                                   "1e3",
+                                   "1.50",
+                                   "+49",
+                                   "-0",
+                                   "-0.0",
+                                   " 5",
+                                   "0x10",
+                                   "42",
+                                   "-1.5",
+                                   "5.0",
+                                   "0.0001",
+                                   "0.00001",
+                                   "0.30000000000000004",
+                                   "123456789012345.0",
+                                   "9223372036854775807",
+                                   "9223372036854775808"}) {
+        words[1] += ", (?)";
+        words.push_back(text);
+        printed += text + "\n";
+    }
+    expect(words, 0);
+    EXPECT_EQ(expect({"sql", "SELECT text FROM notes ORDER BY rowid"}, 0), printed);
+    EXPECT_THAT(expect({"sql", "INSERT INTO notes VALUES ('Zo\xeb')"}, 2), HasSubstr("UTF-8"));
+}
+
+TEST_F(ServiceCommands, SqlDeletesOnlyTheRowsThatMatch) {
+    start("sql");
+    expect({"sql", "CREATE TABLE visits(at TEXT)"}, 0);
+    expect({"sql", "INSERT INTO visits VALUES ('2020-01-01'), ('2025-01-01'), ('2026-01-01')"}, 0);
+    const auto remove = [&](const std::string& condition, const char* argument, int exit_code = 0) {
+        return expect({"sql", "DELETE FROM visits WHERE " + condition, argument}, exit_code);
+    };
+    EXPECT_THAT(remove("unixepoch(at) < ?", "1.7e9", 2), HasSubstr("CAST(? AS NUMERIC)"));
+    EXPECT_THAT(remove("date(at) > ?", "2026", 2), HasSubstr("CAST(? AS TEXT)"));
+    EXPECT_EQ(remove("unixepoch(at) < ?", "1700000000"), "1 row changed\n");
+    EXPECT_EQ(remove("unixepoch(at) < CAST(? AS NUMERIC)", "1.7e9"), "0 rows changed\n");
+    EXPECT_EQ(remove("date(at) > CAST(? AS TEXT)", "2026"), "1 row changed\n");
+    EXPECT_EQ(remove("strftime('%Y', at) <> ?", "2025"), "0 rows changed\n");
+}
+
 TEST_F(ServiceCommands, CounterAddsAndReads) {
     start("counter");
     EXPECT_EQ(expect({"counter", "read"}, 0), "0\n");
@@ -95,6 +164,7 @@ TEST_F(ServiceCommands, CounterAddsAndReads) {
     EXPECT_EQ(expect({"counter", "add", "-7", "--json"}, 0), "{\"total\":-2}\n");
     EXPECT_EQ(expect({"counter", "read", "--endpoints", "0=" + member_.ingress_endpoint()}, 0),
               "-2\n");
+    EXPECT_EQ(expect({"counter", "add", "010"}, 0), "8\n");
     end();
 }
 

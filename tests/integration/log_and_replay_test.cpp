@@ -403,6 +403,9 @@ TEST_F(LogAndReplay, DirectoriesOfEarlierReleasesAreReadAndReplayed) {
                       HasSubstr("not known to be committed")));
     EXPECT_THAT(tern({"service", "kv", "--replay", data_ + "/member-2"}),
                 HasSubstr("0 exceptions"));
+    EXPECT_THAT(
+        tern({"service", "kv", "--replay", data_ + "/member-2", "--from-start", "--outcomes"}),
+        AllOf(HasSubstr("städteZürich"), HasSubstr("the service replies")));
     EXPECT_THAT(tern({"log", data_}, 1), HasSubstr("it has no recording.log"));
 }
 

@@ -155,6 +155,37 @@ TEST_F(RecordReplay, ARecordingIsReplayedToOthers) {
     stop_archive();
 }
 
+TEST_F(RecordReplay, AReplayToOthersReportsWhereItEnded) {
+    start_archive();
+    record_messages(2000);  // More than a subscriber's window.
+    const auto replay_while_stopped = [&](const char* stream, const char* messages, int code) {
+        const auto replay = start("replay", {"0", "--to", "aeron:ipc", "-s", stream});
+        await_line(*replay, "tern subscribe");
+        replay->signal(SIGSTOP);
+        run("subscribe", {"-c", "aeron:ipc", "-s", stream, "--messages", messages});
+        const auto deadline_ns = platform_.clock.nano_time() + support::kPatienceNs;
+        while (run("streams", {"--json"}).contains(fmt::format(R"("stream_id":{},)", stream)) &&
+               platform_.clock.nano_time() < deadline_ns) {
+        }
+        replay->signal(SIGCONT);
+        return expect_exit(*replay, code);
+    };
+    EXPECT_THAT(replay_while_stopped("8", "2000", 0), HasSubstr("ended at position 320,"));
+    EXPECT_THAT(replay_while_stopped("9", "1", 1), HasSubstr(" instead of 320,"));
+}
+
+TEST_F(RecordReplay, BinaryMessagesArePrintedWithoutLoss) {
+    start_archive();
+    const auto recorder = start("record", {"aeron:ipc", "--until-end"});
+    await_line(*recorder, "waiting for a publisher");
+    run("publish", {"-c", "aeron:ipc", "--messages", "1", "--text", "Zoë\xff\\x\x01"});
+    expect_exit(*recorder, 0);
+    EXPECT_THAT(run("replay", {"0", "--print"}), HasSubstr(R"(<<Zoë\xff\\x\x01>>)"));
+    EXPECT_THAT(run("replay", {"0", "--print", "--json"}),
+                HasSubstr(R"("text":null,"payload_base64":"Wm/Dq/9ceAE=")"));
+    EXPECT_THAT(run("record", {"aeron:ipc?alias=Zoë"}, 2), HasSubstr("not ASCII"));
+}
+
 /// A publisher that begins anew does not go on where the recording ended.
 TEST_F(RecordReplay, ARefusedExtensionLeavesNoSubscriptionBehind) {
     start_archive();
@@ -182,7 +213,7 @@ TEST_F(RecordReplay, AReplayThroughAnotherDriverSaysThatItsEndIsNotSeen) {
                                     "aeron:udp?endpoint=" + support::free_endpoint(platform_)});
     await_line(*replay, "the end of the replay cannot be detected");
     replay->signal(SIGINT);
-    expect_exit(*replay, 0);
+    EXPECT_THAT(expect_exit(*replay, 0), HasSubstr("stopped at an unknown position"));
 }
 
 TEST_F(RecordReplay, AMistakeSaysWhatToDo) {

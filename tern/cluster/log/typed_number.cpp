@@ -7,6 +7,7 @@
 #include <string>
 
 #include "tern/base/error.hpp"
+#include "tern/base/escaped.hpp"
 
 namespace tern::cluster {
 
@@ -28,11 +29,9 @@ std::int64_t parse_typed_number(std::string_view option, std::string_view text) 
     std::int64_t number = 0;
     const auto result = std::from_chars(digits.data(), digits.data() + digits.size(), number);
     if (is_valid && result.ec == std::errc{}) return number;
-    std::string shown(text);
-    std::ranges::replace_if(
-        shown, [](char c) { return c < ' ' || c > '~'; }, '?');
-    throw ConfigurationError(fmt::format(
-        "{} needs a whole number from 0 to 2^63 - 1, such as 4096, but got \"{}\"", option, shown));
+    throw ConfigurationError(
+        fmt::format("{} needs a whole number from 0 to 2^63 - 1, such as 4096, but got \"{}\"",
+                    option, escaped(text)));
 }
 
 }  // namespace tern::cluster

@@ -8,6 +8,7 @@
 #include "tern/tools/archive_tool/archive_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
+#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 
@@ -121,20 +122,20 @@ memory::ArchiveMarkFile ArchiveTool::open_mark() {
 void ArchiveTool::print(std::string_view line) {
     if (options_.json) return;
     progress_.clear();
-    streams_.out(line);
+    streams_.out(printable_lines(line));
     streams_.out("\n");
 }
 
 void ArchiveTool::note(std::string_view text) {
     progress_.clear();
     streams_.flush();
-    streams_.err(fmt::format("tern: {}\n", text));
+    streams_.err(fmt::format("tern: {}\n", printable_lines(text)));
 }
 
 int ArchiveTool::fail(const std::string& message, int exit_code) {
     json_["error"] = message;
     streams_.flush();
-    streams_.err(fmt::format("tern: {}\n", message));
+    streams_.err(fmt::format("tern: {}\n", printable_lines(message)));
     return exit_code;
 }
 

@@ -81,7 +81,7 @@ int run(const ArchiveToolArguments& line) {
     const auto& directory = line.words.front();
     if (!platform.storage.is_directory(directory)) {
         fmt::print(stderr, "ERR: Archive folder not found: {}\n",
-                   platform.storage.absolute(directory));
+                   printable(platform.storage.absolute(directory)));
         fmt::print("{}", ArchiveTool::help());
         return kExitRefused;
     }

@@ -9,6 +9,7 @@
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
 namespace {
@@ -22,10 +23,6 @@ struct EventsOptions {
     bool follows = false;
 };
 
-void write_or_fail(std::string_view text) {
-    if (!write_text(stdout, text)) throw Error("cannot write to the standard output");
-}
-
 void print_events(CallingClient& client, const EventsOptions& options,
                   std::optional<cluster::EventCursor> after) {
     const auto print_batch = [&] {
@@ -34,7 +31,7 @@ void print_events(CallingClient& client, const EventsOptions& options,
         std::string lines;
         for (const auto& event : cluster::decode_events(as_bytes(batch.reply))) {
             lines += options.service.json ? node::event_json(event)
-                                          : event.cursor.to_string() + ' ' + escaped(event.data);
+                                          : event.cursor.to_string() + ' ' + data_text(event.data);
             lines += '\n';
         }
         write_or_fail(lines);

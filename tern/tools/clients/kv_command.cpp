@@ -8,8 +8,8 @@
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/clients/kv_text.hpp"
 #include "tern/tools/command.hpp"
-#include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
 namespace {
@@ -25,6 +25,7 @@ struct KvOptions {
     ServiceOptions service;
     std::string key;
     std::optional<std::string> value;
+    std::optional<std::string> watched;
     bool is_prefix = false;
 };
 
@@ -39,7 +40,7 @@ KvStatus status_of(ConstBytes answer) {
 }
 
 int complain_of_absence(const KvOptions& options) {
-    complain("there is no key {}", escaped(options.key));
+    complain("there is no key {}", data_text(options.key));
     return kExitNothingThere;
 }
 
@@ -49,9 +50,12 @@ int get(const KvOptions& options) {
         client.cluster().query(as_text(node::encode_kv_command(KvOperation::get, options.key)));
     if (status_of(as_bytes(answer)) == KvStatus::not_found) return complain_of_absence(options);
     const std::string_view value = std::string_view(answer).substr(1);
-    write_text(stdout, options.service.json
-                           ? to_line({{"key", options.key}, {"value", value}}) + "\n"
-                           : kv_value_text(value, platform::posix::stdout_is_terminal()));
+    nlohmann::ordered_json json;
+    add_data(json, "key", options.key);
+    add_data(json, "value", value);
+    write_or_fail(options.service.json
+                      ? data_line(json) + "\n"
+                      : kv_value_text(value, platform::posix::stdout_is_terminal()));
     return kExitSuccess;
 }
 
@@ -60,7 +64,10 @@ int change(const KvOptions& options, KvOperation operation, std::string_view val
     client.require_service("kv", sizeof(KvStatus));
     const auto answer = client.change(node::encode_kv_command(operation, options.key, value));
     if (status_of(as_bytes(answer)) == KvStatus::not_found) return complain_of_absence(options);
-    say("{}", options.service.json ? to_line({{"key", options.key}, {"done", true}}) : "done");
+    nlohmann::ordered_json json;
+    add_data(json, "key", options.key);
+    json["done"] = true;
+    say("{}", options.service.json ? data_line(json) : "done");
     return kExitSuccess;
 }
 
@@ -68,6 +75,8 @@ int change(const KvOptions& options, KvOperation operation, std::string_view val
 std::string read_value() {
     std::string value(KvState::kMaxValueLength + 1, '\0');
     value.resize(std::fread(value.data(), 1, value.size(), stdin));
+    if (std::ferror(stdin) != 0)
+        throw Error("cannot read the value from the standard input, so nothing was changed");
     return value;
 }
 
@@ -90,7 +99,7 @@ bool tell_change(const KvOptions& options, const ServiceClient::Message& message
     const std::int64_t position = position_of(message);
     const auto change = node::decode_kv_command(ConstBytes(message).subspan(1 + kPositionLength));
     if (!change) throw Error("the service sent a malformed change");
-    if (!options.is_prefix && !options.key.empty() && change->key != options.key) return true;
+    if (!options.is_prefix && options.watched && change->key != *options.watched) return true;
     return say("{}",
                options.service.json ? kv_change_json(*change, position) : kv_change_text(*change));
 }
@@ -100,7 +109,8 @@ bool tell_change(const KvOptions& options, const ServiceClient::Message& message
 std::int64_t begin_watch(const KvOptions& options, ServiceClient& client, std::int64_t position) {
     std::vector<std::byte> request(1 + kPositionLength, static_cast<std::byte>(KvOperation::watch));
     store(request.data() + 1, position);
-    const ConstBytes key = as_bytes(options.key);
+    const std::string prefix = options.watched.value_or("");
+    const ConstBytes key = as_bytes(prefix);
     request.insert(request.end(), key.begin(), key.end());
     const auto answer = client.read(request);
     (void)status_of(answer);
@@ -136,9 +146,14 @@ constexpr std::string_view kKvHelp =
     "  tern kv put colour green\n"
     "  tern kv get colour\n"
     "  tern kv put picture <picture.png          # a value of any bytes, 32 KiB at most\n"
+    "  tern kv get picture >copy.png\n"
+    "  tern kv put -- flags -O2                  # after --, nothing is an option\n"
     "  tern kv delete colour\n"
     "  tern kv watch                             # all keys, until interrupted\n"
-    "  tern kv watch --prefix user/ --json\n\n";
+    "  tern kv watch --prefix user/ --json\n\n"
+    "`get` adds a line break to a text that does not end with one. On a terminal, and in `watch`,\n"
+    "backslashes, control characters and bytes that are not UTF-8 are escaped. With --json, a key\n"
+    "or value that is not UTF-8 is null, and key_base64 or value_base64 has its bytes.\n\n";
 
 constexpr std::string_view kKvExitCodes =
     "\n\nExit codes: 0 success, 1 failure, 2 usage error, 3 key not found,\n"
@@ -158,6 +173,7 @@ Command add_kv_command(Command& kv, const std::string& name, const std::string& 
 void add_key(Command& command, KvOptions& options) {
     command.add_option("KEY", options.key, "The key; any bytes except NUL")
         .required()
+        .may_be_empty()
         .check([](const std::string& key) {
             return key.size() <= KvState::kMaxKeyLength
                        ? std::string()
@@ -185,7 +201,7 @@ void add_kv_command(Command& tern) {
     });
     add_key(delete_command, *options);
     Command watch_command = add("watch", "Print changes as they happen, one per line", watch);
-    watch_command.add_option("KEY", options->key, "Watch only this key");
+    watch_command.add_option("KEY", options->watched, "Watch only this key");
     watch_command.add_flag("--prefix", options->is_prefix, "Watch all keys that begin with KEY");
 }
 

@@ -15,7 +15,8 @@ TEST(KvText, AValueIsItselfButForATerminal) {
 }
 
 TEST(KvText, AChangeIsOneLine) {
-    EXPECT_EQ(kv_change_text({KvOperation::put, "a key", "two\nlines"}), "put a key two\\nlines");
+    EXPECT_EQ(kv_change_text({KvOperation::put, "a key", "two\nlines"}),
+              "put a\\x20key two\\nlines");
     EXPECT_EQ(kv_change_text({KvOperation::del, "\x1b]0;x\x07", ""}), "delete \\x1b]0;x\\x07");
     EXPECT_EQ(kv_change_json({KvOperation::put, "a", "\"1\"\n"}, 96),
               R"({"operation":"put","key":"a","value":"\"1\"\n","position":96})");

@@ -78,7 +78,7 @@ SnapshotMessageText describe(const msg::ClusterSession& session) {
                      {"opened_log_position", session.opened_log_position},
                      {"close_reason", reason},
                      {"response_stream_id", session.response_stream_id},
-                     {"response_channel", printable(session.response_channel)}}};
+                     {"response_channel", session.response_channel}}};
 }
 
 SnapshotMessageText describe(const msg::PendingMessageTracker& tracker) {

@@ -10,6 +10,7 @@
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/observe/cluster_view.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/watch/screen_text.hpp"
 
 namespace tern::tools {
 namespace {
@@ -175,7 +176,7 @@ std::string status_text(const ordered_json& report) {
     std::string text = status_headline(report) + "\n\n";
     for (const auto& row : rows) {
         for (std::size_t column = 0; column + 1 < row.size(); ++column) {
-            const auto width = [&](const auto& any) { return any[column].size(); };
+            const auto width = [&](const auto& any) { return cells_of(any[column]); };
             text += fmt::format("{:<{}}  ", row[column], width(std::ranges::max(rows, {}, width)));
         }
         text += row.back() + "\n";

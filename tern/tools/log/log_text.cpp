@@ -12,6 +12,7 @@
 #include "tern/node/event_text.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
 namespace {
@@ -26,14 +27,17 @@ std::string log_entry_time(std::int64_t timestamp, cluster::TimeUnit unit) {
 }
 
 std::string quoted_payload(std::string_view payload, std::size_t limit) {
-    std::string shown;
-    for (const char c : payload.substr(0, limit)) {
-        if (c == '\\' || c == '"') shown += '\\';
-        shown += c;
+    std::size_t length = limit;  // The cut falls between two characters.
+    for (std::size_t at = limit - std::min<std::size_t>(limit, 3);
+         at < limit && at < payload.size(); ++at) {
+        if (at + utf8_length(payload.substr(at)) > limit) length = at;
     }
+    std::string shown;
+    for (const char c : data_text(payload.substr(0, length)))
+        shown += c == '"' ? "\\\"" : std::string(1, c);
     const std::string rest =
         payload.size() > limit ? fmt::format("... ({} bytes)", payload.size()) : "";
-    return fmt::format("\"{}\"{}", escaped(shown), rest);
+    return fmt::format("\"{}\"{}", shown, rest);
 }
 
 struct LoggedCall {
@@ -94,7 +98,7 @@ std::string log_line_text(const LogLine& line, std::size_t payload_limit) {
     std::string content;
     for (const auto& [name, value] : entry.details) {
         const auto text = std::visit([](const auto& v) { return fmt::to_string(v); }, value);
-        content += fmt::format("{}{}={}", content.empty() ? "" : " ", name, escaped(text));
+        content += fmt::format("{}{}={}", content.empty() ? "" : " ", name, data_text(text));
     }
     const auto call = call_in(entry);
     if (call)
@@ -130,7 +134,7 @@ std::string log_line_json(const LogLine& line) {
         json[std::string(name)] = std::visit([](const auto& v) { return Json(v); }, value);
     }
     const auto add_bytes = [&](const std::string& name, ConstBytes bytes) {
-        json[name] = node::is_valid_utf8(as_text(bytes)) ? Json(as_text(bytes)) : Json();
+        add_data(json, name, as_text(bytes));
         json[name + "_base64"] = node::to_base64(bytes);
     };
     if (entry.payload) add_bytes("payload", *entry.payload);
@@ -138,7 +142,7 @@ std::string log_line_json(const LogLine& line) {
         json["call"] = call->kind;
         json["client"] = call->client;
         json["sequence"] = call->sequence;
-        for (const auto& [name, value] : named_attributes(call)) json[name] = value;
+        for (const auto& [name, value] : named_attributes(call)) add_data(json, name, value);
         if (call->command) add_bytes("command", *call->command);
     }
     return json.dump(-1, ' ', /*ensure_ascii=*/true, Json::error_handler_t::replace);

@@ -14,8 +14,8 @@ constexpr int kLongestBurst = 256;  // messages between two looks at the clock
 constexpr std::size_t kNumberLength = 8;
 
 std::vector<std::byte> first_message(const PublishOptions& options) {
-    if (!options.text.empty()) {
-        const auto bytes = as_bytes(options.text);
+    if (options.text) {
+        const auto bytes = as_bytes(*options.text);
         return {bytes.begin(), bytes.end()};
     }
     if (options.verify && options.length < kMinVerifiedLength) {
@@ -78,7 +78,7 @@ void Publisher::send_all() {
 bool Publisher::try_send() {
     if (options_.verify) {
         write_verified(message_, report_.messages());
-    } else if (options_.text.empty() && message_.size() >= kNumberLength) {
+    } else if (!options_.text && message_.size() >= kNumberLength) {
         store(message_.data(), report_.messages());
     }
     if (publication_->offer(message_) > 0) {

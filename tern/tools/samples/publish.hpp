@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -18,9 +19,9 @@ struct PublishOptions {
     std::int32_t stream = kSampleStream;
     std::int64_t messages = kSampleMessages;  ///< 0: until asked to stop
     std::size_t length = kSampleMessageLength;
-    std::string text;        ///< sent instead of bytes, when not empty
-    double rate = 0;         ///< messages a second; 0: as fast as it goes
-    bool verify = false;     ///< numbered, with a checksum
+    std::optional<std::string> text;  ///< sent instead of bytes
+    double rate = 0;                  ///< messages a second; 0: as fast as it goes
+    bool verify = false;              ///< numbered, with a checksum
     double linger_s = -1.0;  ///< before closing; below 0: 1 with an embedded driver, else 0
 };
 

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "tern/tools/command_line.hpp"
@@ -12,6 +13,19 @@ namespace tern::tools {
 namespace {
 
 constexpr std::size_t kLongestMessage = 16 << 20;  // on the longest terms there are
+
+std::string channel_error(const std::string& text) {
+    if (std::ranges::any_of(text, [](unsigned char c) { return c > 127; }))
+        return fmt::format("{} is not ASCII, and a media driver takes only ASCII in a channel",
+                           text);
+    try {
+        (void)wire::ChannelUri::parse(text);
+        return {};
+    } catch (const Error& error) {
+        return fmt::format("{}; a channel is aeron:udp?endpoint=HOST:PORT or aeron:ipc",
+                           printable(error.what()));
+    }
+}
 
 }  // namespace
 
@@ -33,23 +47,15 @@ void add_client_options(Command& command, SampleOptions& options) {
 
 Option add_channel_option(Command& command, const std::string& names, std::string& channel,
                           const std::string& help) {
-    const auto error_of = [](const std::string& text) -> std::string {
-        try {
-            (void)wire::ChannelUri::parse(text);
-            return {};
-        } catch (const Error& error) {
-            return fmt::format("{}; a channel is aeron:udp?endpoint=HOST:PORT or aeron:ipc",
-                               printable(error.what()));
-        }
-    };
     Option option = command.add_option(names, channel, help);
-    option.value_name("CHANNEL").check(error_of);
+    option.value_name("CHANNEL").check(channel_error);
     return option;
 }
 
 void take_channel_of_place(SampleOptions& options, std::string& channel) {
     if (!options.where.directory.starts_with("aeron:")) return;
     channel = std::exchange(options.where.directory, {});
+    if (const auto error = channel_error(channel); !error.empty()) throw ConfigurationError(error);
 }
 
 void add_count_option(Command& command, const std::string& name, std::int64_t& count,

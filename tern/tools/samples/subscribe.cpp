@@ -4,8 +4,10 @@
 
 #include <algorithm>
 
+#include "tern/node/event_text.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
 namespace {
@@ -41,15 +43,19 @@ void Subscriber::print(ConstBytes message, const client::Header& header) const {
     if (!options_.sample.json) {
         session_.tell("Message to stream {} from session {} ({}@{}) <<{}>>", header.stream_id(),
                       header.session_id(), message.size(), header.term_offset(),
-                      printable_lines(as_text(message)));
+                      data_text(as_text(message)));
         return;
     }
-    session_.tell("{}", to_line({{"type", "message"},
-                                 {"stream_id", header.stream_id()},
-                                 {"session_id", header.session_id()},
-                                 {"position", header.position()},
-                                 {"length", message.size()},
-                                 {"text", as_text(message)}}));
+    const std::string_view text = as_text(message);
+    session_.tell(
+        "{}",
+        data_line({{"type", "message"},
+                   {"stream_id", header.stream_id()},
+                   {"session_id", header.session_id()},
+                   {"position", header.position()},
+                   {"length", message.size()},
+                   {"text", node::is_valid_utf8(text) ? nlohmann::ordered_json(text) : nullptr},
+                   {"payload_base64", node::to_base64(message)}}));
 }
 
 void Subscriber::on_message(ConstBytes message, const client::Header& header) {

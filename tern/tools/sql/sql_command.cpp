@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <cctype>
 
+#include "tern/node/event_text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
-#include "tern/tools/json.hpp"
+#include "tern/tools/sql/sql_arguments.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
 namespace {
@@ -21,12 +23,16 @@ struct SqlOptions {
 };
 
 std::string make_sql_request(const SqlOptions& options) {
-    if (options.arguments.empty()) return options.statement;
-    try {
-        return nlohmann::json{{"sql", options.statement}, {"args", options.arguments}}.dump();
-    } catch (const nlohmann::json::exception&) {
-        throw ConfigurationError("the statement and its arguments must be UTF-8");
+    if (!node::is_valid_utf8(options.statement) ||
+        !std::ranges::all_of(options.arguments, node::is_valid_utf8)) {
+        throw ConfigurationError(
+            "the statement and its arguments must be UTF-8. Write other bytes as a blob, such as "
+            "x'00ff'");
     }
+    if (options.arguments.empty()) return options.statement;
+    return nlohmann::json{{"sql", options.statement},
+                          {"args", type_sql_arguments(options.statement, options.arguments)}}
+        .dump();
 }
 
 std::string send_sql_request(const SqlOptions& options) {
@@ -56,7 +62,7 @@ std::string sql_line(const nlohmann::json& values) {
         if (value.is_object()) {
             cells.push_back(fmt::format("x'{}'", printable(value.at("hex").get<std::string>())));
         } else if (value.is_string()) {
-            cells.push_back(printable(value.get<std::string>()));
+            cells.push_back(data_text(value.get<std::string>()));
         } else {
             cells.push_back(value.is_null() ? "NULL" : value.dump());
         }
@@ -77,7 +83,7 @@ int run_sql(const SqlOptions& options) try {
         }
         for (const auto& row : result.at("rows")) output += sql_line(row);
     }
-    if (!write_text(stdout, options.service.json ? text + "\n" : output))
+    if (!write_text(stdout, options.service.json ? escaped_json(text) + "\n" : output))
         throw Error("the request was answered, but the reply could not be written");
     if (reply.contains("error"))
         throw Error(printable(reply["error"].get<std::string>()) + ". Nothing was changed");
@@ -92,11 +98,14 @@ void add_sql_command(Command& tern) {
     auto options = std::make_shared<SqlOptions>();
     Command command = tern.add_command("sql", "Run a statement on the built-in `sql` service");
     command.add_option("SQL", options->statement, "One statement, or a request in JSON").required();
-    command.add_option("ARGUMENT", options->arguments, "A text for each ? in the statement");
+    command.add_option("ARGUMENT", options->arguments, "A value for each ? in the statement");
     add_service_options(command, options->service);
     command.footer(fmt::format(
         "For a cluster whose nodes run `tern node --service sql`. It prints the rows with tabs\n"
-        "between their values.\n\n"
+        "between their values, and escapes backslashes and control characters.\n\n"
+        "An argument such as 42 or -1.5 is a number. Any other is a text, also 007, 1.50 and 1e3.\n"
+        "To choose, write CAST(? AS TEXT) or CAST(? AS NUMERIC). Put -- before arguments that\n"
+        "may begin with a dash.\n\n"
         "Examples:\n"
         "  tern sql 'CREATE TABLE people(name TEXT, born INTEGER)'\n"
         "  tern sql 'INSERT INTO people VALUES (?, ?)' Ada 1815\n"

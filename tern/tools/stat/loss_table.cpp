@@ -10,6 +10,7 @@
 #include "tern/base/append_format.hpp"
 #include "tern/memory/loss_report.hpp"
 #include "tern/tools/text.hpp"
+#include "tern/tools/watch/screen_text.hpp"
 
 namespace tern::tools {
 namespace {
@@ -38,7 +39,8 @@ bool is_number(std::size_t column) { return column < 2 || column == 4 || column 
 std::string aligned(const std::vector<Row>& rows) {
     std::array<std::size_t, kColumns> widths{};
     for (const Row& row : rows) {
-        for (std::size_t i = 0; i < kColumns; ++i) widths[i] = std::max(widths[i], row[i].size());
+        for (std::size_t i = 0; i < kColumns; ++i)
+            widths[i] = std::max(widths[i], cells_of(row[i]));
     }
     std::string text;
     for (const Row& row : rows) {
