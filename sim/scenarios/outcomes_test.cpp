@@ -554,7 +554,7 @@ TEST(ALoweredKeyTimeout, LetsNoStampedRepeatBeAppliedAgain) {
         const std::string refused = bank.ask(
             first,
             [&](auto& client) {
-                client.call("0");
+                client.call("1");
                 is_lowering = false;
                 return std::to_string(pay_with_keys(client, kKeys));
             },
@@ -563,7 +563,7 @@ TEST(ALoweredKeyTimeout, LetsNoStampedRepeatBeAppliedAgain) {
             });
         if (refused == "0") run.violation("the timeout was not lowered during the repeats");
         bank.await("the tool to exit", [&] { return !tool.is_running(); });
-        bank.expect(bank.query(first), std::to_string(kKeys));
+        bank.expect(bank.query(first), std::to_string(kKeys + 1));
     });
 }
 
