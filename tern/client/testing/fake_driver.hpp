@@ -174,8 +174,9 @@ class FakeDriver {
         send(wire::ResponseId::on_unavailable_image,
              wire::ImageUnavailable{image_id, subscription_id, 0, "aeron:ipc"});
     }
-    /// Gives a subscription an image of a publication.
-    void send_available_image(std::int64_t publication_id, std::int64_t subscription_id);
+    /// Gives a subscription an image of a publication. By default, it joins at the stream's end.
+    void send_available_image(std::int64_t publication_id, std::int64_t subscription_id,
+                              std::optional<std::int64_t> join_position = {});
 
     struct PublicationState {
         std::int32_t session_id = 0;
@@ -291,8 +292,9 @@ inline void FakeDriver::on_add_publication(const wire::AddPublication& command, 
          wire::PublicationReady{command.correlation_id, id, state.session_id, state.stream_id,
                                 state.limit.id(), -1, log_path(id)});
     if (!is_new) return;
+    // A publisher on another thread may have written already. A real driver would not let it.
     for (const auto& [subscription, stream_id] : subscriptions_) {
-        if (stream_id == state.stream_id) send_available_image(id, subscription);
+        if (stream_id == state.stream_id) send_available_image(id, subscription, 0);
     }
 }
 
@@ -322,12 +324,13 @@ inline void FakeDriver::on_add_subscription(const wire::AddSubscription& command
 }
 
 inline void FakeDriver::send_available_image(std::int64_t publication_id,
-                                             std::int64_t subscription_id) {
+                                             std::int64_t subscription_id,
+                                             std::optional<std::int64_t> join_position) {
     const PublicationState& state = publications_.at(publication_id);
     const auto position = counters_->allocate({.type_id = memory::counter_type::kSubscriberPosition,
                                                .label = "sub-pos",
                                                .registration_id = subscription_id});
-    position.set(log(publication_id).producer_position());
+    position.set(join_position.value_or(log(publication_id).producer_position()));
     send(wire::ResponseId::on_available_image,
          wire::ImageReady{publication_id, state.session_id, state.stream_id, subscription_id,
                           position.id(), log_path(publication_id), "aeron:ipc"});
