@@ -551,7 +551,12 @@ void Recordings::finish(ActiveRecording& recording) {
         auto& subscription = map_.at(recording.subscription_id);
         subscription.unrecorded.push_back(recording.image);
         if (!recording.session) subscription.has_failed = true;
-        if (recording.auto_stop && !planted(Fault::auto_stop_ignored)) unlist(subscription);
+        // Auto-stop waits for the subscription's other sessions, also for those about to begin.
+        const bool is_last = (subscription.references == (subscription.listed ? 2 : 1) &&
+                              subscription.arrivals.empty()) ||
+                             planted(Fault::auto_stop_ends_other_sessions);
+        if (recording.auto_stop && is_last && !planted(Fault::auto_stop_ignored))
+            unlist(subscription);
         dereference(subscription);
     });
 }

@@ -570,7 +570,7 @@ struct TaggedReplicateRequest {
     }
 };
 
-/// Client -> archive: starts a recording; auto_stop ends it with its first image.
+/// Client -> archive: starts a recording; auto_stop ends it with its last image.
 struct StartRecordingRequest2 {
     static constexpr Template kId{kSchema, 63};
 

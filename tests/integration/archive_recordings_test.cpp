@@ -421,6 +421,25 @@ TEST_F(ArchiveRecordings, WhoJoinsAfterAStopByIdentityIsRecorded) {
     EXPECT_FALSE(has_signal(kSignalStop, joined));
 }
 
+TEST_F(ArchiveRecordings, AutoStopWaitsForTheLastSession) {
+    start_all();
+    const auto subscription_id = archive_client().start_recording(
+        "aeron:ipc", kStream, archive::SourceLocation::local, /*auto_stop=*/true);
+    const auto first = aeron().add_exclusive_publication("aeron:ipc", kStream);
+    const auto second = aeron().add_exclusive_publication("aeron:ipc", kStream);
+    const auto ended = find(*first);
+    const auto continued = find(*second);
+    first->close();
+    await([&] { return archive_client().get_stop_position(ended) == 0; }, "the first stop");
+    offer(*second, 0, 100);
+    const auto end = second->position();
+    second->close();
+    await([&] { return archive_client().get_stop_position(continued) >= 0; }, "the second stop");
+    EXPECT_EQ(archive_client().get_stop_position(continued), end);
+    EXPECT_NE(error_code([&] { archive_client().stop_recording(subscription_id); }), -1)
+        << "the subscription has ended with its last session";
+}
+
 TEST_F(ArchiveRecordings, OneThatCannotBeginLeavesTheOthersOfItsSubscriptionAlone) {
     context_.catalog_file_sync_level = 2;
     start_all();
