@@ -263,7 +263,12 @@ TEST_F(Conductor, sockets_have_the_traffic_class_of_their_channel_or_of_the_driv
     driver.add_subscription("aeron:udp?endpoint=localhost:24702|so-tos=184");
     driver.add_subscription("aeron:udp?endpoint=localhost:24703|so-tos=0");
     driver.add_publication("aeron:udp?control=localhost:24704|control-mode=dynamic|so-tos=32");
+    // A channel that shares a socket may repeat its class, or name none.
+    driver.add_subscription("aeron:udp?endpoint=localhost:24701|so-tos=8");
+    driver.add_subscription("aeron:udp?endpoint=localhost:24702|so-tos=184");
+    driver.add_subscription("aeron:udp?endpoint=localhost:24702");
     world_.pass(20 * kMs, kMs);
+    EXPECT_EQ(driver[SystemCounter::errors], 0);
     ASSERT_EQ(std::ssize(world_.network.sockets), before + 4) << driver.error_log();
     const auto class_of = [&](int port) {
         return int{world_.network.sockets.at(fmt::format("127.0.0.1:{}", port))->traffic_class};

@@ -72,6 +72,10 @@ SendEndpoint& NetworkStreams::manual_endpoint(std::int64_t registration_id) {
 void NetworkStreams::add_destination(const wire::DestinationCommand& command) {
     SendEndpoint& endpoint = manual_endpoint(command.registration_id);
     ManualDestination destination = parse_send_destination(command.channel, services_);
+    // All destinations share the publication's socket.
+    check_traffic_class(endpoint.endpoint->channel(),
+                        wire::ChannelUri::parse(command.channel).get_int32(key::kTrafficClass),
+                        command.channel, services_.context);
     destination.registration_id = command.correlation_id;
     if (endpoint.manual_destinations.size() == kMaxSendDestinations) {
         throw Error(

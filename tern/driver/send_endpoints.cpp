@@ -71,6 +71,16 @@ void check_buffers_agree(const UdpChannel& existing, const UdpChannel& requested
           requested.receive_buffer_length());
     check("so-sndbuf", existing.send_buffer_length(), context.socket_sndbuf_length,
           requested.send_buffer_length());
+    check_traffic_class(existing, requested.traffic_class(), requested.uri(), context);
+}
+
+void check_traffic_class(const UdpChannel& existing, std::optional<std::int32_t> wants,
+                         std::string_view uri, const DriverContext& context) {
+    const std::int32_t has = existing.traffic_class().value_or(context.traffic_class);
+    if (wants.value_or(has) == has) return;
+    throw Error(
+        fmt::format("so-tos={} does not match existing value of {}: existingChannel={} channel={}",
+                    *wants, has, existing.uri(), uri));
 }
 
 /// For the event log.

@@ -93,10 +93,13 @@ class SendEndpoints {
 void check_tag_match(const UdpChannel& existing, const UdpChannel& requested);
 /// Throws Error when a channel that only names a tag has found no endpoint with it.
 void check_can_open(const UdpChannel& channel);
-/// Throws Error where the requested channel asks for socket buffers that the existing one does not
-/// have (DRV-13.3).
+/// Throws Error where the requested channel asks for socket buffers or a traffic class that the
+/// existing one does not have (DRV-13.3).
 void check_buffers_agree(const UdpChannel& existing, const UdpChannel& requested,
                          const DriverContext& context);
+/// The same for the `so-tos` of `uri` alone.
+void check_traffic_class(const UdpChannel& existing, std::optional<std::int32_t> wants,
+                         std::string_view uri, const DriverContext& context);
 
 /// Allocates "<name>: <status id> <address>".
 [[nodiscard]] memory::Counter allocate_local_address(memory::CountersManager& manager,

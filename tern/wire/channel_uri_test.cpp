@@ -174,6 +174,7 @@ TEST(StripChannel, KeepsWhatSaysWhereTheStreamIs) {
               stripped("aeron-spy:aeron:udp?term-length=64k|mtu=1408|session-id=007|endpoint=h:1|"
                        "linger=5s|sparse=true|eos=false|reliable=false|unknown=1|max-resend=3"));
     EXPECT_EQ("aeron:ipc", stripped("aeron:ipc?term-length=128k"));
+    EXPECT_EQ("aeron:udp?endpoint=h:1|so-tos=184", stripped("aeron:udp?so-tos=184|endpoint=h:1"));
     EXPECT_EQ(
         "aeron:udp?tags=1,2|control=h:2|control-mode=manual|session-id=tag:5|ttl=4|alias=a|"
         "fc=min|gtag=-3|tether=true|group=false|rejoin=false|so-sndbuf=64k|rcv-wnd=1m|"

@@ -33,6 +33,7 @@ constexpr std::array kKept{
     uri_key::kResponseEndpoint,
     uri_key::kResponseCorrelationId,
     uri_key::kStreamId,
+    uri_key::kTrafficClass,
 };
 
 }  // namespace
