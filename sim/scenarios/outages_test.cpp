@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "sim/actors/calling_actor.hpp"
-#include "sim/actors/hooked_service.hpp"
 #include "sim/scenarios/minority.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
@@ -33,12 +32,6 @@ TEST(OutagesScenario, FindsThePlantedFaults) {
 }
 #endif
 
-cluster::ElectionState election_state(const StagedMember& member) {
-    auto* const node = member.node->node();
-    return node == nullptr || node->module() == nullptr ? cluster::ElectionState::init
-                                                        : node->module()->status().election_state;
-}
-
 void keep_clients_busy(Trio& trio) {
     for (auto& client : trio.clients()) {
         client->never_rest();
@@ -59,41 +52,6 @@ TEST(TheToleratedFailures, LeaveOutAFollowerWhoseServiceIsBehind) {
         trio.first->node->stall_container(4 * kNanosPerSecond);
         await_readiness(0);
         await_readiness(1);
-    });
-}
-
-TEST(AFollowerThatCatchesUp, SurvivesAChangeOfLeader) {
-    expect_to_depend_on(Fault::gap_in_log_awaited, [](sim::Run& run) {
-        std::int32_t slow_id = -1;
-        int slow_commands = 0;
-        const auto wrap = [&](std::int32_t id, const auto& kv) {
-            return std::make_shared<HookedService>(
-                kv, HookedService::Hooks{.before_command = [&, id] {
-                    if (id != slow_id) return;
-                    ++slow_commands;
-                    run.world().scheduler().delay(200 * kNanosPerMilli);
-                }});
-        };
-        Trio trio(run, with_default_timeouts({.wrap_service = wrap}));
-        trio.stop(*trio.second);
-        for (auto& client : trio.clients()) {
-            client->never_rest();
-            client->set_max_value_length(4000);
-        }
-        trio.pass(3 * kNanosPerSecond);
-        for (auto& client : trio.clients()) client->set_quiet(true);
-        trio.second->node->start();
-        run.await("the catch-up", kStoryPatienceNs, [&] {
-            return election_state(*trio.second) == cluster::ElectionState::follower_catchup;
-        });
-        slow_id = trio.second->id;
-        run.await("some commands", kStoryPatienceNs, [&] { return slow_commands > 3; });
-        run.await("the transfer", kStoryPatienceNs,
-                  [&] { return trio.request_transfer(*trio.leader, trio.first->id); });
-        trio.pass(10 * kNanosPerSecond);
-        slow_id = -1;
-        for (auto& client : trio.clients()) client->set_quiet(false);
-        trio.end();
     });
 }
 

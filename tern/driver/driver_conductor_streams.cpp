@@ -108,7 +108,8 @@ void DriverConductor::on_remove_publication(const wire::RemovePublication& comma
             const PublicationLink removed = *link;
             client->publications.erase(link);
             if (command.revoke()) {
-                if (removed.ipc != nullptr) removed.ipc->publication.revoke();
+                if (removed.ipc != nullptr && !removed.ipc->stream.drains)
+                    removed.ipc->publication.revoke();
                 if (removed.network != nullptr) removed.network->publication->revoke();
             }
             release_publication(removed);

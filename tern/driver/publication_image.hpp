@@ -47,6 +47,7 @@ struct PublicationImageParams {
     std::int64_t join_position = 0;  ///< of the SETUP
     std::int32_t mtu_length = 1408;  ///< of the SETUP
     bool is_reliable = true;
+    bool drains = false;                 ///< REVOKED counts as an ordinary end of the stream.
     bool is_response_requested = false;  ///< SETUP had SEND_RESPONSE
     std::int64_t status_message_timeout_ns = 200'000'000;
     std::int64_t liveness_timeout_ns = 10'000'000'000;

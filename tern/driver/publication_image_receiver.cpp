@@ -204,7 +204,7 @@ void PublicationImage::on_end_of_stream(Connection& connection, std::int64_t pos
     for (const Connection& each : connections_) {
         end = std::max(end, each.end_of_stream_position);
     }
-    if (is_revoked) {
+    if (is_revoked && !params_.drains) {
         log_.metadata().set_publication_revoked();
         system_counters_[SystemCounter::publication_images_revoked].increment();
         tell(endpoint_.event_log(), DriverEvent::publication_image_revoke, [&] {

@@ -16,6 +16,7 @@ void StreamLinker::link(Stream& stream, Subscription& subscription, std::int64_t
         allocate_subscriber_position(manager_, subscription, stream, join_position);
     stream.subscribers.push_back(
         {.subscription = &subscription, .position = position, .time_of_last_update_ns = now_ns});
+    stream.drains |= subscription.params.drains;
     announce(stream, stream.subscribers.back());
 }
 

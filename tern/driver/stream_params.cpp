@@ -4,6 +4,7 @@
 
 #include <charconv>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/logbuffer/position.hpp"
 #include "tern/wire/error_codes.hpp"
 #include "tern/wire/udp_frames.hpp"
@@ -199,6 +200,8 @@ SubscriptionParams subscription_params(const wire::ChannelUri& uri, const Driver
     params.frees_pages = uri.get_bool(key::kFreePages).value_or(false);
     params.tether = uri.get_bool(key::kTether).value_or(context.tether_subscriptions);
     params.rejoin = uri.get_bool(key::kRejoin).value_or(context.rejoin_stream);
+    params.drains =
+        uri.get_bool(key::kDrain).value_or(false) && !planted(Fault::java_service_left_without_log);
     params.is_response = uri.has_control_mode(wire::control_mode::kResponse);
     params.group = context.receiver_group_consideration;
     if (const auto group = uri.get(key::kGroup)) {

@@ -37,6 +37,7 @@ struct SubscriptionParams {
     bool frees_pages = false;
     bool tether = true;
     bool rejoin = true;
+    bool drains = false;       ///< A revocation ends the stream as a close does (DSR-7.8).
     bool is_response = false;  ///< matches nothing until its session id is known
     GroupConsideration group = GroupConsideration::infer;
 };
@@ -99,6 +100,7 @@ struct Stream {
     std::string source_identity;
     UntetheredTimeouts untethered_timeouts;
     std::vector<Subscriber> subscribers;
+    bool drains = false;  ///< A subscription with `drain=true` has joined it. It may have left.
 
     [[nodiscard]] bool has(const Subscription& subscription) const noexcept;
     /// Positions are written by other processes: each counts as within [lowest, highest].

@@ -56,6 +56,7 @@ inline constexpr std::string_view kTrafficClass = "so-tos";
 inline constexpr std::string_view kCountUnreachable = "count-unreachable";  ///< Tern only
 inline constexpr std::string_view kLean = "lean";                           ///< Tern only
 inline constexpr std::string_view kFreePages = "free-pages";                ///< Tern only
+inline constexpr std::string_view kDrain = "drain";                         ///< Tern only
 inline constexpr std::string_view kPeers = "peers";                         ///< Tern only
 inline constexpr std::string_view kTransportSecurity = "ats";
 inline constexpr std::string_view kReceiverWindow = "rcv-wnd";

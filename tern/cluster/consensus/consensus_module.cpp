@@ -74,6 +74,7 @@ class ConsensusModule::Impl {
     int run();
 
     int slow_tick();
+    void check_services_have_log();
     void report_each_second();
     void save_committed_position();
     void refresh_spare();
@@ -215,6 +216,7 @@ int ConsensusModule::Impl::recover() {
     if (!startup_->poll()) return work + (integrity_.scrubber().has_just_read() ? 1 : 0);
     const auto& recovery = startup_->recovery();
     connection_.watch_services(recovery.service_client_ids());
+    core_.join.readers().watch(core_.aeron->counters_reader(), recovery.service_client_ids());
     core_.terms = {rules::Term(core_.files.node_state().candidate_term_id()),
                    rules::Term(recovery.plan().last_leadership_term_id)};
     outcomes_.on_started(recovery.extent().start_position, recovery.plan().appended_log_position);
@@ -385,6 +387,7 @@ int ConsensusModule::Impl::follow() {
 
 int ConsensusModule::Impl::slow_tick() {
     const auto now = core_.now();
+    check_services_have_log();
     report_each_second();
     if (core_.history.is_mark_due() || core_.standing.lacks_log_start_time())
         save_committed_position();
@@ -432,6 +435,16 @@ int ConsensusModule::Impl::slow_tick() {
     core_.counters.set(ModuleCounter::commands, core_.log_publisher.command_count());
     core_.counters.at(ModuleCounter::timed_out_clients).add(core_.sessions.take_timed_out());
     return work;
+}
+
+/// No request makes a service read a part of the log again, so only a restart helps.
+void ConsensusModule::Impl::check_services_have_log() {
+    const auto committed = core_.commit_position().value();
+    const auto lost = core_.join.readers().poll_loss(committed, core_.now_ns());
+    if (!lost || termination_.is_pending() || planted(Fault::gap_in_log_awaited)) return;
+    throw RestartNeeded(
+        fmt::format("a service lost its log at position {}, before the committed position {}",
+                    *lost, committed));
 }
 
 void ConsensusModule::Impl::report_each_second() {

@@ -72,7 +72,11 @@ std::string follower_subscription_channel(std::string_view log_channel, std::int
     uri.put_bool(key::kGroup, true).put_bool(key::kRejoin, false).put(key::kAlias, "log-cm");
     // A follower reads only committed entries, so the window alone would limit the uncommitted log.
     uri.put(key::kReceiverBacklog, "2m");
-    for (const auto copied : {key::kSocketRcvbuf, key::kReceiverWindow, key::kReceiverBacklog}) {
+    // The leader revokes a catch-up that it stops, while the services may have entries left to
+    // read.
+    uri.put_bool(key::kDrain, true);
+    for (const auto copied :
+         {key::kSocketRcvbuf, key::kReceiverWindow, key::kReceiverBacklog, key::kDrain}) {
         if (const auto value = log.get(copied)) uri.put(copied, *value);
     }
     return uri.to_string();

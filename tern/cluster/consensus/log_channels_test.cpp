@@ -63,10 +63,10 @@ TEST(LogChannelsTest, FollowersSubscribeToTheSessionOfTheirLeader) {
     expect_channel(
         follower_subscription_channel("aeron:udp?term-length=64k|rcv-wnd=128k", 5, 6, -7),
         "aeron:udp?tags=5,6|control-mode=manual|session-id=-7|group=true|rejoin=false|"
-        "rcv-wnd=128k|rcv-backlog=2m|alias=log-cm");
+        "rcv-wnd=128k|rcv-backlog=2m|drain=true|alias=log-cm");
     expect_channel(follower_subscription_channel("aeron:udp?rcv-backlog=0", 5, 6, -7),
                    "aeron:udp?tags=5,6|control-mode=manual|session-id=-7|group=true|rejoin=false|"
-                   "rcv-backlog=0|alias=log-cm");
+                   "rcv-backlog=0|drain=true|alias=log-cm");
     expect_channel(catchup_replay_channel("aeron:udp?mtu=8k", "f:1", -7, 2),
                    "aeron:udp?mtu=8k|endpoint=f:1|session-id=-7|linger=0|eos=false|"
                    "alias=catchup-followerId-2");

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "tern/base/error.hpp"
+#include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
 
@@ -18,7 +19,10 @@ LogReplay::LogReplay(ReplicaState& replica, LogReader& reader, rules::Position s
               {.recording_id = replica.log_recording_id(),
                .position = start_position_,
                .length = stop_position_ - start_position_,
-               .channel = replica.ctx.replay_channel,
+               // If the replay is cut short, the services still get what this module has read.
+               .channel = wire::ChannelUri::parse(replica.ctx.replay_channel)
+                              .put_bool(wire::uri_key::kDrain, true)
+                              .to_string(),
                .stream_id = replica.ctx.replay_stream_id}),
       consumer_(replica, reader, *this) {}
 

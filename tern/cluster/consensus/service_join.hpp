@@ -10,11 +10,13 @@
 
 #include <cstdint>
 #include <string>
-#include <utility>
+#include <string_view>
 
 #include "tern/base/assert.hpp"
+#include "tern/cluster/consensus/replication/service_readers.hpp"
 #include "tern/cluster/consensus/service_acks.hpp"
 #include "tern/cluster/consensus/service_proxy.hpp"
+#include "tern/wire/channel_uri.hpp"
 
 namespace tern::cluster {
 
@@ -23,10 +25,12 @@ class ServiceJoin {
     ServiceJoin(ServiceProxy& services, ServiceAcks& acks) : services_(services), acks_(acks) {}
 
     /// `message.log_channel` is taken from `channel`. Not while another is awaited.
-    void begin(wire::cluster::JoinLog message, std::string channel) {
+    void begin(wire::cluster::JoinLog message, std::string_view channel) {
         TERN_ASSERT(!is_awaited_, "services join one log after the other");
         message_ = message;
-        channel_ = std::move(channel);
+        // Whatever the driver's default is, it must not take the log away from a slow service.
+        channel_ =
+            wire::ChannelUri::parse(channel).put_bool(wire::uri_key::kTether, true).to_string();
     }
     /// True once all have joined; the acks are taken.
     [[nodiscard]] bool poll() {
@@ -38,13 +42,16 @@ class ServiceJoin {
         if (!acks_.is_reached(message_.log_position)) return false;
         (void)acks_.take();
         is_awaited_ = false;
+        readers_.on_joined(message_.log_session_id, message_.log_stream_id);
         return true;
     }
     [[nodiscard]] bool is_awaited() const noexcept { return is_awaited_; }
+    [[nodiscard]] ServiceReaders& readers() noexcept { return readers_; }
 
   private:
     ServiceProxy& services_;
     ServiceAcks& acks_;
+    ServiceReaders readers_;
     wire::cluster::JoinLog message_;
     std::string channel_;
     bool is_awaited_ = false;

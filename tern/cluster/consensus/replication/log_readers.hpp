@@ -25,6 +25,8 @@ class LogReaders {
         });
     }
 
+    [[nodiscard]] const std::vector<std::int32_t>& counter_ids() const { return counter_ids_; }
+
     /// What all have read, up to `limit`.
     [[nodiscard]] std::int64_t slowest(const memory::CountersReader& counters,
                                        std::int64_t limit) const {
