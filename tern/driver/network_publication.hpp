@@ -52,6 +52,7 @@ struct NetworkPublicationParams {
     std::int64_t start_position = 0;
     bool is_exclusive = false;
     bool signal_end_of_stream = true;  ///< URI `eos`
+    bool defers_end = false;           ///< The end waits for the next regular heartbeat (DSR-3.5).
     bool spies_simulate_connection = false;
     bool is_response = false;
     std::int64_t response_correlation_id = -1;
@@ -160,6 +161,8 @@ class NetworkPublication final : private RetransmitSender {
     void keep_rest_in(SenderRest* rest) noexcept;
     /// One duty cycle: data, or SETUP, heartbeat, liveness; retransmit timers. Returns bytes sent.
     std::int64_t send(std::int64_t now_ns);
+    /// The driver closes, so the end of the stream can wait no longer.
+    void send_deferred_end(std::int64_t now_ns);
 
     /// Nothing can be sent before a receiver acknowledges more, or says that it is there.
     [[nodiscard]] bool is_waiting_for_window() const noexcept { return !track_sender_limits_; }

@@ -227,7 +227,7 @@ std::int64_t NetworkPublication::send_heartbeat_if_due(std::int64_t now_ns, std:
                                           is_end_of_stream_.load(std::memory_order_acquire));
     // The end is told at once: this driver may be about to close, and others wait for it.
     const bool is_due = now_ns > time_of_last_data_or_heartbeat_ns_ + heartbeat_interval_ns_ ||
-                        (has_ended && !has_told_end_);
+                        (has_ended && !has_told_end_ && (is_revoked || !params_.defers_end));
     if (!is_due) return 0;
     has_told_end_ = has_ended;
     wire::DataHeader heartbeat{};
@@ -250,6 +250,13 @@ std::int64_t NetworkPublication::send_heartbeat_if_due(std::int64_t now_ns, std:
     system_counters_[SystemCounter::heartbeats_sent].increment();
     const bool sent = send_frame(std::as_bytes(std::span(&heartbeat, 1)), now_ns);
     return sent ? wire::kDataHeaderLength : 0;
+}
+
+void NetworkPublication::send_deferred_end(std::int64_t now_ns) {
+    if (!params_.defers_end || has_told_end_ || !is_end_of_stream_.load(std::memory_order_acquire))
+        return;
+    heartbeat_interval_ns_ = -1;
+    send_heartbeat_if_due(now_ns, counters_.sender_position.get_plain());
 }
 
 void NetworkPublication::on_idle(std::int64_t now_ns, std::int64_t position) {

@@ -6,6 +6,7 @@
 #include <array>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
 #include "tern/driver/error_report.hpp"
 #include "tern/driver/event_text.hpp"
 #include "tern/driver/ipc_streams.hpp"
@@ -59,6 +60,14 @@ bool names_endpoint(const UdpChannel& spied, const SendEndpoint& endpoint) {
     const bool is_port_chosen = channel.has_explicit_control() && channel.local().port() == 0;
     return is_port_chosen && spied.has_explicit_control() &&
            spied.local() == endpoint.bound_address && spied.remote_data() == channel.remote_data();
+}
+
+/// Aeron's archive signals SYNC only if it sees the last data of a replication before the end of
+/// its stream, so a replay must not end right behind its data. A replay has a position and lingers.
+/// A cluster's log has a position too, but its destinations are manual, and its end must be prompt.
+bool may_be_replay(const PublicationParams& params, const UdpChannel& channel) {
+    return params.has_position && params.linger_timeout_ns > kPublicationHeartbeatIntervalNs &&
+           !params.lean && !channel.is_manual();
 }
 
 /// Whether the strategy counts its receivers, and needs a counter for that.
@@ -246,6 +255,7 @@ void NetworkStreams::build(NetworkStream& stream, const Request& request, std::i
         .start_position = params.start_position(),
         .is_exclusive = request.is_exclusive,
         .signal_end_of_stream = params.signal_eos,
+        .defers_end = may_be_replay(params, channel) && !planted(Fault::replication_misses_sync),
         .spies_simulate_connection = params.spies_simulate_connection,
         .is_response = channel.is_response(),
         .response_correlation_id = params.response_correlation_id,

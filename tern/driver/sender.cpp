@@ -61,6 +61,13 @@ int Sender::work_at(std::int64_t now_ns) {
     return work;
 }
 
+void Sender::on_close() {
+    for (std::size_t i = 0; i < turns_.size(); ++i) {
+        if (auto* publication = turns_[i].publication)
+            publication->send_deferred_end(clock_.nano_time());
+    }
+}
+
 bool Sender::Turn::is_idle(std::int64_t now_ns) const noexcept {
     return written != nullptr && now_ns <= rest.until_ns &&
            written->load(std::memory_order_acquire) == memory::WrittenPublications::State::idle;

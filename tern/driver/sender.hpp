@@ -39,6 +39,7 @@ class Sender final : public Agent {
     /// It describes the latest duty cycle. Sending alone changes nothing for a publisher, because
     /// the conductor raises its limit.
     [[nodiscard]] TurnNews news() const noexcept { return news_; }
+    void on_close() override;
     [[nodiscard]] std::string_view role_name() const override { return "sender"; }
 
     // --- Commands ------------------------------------------------------------------------------

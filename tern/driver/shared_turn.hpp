@@ -46,7 +46,10 @@ class SharedTurn final : public Agent {
         news.add(receiver_.news());
         return news;
     }
-    void on_close() override { conductor_.on_close(); }  // the others own nothing
+    void on_close() override {
+        sender_.on_close();
+        conductor_.on_close();  // the others own nothing
+    }
     [[nodiscard]] std::string_view role_name() const override {
         return "[conductor, sender, receiver]";
     }

@@ -265,6 +265,61 @@ TEST_F(Channels, ARevokedPublicationEndsItsImageAtOnce) {
     EXPECT_EQ((*there)[SystemCounter::publication_images_revoked], 1);
 }
 
+TEST_F(Channels, DrainKeepsARevokedStreamReadable) {
+    for (const std::string& channel :
+         {"aeron:udp?endpoint=" + free_endpoint(), std::string("aeron:ipc?alias=a")}) {
+        SCOPED_TRACE(channel);
+        Reader& first = subscribe(*here, channel + "|drain=true");
+        Reader& slow = subscribe(*here, channel);
+        const auto publication = publish(channel);
+        await_connected(*publication, {&first, &slow});
+        flow(*publication, {&first}, 20);
+        const auto image = slow.image();
+        first.close();
+        publication->revoke();
+        await([&] { return image->end_of_stream_position() != INT64_MAX; }, "the end");
+        pass(4 * quick_driver().timer_interval_ns);
+        await([&] { return slow.poll() == 0 && image->is_closed(); }, "the image to end");
+        EXPECT_EQ(slow.count(), 20);
+        slow.close();
+    }
+}
+
+const std::string kAsAReplay = "|init-term-id=3|term-id=3|term-offset=64";
+
+/// Without this pause, Aeron's archive ends a complete replication without the signal SYNC.
+TEST_F(Channels, AReplayEndsAHeartbeatIntervalAfterItsData) {
+    const std::string channel = "aeron:udp?endpoint=" + free_endpoint();
+    Reader& reader = subscribe(*there, channel);
+    const auto publication = publish(channel + kAsAReplay);
+    await_connected(*publication, {&reader});
+    const auto image = reader.image();
+    const auto begin_ns = platform_.clock.nano_time();
+    flow(*publication, {&reader}, 1);
+    publication->close();
+    await([&] { return image->is_end_of_stream(); }, "the end");
+    EXPECT_GE(platform_.clock.nano_time() - begin_ns, 100 * kNanosPerMilli);
+}
+
+TEST_F(Channels, AReplayEndsAlthoughItsDriverClosesAtOnce) {
+    const std::string channel = "aeron:udp?endpoint=" + free_endpoint();
+    Reader& reader = subscribe(*there, channel);
+    std::shared_ptr<client::Image> image;
+    {
+        Host brief(platform_, quick_driver());
+        const auto publication =
+            brief.aeron().add_exclusive_publication(channel + kAsAReplay, kStream);
+        await([&] { return brief.work() == 0 && publication->offer(message_of(0)) > 0; },
+              "the offer");
+        await([&] { return brief.work() == 0 && reader.poll() > 0; }, "the message");
+        image = reader.image();
+        publication->close();
+        while (brief.work() > 0) continue;
+    }
+    await([&] { return image->is_end_of_stream() || image->is_closed(); }, "the image to end");
+    EXPECT_NE(image->end_of_stream_position(), INT64_MAX);
+}
+
 TEST_F(Channels, AStreamWithACubicWindowMeasuresItsRoundTrips) {
     driver::DriverContext context = quick_driver();
     context.cubic.measure_rtt = true;

@@ -27,7 +27,8 @@ class Replication : public ::testing::TestWithParam<Sides>,
     }
     void SetUp() override {
         source_ = std::make_unique<ArchiveSide>(GetParam().source, platform_);
-        destination_ = std::make_unique<ArchiveSide>(GetParam().destination, platform_);
+        destination_ =
+            std::make_unique<ArchiveSide>(GetParam().destination, platform_, java_defines_);
         here_ = source_.get();
     }
 
@@ -76,6 +77,7 @@ class Replication : public ::testing::TestWithParam<Sides>,
     static constexpr std::int32_t kControlStream = 10;
     platform::Platform platform_ = platform::posix::make_platform();
     std::unique_ptr<platform::IdleStrategy> idle_ = platform::make_idle_strategy("backoff");
+    std::vector<std::string> java_defines_;  // of the destination
     std::unique_ptr<ArchiveSide> source_;
     std::unique_ptr<ArchiveSide> destination_;
     ArchiveSide* here_ = nullptr;  // where RecordingSteps works
@@ -196,6 +198,21 @@ TEST_P(Replication, ServesUpstreamsClient) {
     EXPECT_EQ(code, 0) << text;
     EXPECT_THAT(text, testing::HasSubstr("OK"));
 }
+
+/// Aeron's default threading, in which the recorder races with the replication's check for SYNC.
+class ReplicationToADedicatedArchive : public Replication {
+  protected:
+    ReplicationToADedicatedArchive() { java_defines_ = {"aeron.archive.threading.mode=DEDICATED"}; }
+};
+
+TEST_P(ReplicationToADedicatedArchive, SignalsSyncEveryTime) {
+    const auto recorded = record(1);
+    for (int i = 0; i < 10; ++i)
+        EXPECT_THAT(signals_of(replicate(recorded.id)), testing::Contains(kSync));
+}
+
+INSTANTIATE_TEST_SUITE_P(FromTern, ReplicationToADedicatedArchive,
+                         testing::Values(Sides{Stack::tern, Stack::java}));
 
 constexpr Sides kSides[] = {
     {Stack::java, Stack::java},

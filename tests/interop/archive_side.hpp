@@ -11,9 +11,11 @@ class ArchiveSide {
   public:
     static constexpr std::int64_t kTernArchiveId = 78;
 
-    ArchiveSide(Stack stack, platform::Platform platform) : platform_(platform) {
+    ArchiveSide(Stack stack, platform::Platform platform,
+                const std::vector<std::string>& java_defines = {})
+        : platform_(platform) {
         if (stack == Stack::java) {
-            java_ = std::make_unique<JavaArchive>(platform, archive_directory());
+            java_ = std::make_unique<JavaArchive>(platform, archive_directory(), java_defines);
             aeron_directory_ = java_->aeron_directory();
             control_channel_ = java_->control_channel();
         } else {
