@@ -275,6 +275,8 @@ endforeach()
 target_link_libraries(paced_member PRIVATE tern_shared)
 add_executable(store_member EXCLUDE_FROM_ALL tests/bench/store_member.cpp)
 target_link_libraries(store_member PRIVATE tern_node sqlite3)
+add_executable(expiry_member EXCLUDE_FROM_ALL tests/bench/expiry_member.cpp)
+target_link_libraries(expiry_member PRIVATE tern_node)
 include(cmake/tidy.cmake)
 get_property(examples GLOBAL PROPERTY TERN_EXAMPLES)
 add_dependencies(integration_tests tern_demo ${examples})  # it runs them

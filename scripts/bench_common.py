@@ -1,4 +1,4 @@
-"""Runs the programs of `./dev bench links`, `manual`, `paced`, `store` and `store-size`."""
+"""Runs the programs of the benchmarks in this directory."""
 
 import re
 import socket
