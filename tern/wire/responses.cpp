@@ -76,7 +76,7 @@ std::size_t ImageReady::encode(Bytes into) const noexcept {
         .put(stream_id)
         .put(subscription_registration_id)
         .put(subscriber_position_id)
-        .put_text(log_file_name)
+        .put_bytes(as_bytes(log_file_name))
         .align()
         .put_text(source_identity)
         .written();
@@ -107,7 +107,7 @@ std::size_t PublicationReady::encode(Bytes into) const noexcept {
         .put(stream_id)
         .put(position_limit_counter_id)
         .put(channel_status_counter_id)
-        .put_text(log_file_name)
+        .put_bytes(as_bytes(log_file_name))
         .written();
 }
 

@@ -163,13 +163,8 @@ class Writer {
         tail_ += value.size();
     }
 
-    void data(std::string_view, std::string_view text, std::uint16_t = 0) noexcept {
-        store(tail_, static_cast<std::uint32_t>(text.size()));
-        tail_ += kDataLengthField;
-        for (const char c : text) {
-            *tail_++ =
-                static_cast<unsigned char>(c) < 128 ? static_cast<std::byte>(c) : std::byte{'?'};
-        }
+    void data(std::string_view name, std::string_view text, std::uint16_t = 0) noexcept {
+        data(name, as_bytes(text));
     }
 
     template <typename Entry>

@@ -19,9 +19,10 @@ using ::testing::HasSubstr;
 
 class ServiceCommands : public ::testing::Test {
   protected:
-    void start(const std::string& service) {
+    void start(const std::string& service, const std::vector<std::string>& flags = {}) {
         std::vector<std::string> arguments = {"node", "--service", service};
         for (auto& define : support::as_defines(member_.settings())) arguments.push_back(define);
+        arguments.insert(arguments.end(), flags.begin(), flags.end());
         node_ = support::start_tern(arguments);
         await_line(*node_, "LEADER in leadership term");
     }
@@ -44,6 +45,14 @@ class ServiceCommands : public ::testing::Test {
     const support::MemberFiles member_{platform_, scratch_.path()};
     std::unique_ptr<platform::posix::Process> node_;
 };
+
+TEST_F(ServiceCommands, WorkWithAnAeronDirectoryThatIsNotAscii) {
+    const std::string aeron = scratch_.path() + "/Zoë";
+    start("counter", {"-Daeron.dir=" + aeron});
+    expect({"health", member_.cluster_directory(), "--wait"}, 0);
+    EXPECT_EQ(expect({"counter", "add", "5", "--dir", aeron}, 0), "5\n");
+    end();
+}
 
 TEST_F(ServiceCommands, KvReportsAValueThatIsTooLongForTheLog) {
     start("kv");
