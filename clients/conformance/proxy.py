@@ -119,9 +119,9 @@ class Server(http.server.ThreadingHTTPServer):
 
     request_queue_size = socket.SOMAXCONN
 
-    def __init__(self, handler):
-        super().__init__(("127.0.0.1", 0), handler)
-        self.address = f"127.0.0.1:{self.server_port}"
+    def __init__(self, handler, place=("127.0.0.1", 0)):
+        super().__init__(place, handler)
+        self.address = f"{place[0]}:{self.server_port}"
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
     def server_close(self):
@@ -149,7 +149,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
 class Proxy(Server):
     """Uses each fault for one of the requests that `when` selects, and `then` for all others."""
 
-    def __init__(self, member, *faults, when=lambda _: True, then=relay):
+    def __init__(self, member, *faults, when=lambda _: True, then=relay, **place):
         self.member = member
         self.faults = list(faults)
         self.seen = []
@@ -157,7 +157,7 @@ class Proxy(Server):
         self.gate.set()
         self._when, self._then = when, then
         self._lock = threading.Lock()
-        super().__init__(Handler)
+        super().__init__(Handler, **place)
 
     def choose_fault(self, exchange):
         self.seen.append(exchange)

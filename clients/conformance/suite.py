@@ -4,6 +4,7 @@ import contextlib
 import functools
 import http
 import os
+import pathlib
 import threading
 import unittest
 
@@ -261,6 +262,35 @@ class Direct(Conformance):
         self.assertEqual(through.seen, [])
         for bad in [[], [""], [f"ftp://{through.address}"], [f"a:b@{through.address}"]]:
             self.assertEqual(DrivenClient(self.driver).open(members=bad).error()[0], "usage")
+
+    def cut_off_the_first(self, server_of):
+        """A fault for gateways, of which the first that is used has lost the cluster."""
+        used = []
+
+        def fault(exchange):
+            used.append(server_of(exchange))
+            (refuse(503, "unavailable") if used[0] is server_of(exchange) else relay)(exchange)
+
+        return fault
+
+    def test_connects_again_if_a_balancer_has_chosen_a_gateway_that_is_cut_off(self):
+        balancer = self.proxy(then=self.cut_off_the_first(lambda it: it.handler))
+        self.assert_applied_once(self.client(balancer).start([add()]))
+        self.assertEqual(len(balancer.seen), 2)
+
+    def test_tries_the_other_address_of_a_name_whose_gateway_is_cut_off(self):
+        fault = self.cut_off_the_first(lambda it: it.handler.server)
+        first = self.proxy(then=fault)
+        second = self.proxy(then=fault, place=("127.0.0.2", first.server_port))
+        pathlib.Path("hosts").write_text(f"127.0.0.1 {FAR_NAME}\n127.0.0.2 {FAR_NAME}\n")
+        script = 'mount --bind hosts /etc/hosts && exec "$@"'
+        own_hosts = ["unshare", "--map-root-user", "--mount", "sh", "-c", script, "sh"]
+        driver = Driver([*own_hosts, *self.command], RESOLV_MULTI="on")
+        self.addCleanup(driver.close)
+        client = self.client(f"{FAR_NAME}:{first.server_port}", driver=driver)
+        for _ in range(2):
+            self.assert_applied_once(client.start([add()]))
+        self.assertCountEqual([len(first.seen), len(second.seen)], [1, 2])
 
     def test_stops_retrying_before_its_key_expires(self):
         through = self.proxy(then=refuse(503, *UNKNOWN))

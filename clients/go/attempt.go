@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptrace"
 	"strconv"
@@ -16,13 +17,18 @@ import (
 const maxResponse = 256 << 20
 
 // attempt returns a result for each request. If a reused connection breaks, net/http sends the
-// request again by itself, and the results then say nothing about the first copy.
-func (c *Client) attempt(member string, b *batch, requests []*request, l *lane, stamp string) (results []result, wasResent bool) {
+// request again by itself, and the results then say nothing about the first copy. `reached` is
+// the other end of the connection, if there was one.
+func (c *Client) attempt(member string, b *batch, requests []*request, l *lane, stamp string) (results []result, wasResent bool, reached net.Addr) {
 	ctx, cancel := context.WithTimeout(c.lifetime, c.config.AttemptTimeout+b.longPoll)
 	defer cancel()
 	var copies atomic.Int32
+	var connection atomic.Pointer[net.Conn]
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
-		GotConn: func(httptrace.GotConnInfo) { copies.Add(1) },
+		GotConn: func(info httptrace.GotConnInfo) {
+			copies.Add(1)
+			connection.Store(&info.Conn)
+		},
 	})
 	response, body, err := c.exchange(ctx, member, b, requests, l, stamp)
 	// The caller's transport need not report its connections.
@@ -35,10 +41,20 @@ func (c *Client) attempt(member string, b *batch, requests []*request, l *lane, 
 	case isUnsent:
 		results = failAll(requests, connectionError(err, member))
 	default:
-		c.closeIdleConnections() // If the host has died, each of them would cost a timeout.
 		results = failAll(requests, unavailable(OutcomeUnknown, "%v", err))
 	}
-	return results, copies.Load() != 1 && !isUnsent
+	if used := connection.Load(); used != nil && c.config.Transport == nil {
+		reached = (*used).RemoteAddr()
+	}
+	return results, copies.Load() != 1 && !isUnsent, reached
+}
+
+// leave follows a failed attempt, so that the next reaches another server behind the same name.
+func (c *Client) leave(reached net.Addr) {
+	if reached != nil {
+		c.dialer.noteFailure(reached.String())
+		c.closeIdleConnections()
+	}
 }
 
 // connectionError recognises a proxy's refusal of a tunnel, of which net/http keeps only the text.

@@ -12,7 +12,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -45,6 +44,7 @@ type Client struct {
 	config    Config
 	members   []string
 	transport http.RoundTripper
+	dialer    *dialer
 	lifetime  context.Context
 	stop      context.CancelFunc
 	stamps    stamps
@@ -68,11 +68,13 @@ func New(config Config) (*Client, error) {
 	if config.AttemptTimeout > config.KeyLifetime/2 {
 		config.AttemptTimeout = config.KeyLifetime / 2
 	}
+	dialer := &dialer{timeout: config.AttemptTimeout}
 	c := &Client{
 		config: config,
+		dialer: dialer,
 		transport: &http.Transport{
 			Proxy:               http.ProxyFromEnvironment,
-			DialContext:         (&net.Dialer{Timeout: config.AttemptTimeout}).DialContext,
+			DialContext:         dialer.dial,
 			TLSClientConfig:     config.TLS.Clone(),
 			TLSHandshakeTimeout: config.AttemptTimeout,
 			MaxIdleConnsPerHost: 2 * (batchLanes + singleLanes),

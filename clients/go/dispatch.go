@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"math/rand"
+	"net"
 	"runtime"
 	"time"
 )
@@ -236,7 +237,10 @@ func (c *Client) send(b *batch, requests []*request, l *lane, begin time.Time) {
 		member := c.preferred
 		var results []result
 		var wasResent bool
-		c.unlocked(func() { results, wasResent = c.attempt(c.members[member], b, requests, l, c.stamps.before(begin)) })
+		var reached net.Addr
+		c.unlocked(func() {
+			results, wasResent, reached = c.attempt(c.members[member], b, requests, l, c.stamps.before(begin))
+		})
 		if first := results[0].err; first == nil || !first.isFromProxy {
 			refusals = 0
 		} else if refusals++; refusals == len(c.members) {
@@ -256,6 +260,7 @@ func (c *Client) send(b *batch, requests []*request, l *lane, begin time.Time) {
 		if c.preferred == member {
 			c.preferred = (member + 1) % len(c.members)
 		}
+		c.unlocked(func() { c.leave(reached) })
 		if attempts%len(c.members) == 0 {
 			c.unlocked(func() { time.Sleep(pause - time.Duration(rand.Int63n(int64(pause/2)))) })
 			if pause *= 2; pause > longestPause {

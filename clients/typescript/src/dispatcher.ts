@@ -51,6 +51,8 @@ interface Lane {
   sequence: number;
   /** It asks again for replies that were left out of a response. */
   isRepeating?: boolean;
+  /** Makes later attempts avoid the server that its latest one has reached. */
+  leave?: () => void;
 }
 
 interface Settings {
@@ -245,6 +247,7 @@ export class Dispatcher {
         continue;
       }
       if (this.preferred === member) this.preferred = (member + 1) % members.length;
+      lane.leave?.();
       if (attempts % members.length === 0) {
         await new Promise<void>((resume) => after(pauseMs * (1 - Math.random() / 2), resume));
         pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS);
@@ -276,13 +279,13 @@ export class Dispatcher {
     const limit = new AbortController();
     const timer = after(this.settings.attemptTimeoutMs + longPollMs, () => limit.abort());
     let wasSent = false;
+    lane.leave = undefined;
     try {
       const exchange = { method, headers, body, signal: limit.signal };
-      const response = await this.platform.exchange(
-        member + path,
-        exchange,
-        () => (wasSent = true),
-      );
+      const response = await this.platform.exchange(member + path, exchange, (leave) => {
+        wasSent = true;
+        lane.leave = leave;
+      });
       this.stamps.learn(response.header("tern-stamp"));
       return decode(response, batch, member);
     } catch (cause) {

@@ -1,19 +1,23 @@
 // The entry point for Node, whose fetch() cannot present a client certificate.
 
 import { randomUUID } from "node:crypto";
+import { type LookupAddress, lookup } from "node:dns";
 import * as http from "node:http";
 import * as https from "node:https";
+import type { LookupFunction } from "node:net";
 import type { Duplex } from "node:stream";
 import { type ConnectionOptions, type TLSSocket, connect, createSecureContext } from "node:tls";
 
 import { BaseClient } from "./client.js";
 import { fetchPlatform } from "./fetch.js";
-import { type Exchange, type Platform, readBody } from "./platform.js";
+import { type Exchange, type OnSend, type Platform, readBody } from "./platform.js";
 import { TunnelRefusal, openTunnel, proxyFor } from "./proxy.js";
 import type { ClientOptions } from "./types.js";
 
 export * from "./types.js";
 export { text } from "./wire.js";
+
+const MAX_FAILED_ADDRESSES = 64;
 
 export interface NodeClientOptions extends ClientOptions {
   /** The authority (`ca`) and any client certificate (`cert` and `key`). */
@@ -49,8 +53,27 @@ function nodePlatform(tls?: ConnectionOptions): Platform {
   const plain = new http.Agent(common);
   const secureContext = tls && createSecureContext(tls);
   const secure = new SecureAgent({ ...common, secureContext, ...tls });
+  let failed: string[] = []; // IP:PORT, with the latest failure last
 
-  function send(url: URL, { body, ...options }: Exchange, onSend: () => void) {
+  /** Lists the addresses that have not failed first, and the one that failed last at the end. */
+  function lookupFor(port: string): LookupFunction {
+    const rank = (it: LookupAddress) => failed.indexOf(`${it.address}:${port}`);
+    return (host, options, done) =>
+      lookup(host, { ...options, all: true }, (error, found) => {
+        if (error) return done(error, "", 0);
+        const [first] = found.sort((a, b) => rank(a) - rank(b));
+        return options.all ? done(null, found) : done(null, first.address, first.family);
+      });
+  }
+
+  function leave(address: string) {
+    failed = [...failed.filter((it) => it !== address), address].slice(-MAX_FAILED_ADDRESSES);
+    const idle = [plain, secure].flatMap((agent) => Object.values(agent.freeSockets).flat());
+    for (const socket of idle) socket?.destroy();
+  }
+
+  function send(url: URL, { body, ...exchange }: Exchange, onSend: OnSend) {
+    const options = { ...exchange, lookup: lookupFor(url.port) };
     const isSecure = url.protocol === "https:";
     const proxy = proxyFor(url);
     const route = isSecure
@@ -77,8 +100,9 @@ function nodePlatform(tls?: ConnectionOptions): Platform {
           const isOpen = isSecure
             ? (socket as TLSSocket).getFinished() !== undefined
             : !socket.pending;
-          if (isOpen) onSend();
-          else socket.once(isSecure ? "secureConnect" : "connect", onSend);
+          const onOpen = () => onSend(leave.bind(null, `${socket.remoteAddress}:${url.port}`));
+          if (isOpen) onOpen();
+          else socket.once(isSecure ? "secureConnect" : "connect", onOpen);
         })
         .on("error", reject)
         .on("close", () => reject(new Error("the connection was closed")))
@@ -102,9 +126,6 @@ function nodePlatform(tls?: ConnectionOptions): Platform {
         if (error instanceof TunnelRefusal && [403, 407].includes(error.status)) {
           return { status: error.status, header: () => undefined, body: new Uint8Array() };
         }
-        // If the host has died, each idle connection would cost a timeout.
-        const idle = [plain, secure].flatMap((agent) => Object.values(agent.freeSockets).flat());
-        for (const socket of idle) socket?.destroy();
         throw error;
       }
     },

@@ -15,14 +15,19 @@ export interface Response {
   body: Uint8Array;
 }
 
+export type OnSend = (leave?: () => void) => void;
+
 export interface Platform {
   requiresTls: boolean;
   /** Whether exchange() may send a request twice without saying so. */
   resendsSilently: boolean;
   /** Adds a stamp to the headers of a request. */
   stamp(headers: Record<string, string>, stamp: string): void;
-  /** Calls `onSend` before the first byte of the request can leave. */
-  exchange(url: string, exchange: Exchange, onSend: () => void): Promise<Response>;
+  /**
+   * Calls `onSend` before the first byte of the request can leave. The function that it may pass
+   * there makes later requests avoid the server that this one has reached.
+   */
+  exchange(url: string, exchange: Exchange, onSend: OnSend): Promise<Response>;
   randomKey(): string;
   close?(): void;
 }

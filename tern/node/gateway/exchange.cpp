@@ -181,7 +181,9 @@ void Exchange::respond(Response response) {
         begin_stream();
     if (is_streaming_) return continue_stream(response);
     stream_.reset();
-    const bool keeps_alive = request_.keeps_alive && !site_.is_stopping;
+    // With a new connection, a caller's retry can reach another gateway behind the same name.
+    const bool keeps_alive = request_.keeps_alive && !site_.is_stopping && response.status != 503 &&
+                             response.status != 421;
     send_head(response, keeps_alive);
     if (request_.method != "HEAD") send(response.body);
     enter(keeps_alive ? State::writing : State::closing);

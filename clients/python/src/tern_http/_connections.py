@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, cast
 MAX_RESPONSE = 256 << 20
 _CHUNK = 1 << 20
 _ADDRESS_TIMEOUT = 1.0  # for an address that is not a name's last
+_MAX_FAILED_ADDRESSES = 64
 
 
 class HttpRequest(NamedTuple):
@@ -115,15 +116,20 @@ class Connections:
         if proxy and proxy.username:
             login = map(urllib.parse.unquote, [proxy.username, proxy.password or ""])
             self._proxy_headers["Proxy-Authorization"] = basic_credentials(*login)
-        self._last_address: object = None
+        self._failed: list[str] = []  # addresses, with the latest failure last
+        self._attempt = (
+            threading.local()
+        )  # Its `address` is where the thread's latest request went.
         self._lock = threading.Lock()
         self._idle: list[http.client.HTTPConnection] = []
         self._is_closed = False
 
     def __call__(self, request: HttpRequest) -> HttpResponse:
         deadline = time.monotonic() + request.timeout
+        self._attempt.address = None
         try:
             connection = self._reuse() or self._connect(deadline)
+            self._attempt.address = connection.sock.getpeername()[0]
         except (OSError, http.client.HTTPException) as error:
             if refusal := re.match(r"Tunnel connection failed: (40[37])", str(error)):
                 return HttpResponse(int(refusal[1]), {}, b"")
@@ -132,7 +138,6 @@ class Connections:
             response = self._exchange(connection, request, deadline)
         except BaseException:
             connection.close()
-            self._close_idle()  # If the host has died, each of them would cost a timeout.
             raise
         with self._lock:
             if connection.sock and not self._is_closed:
@@ -140,6 +145,17 @@ class Connections:
             else:
                 connection.close()
         return response
+
+    def leave(self) -> None:
+        """This thread's latest request has failed, so the next should reach another server."""
+        if self._attempt.address:
+            self._note_failure(self._attempt.address)
+        self._close_idle()
+
+    def _note_failure(self, address: str) -> None:
+        with self._lock:
+            others = [it for it in self._failed if it != address]
+            self._failed = [*others, address][-_MAX_FAILED_ADDRESSES:]
 
     def close(self) -> None:
         self._is_closed = True
@@ -177,9 +193,10 @@ class Connections:
         return cast(http.client.HTTPConnection, connection)
 
     def _open_socket(self, host: str, port: int, deadline: float) -> socket.socket:
-        """A name may list the addresses of several members, some of which are silent."""
+        """A name may list the addresses of several members, some of which do not serve."""
         found = [str(it[4][0]) for it in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)]
-        *others, last = sorted(found, key=lambda it: it != self._last_address)
+        ranks = {address: rank for rank, address in enumerate(self._failed)}
+        *others, last = sorted(found, key=lambda it: ranks.get(it, -1))
         for address in others:
             with contextlib.suppress(OSError):
                 share = min(_time_left(deadline) / len(found), _ADDRESS_TIMEOUT)
@@ -189,9 +206,13 @@ class Connections:
     def _open_address(
         self, address: str, port: int, timeout: float, deadline: float
     ) -> socket.socket:
-        connection = socket.create_connection((address, port), timeout)
+        try:
+            connection = socket.create_connection((address, port), timeout)
+        except OSError:
+            self._note_failure(address)
+            raise
         connection.settimeout(max(deadline - time.monotonic(), timeout))
-        self._last_address = address
+        self._attempt.address = address
         return connection
 
     def _exchange(

@@ -237,6 +237,7 @@ class Dispatcher:
                     continue
                 if self._preferred == index:
                     self._preferred = (index + 1) % len(self._members)
+            member.leave()
             attempts += 1
             if attempts % len(self._members) == 0:
                 time.sleep(random.SystemRandom().uniform(pause / 2, pause))

@@ -39,6 +39,11 @@ class Member:
         )
         return HttpResponse(status, {name.lower(): it for name, it in fields.items()}, content)
 
+    def leave(self) -> None:
+        """Called by the thread whose exchange has failed."""
+        if isinstance(self._transport, Connections):
+            self._transport.leave()
+
     def close(self) -> None:
         if isinstance(self._transport, Connections):
             self._transport.close()
