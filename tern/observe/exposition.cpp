@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "tern/base/append_format.hpp"
 #include "tern/observe/text_values.hpp"
+#include "tern/observe/web/http_message.hpp"
 
 namespace tern::observe {
 namespace {
@@ -78,43 +78,6 @@ void append_series(std::string& text, const Metric& metric, const Series& series
     std::visit([&](auto value) { append_format(text, " {}\n", value); }, series.value);
 }
 
-/// Cuts off and returns what stands before the separator.
-std::string_view take_until(std::string_view& rest, char separator) {
-    const std::size_t end = rest.find(separator);
-    const std::string_view part = rest.substr(0, end);
-    rest = end == std::string_view::npos ? std::string_view{} : rest.substr(end + 1);
-    return trimmed(part);
-}
-
-/// One of those in `Accept`.
-struct Offer {
-    bool is_openmetrics = false;
-    bool is_text = false;
-    double quality = 1;
-};
-
-Offer read_offer(std::string_view offer) {
-    Offer read;
-    const std::string_view type = take_until(offer, ';');
-    read.is_openmetrics = type == "application/openmetrics-text";
-    read.is_text = type == "text/plain" || type == "text/*" || type == "*/*";
-    while (!offer.empty()) {
-        const std::string_view parameter = take_until(offer, ';');
-        if (parameter.starts_with("q=")) {
-            const std::string_view number = parameter.substr(2);
-            const auto end = number.data() + number.size();
-            if (std::from_chars(number.data(), end, read.quality).ec != std::errc{}) {
-                read.quality = 0;
-            }
-        }
-        // Of the versions, 1.0.0 alone is written here.
-        if (parameter.starts_with("version=") && parameter != "version=1.0.0") {
-            read.is_openmetrics = false;
-        }
-    }
-    return read;
-}
-
 }  // namespace
 
 std::string exposition(const MetricSet& metrics, Format format) {
@@ -133,14 +96,10 @@ std::string_view content_type(Format format) noexcept {
 }
 
 Format preferred_format(std::string_view accept) {
-    double openmetrics = 0;
-    double text = 0;
-    while (!accept.empty()) {
-        const Offer offer = read_offer(take_until(accept, ','));
-        if (offer.is_openmetrics) openmetrics = std::max(openmetrics, offer.quality);
-        if (offer.is_text) text = std::max(text, offer.quality);
-    }
-    return openmetrics > 0 && openmetrics >= text ? Format::openmetrics : Format::text;
+    const auto openmetrics = content_type(Format::openmetrics);
+    return web::negotiate(accept, {content_type(Format::text), openmetrics}) == openmetrics
+               ? Format::openmetrics
+               : Format::text;
 }
 
 }  // namespace tern::observe

@@ -14,7 +14,7 @@ import time
 import unittest
 
 from events_test import BIN, run
-from http_rig import Caller, Server, until
+from http_rig import OPENAPI, Caller, Server, until
 
 STREAM = "text/event-stream"
 OWN = "-Dtern.http.cert.file=own.pem -Dtern.http.key.file=own.key"
@@ -131,6 +131,35 @@ class ProxiesTest(unittest.TestCase):
         self.assertEqual(again.results, [(200, b":3"), (200, b":1")])
         for wrong in ["0", "0,x", "0,1024"]:
             self.assertEqual(api.batch(f"call?positions={wrong}", [b"", b""], **key).status, 400)
+
+    def test_events_come_in_the_type_that_accept_prefers(self) -> None:
+        member = self.member()
+        Caller(member.port).call(b"emit")
+        plain, records = "application/json", "application/vnd.tern.events"
+        listed = OPENAPI["paths"]["/v1/events"]["get"]["responses"]["200"]["content"]
+        for accept, expected in [
+            (", ".join(listed), plain),
+            (", ".join(reversed(listed)), plain),
+            (f"{plain}, {STREAM};q=0", plain),
+            (f"{STREAM};q=0.5, */*", plain),
+            (f"{STREAM};q=0, text/*", plain),
+            (f'text/html;title="a, {STREAM}, b"', plain),
+            ("text/html, *; q=.2", plain),
+            (f"{plain};q=0, */*", records),
+            (f"{records};tern-stamp=0", records),
+            (f"{plain} ; Q=0.9, Text/Event-Stream;charset=utf-8", STREAM),
+            (f"{STREAM}, */*", STREAM),
+            ("text/*", STREAM),
+        ]:
+            with Caller(member.port).open("GET /v1/events", accept=accept) as response:
+                self.assertEqual(response.headers["Content-Type"], expected, accept)
+        for accept in [f"{plain};q=0", "*/*;q=0"]:
+            self.assertEqual(Caller(member.port).send("GET /v1/events", accept=accept).status, 406)
+
+    def test_a_gateway_that_is_cut_off_closes_the_connection(self) -> None:
+        gateway = self.start("tern gateway --listen 0 -Dtern.http.timeout=2s")
+        reply = Caller(gateway.port).call()
+        self.assertEqual((reply.status, reply.headers["Connection"]), (503, "close"))
 
     def test_the_users_file_is_reloaded_and_ends_tickets(self) -> None:
         member = self.member("--users users --credentials boss")

@@ -5,7 +5,6 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
-#include <tuple>
 #include <utility>
 
 namespace tern::node::gateway {
@@ -96,7 +95,8 @@ Refusal read_stamp(const Request& request, Operation& operation) {
 }
 
 Refusal read_items(const Request& request, Operation& operation) {
-    if (observe::web::quality_of(request.content_type.value_or(""), kBatchType) == 0) return {};
+    const std::string type = lower_case(request.content_type.value_or(""));
+    if (std::string_view rest = type; take_item(rest, ';') != kBatchType) return {};
     operation.content_type = kBatchType;
     operation.item_count = 0;
     std::string_view rest = operation.body;
@@ -111,12 +111,15 @@ Refusal read_items(const Request& request, Operation& operation) {
 }
 
 Refusal read_event_options(const Request& request, Operation& operation) {
-    operation.content_type = kJsonType;
-    double best = 0;
-    for (const auto type : {kStreamType, kRecordsType, kJsonType}) {
-        const double quality = observe::web::quality_of(request.accept.value_or(""), type);
-        if (quality > best) std::tie(best, operation.content_type) = std::pair(quality, type);
+    // JSON comes first, because a caller that accepts everything may wait for the response's end.
+    const auto type = observe::web::negotiate(request.accept.value_or(""),
+                                              {kJsonType, kRecordsType, kStreamType});
+    if (!type) {
+        return error_response(
+            406, "invalid",
+            fmt::format("Accept must allow {}, {} or {}", kJsonType, kRecordsType, kStreamType));
     }
+    operation.content_type = *type;
     for (const auto& [name, value] : request.parameters) {
         if (name == "after") {
             if (auto refusal = read_cursor(value, operation)) return refusal;

@@ -108,6 +108,50 @@ std::optional<std::string> parameter_of(std::string_view media_type, std::string
     return std::nullopt;
 }
 
+/// Like take_item() with a comma, but a quoted string may contain commas.
+std::string_view take_media_range(std::string_view& list) {
+    std::size_t end = 0;
+    for (bool is_quoted = false; end < list.size() && (is_quoted || list[end] != ','); ++end) {
+        if (list[end] == '"') is_quoted = !is_quoted;
+        if (list[end] == '\\' && is_quoted) ++end;
+    }
+    const auto range = list.substr(0, end);
+    list.remove_prefix(std::min(end + 1, list.size()));
+    return range;
+}
+
+/// How exactly a media range names a type, or 0 if it does not match. A parameter that the type
+/// does not have is ignored, because callers add `charset` or `tern-stamp` to any range.
+int precision_of(std::string_view range, std::string_view type) {
+    auto rest = range;
+    const auto wanted = lower_case(take_item(rest, ';'));
+    const auto name = type.substr(0, type.find(';'));
+    if (wanted == "*/*") return 1;
+    if (wanted == fmt::format("{}/*", name.substr(0, name.find('/')))) return 2;
+    if (wanted != name) return 0;
+    int precision = 3;
+    for (const auto& [key, value] : http::param_list(for_beast(type.substr(name.size())))) {
+        const auto given = parameter_of(range, {key.data(), key.size()});
+        if (given && !boost::beast::iequals(*given, value)) return 0;
+        if (given) ++precision;
+    }
+    return precision;
+}
+
+/// The weight and the precision of the range that names the type most exactly.
+std::pair<double, int> preference_for(std::string_view accept, std::string_view type) {
+    std::pair<int, double> best;
+    while (!accept.empty()) {
+        const auto range = take_media_range(accept);
+        const auto text = parameter_of(range, "q").value_or("1");
+        double weight = -1;
+        std::from_chars(text.data(), text.data() + text.size(), weight);
+        if (const int precision = precision_of(range, type); precision > 0 && weight >= 0)
+            best = std::max(best, {precision, weight});
+    }
+    return {best.second, best.first};
+}
+
 }  // namespace
 
 struct RequestParser::Beast : http::request_parser<http::buffer_body> {};
@@ -230,23 +274,18 @@ std::string chunk(std::string_view data) {
         http::make_chunk(boost::asio::buffer(data.data(), data.size())));
 }
 
-double quality_of(std::string_view list, std::string_view type) {
-    while (!list.empty()) {
-        const auto item = take_item(list, ',');
-        if (auto rest = item;
-            !boost::beast::iequals(for_beast(take_item(rest, ';')), for_beast(type)))
-            continue;
-        double quality = 1;
-        if (const auto text = parameter_of(item, "q"))
-            std::from_chars(text->data(), text->data() + text->size(), quality);
-        return quality;
-    }
-    return 0;
+std::optional<std::string_view> negotiate(std::string_view accept,
+                                          std::initializer_list<std::string_view> offers) {
+    const auto preference = [&](std::string_view type) { return preference_for(accept, type); };
+    const auto best = std::ranges::max(offers, {}, preference);
+    if (preference(best).first > 0) return best;
+    const auto first = *offers.begin();
+    return preference(first).second == 0 ? std::optional(first) : std::nullopt;
 }
 
 std::optional<std::string> media_parameter(std::string_view list, std::string_view name) {
     while (!list.empty()) {
-        if (auto value = parameter_of(take_item(list, ','), name)) return value;
+        if (auto value = parameter_of(take_media_range(list), name)) return value;
     }
     return std::nullopt;
 }

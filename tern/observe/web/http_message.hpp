@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <expected>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <string>
@@ -92,8 +93,11 @@ using Headers = std::vector<std::pair<std::string_view, std::string>>;
 /// An empty chunk ends the body.
 [[nodiscard]] std::string chunk(std::string_view data);
 
-/// The weight from 0 to 1 that a list of media types gives to this one by name.
-[[nodiscard]] double quality_of(std::string_view list, std::string_view type);
+/// Returns the offered media type that `accept` gives the highest weight (RFC 9110, 12.5.1). Of
+/// those with equal weights, it is the one that is named most exactly, and then the first offer. If
+/// none is acceptable, it is the first offer, or nothing if `accept` has ruled that out.
+[[nodiscard]] std::optional<std::string_view> negotiate(
+    std::string_view accept, std::initializer_list<std::string_view> offers);
 /// The value of a parameter of any media type in the list.
 [[nodiscard]] std::optional<std::string> media_parameter(std::string_view list,
                                                          std::string_view name);
