@@ -31,6 +31,8 @@ metadata:
   name: tern
 spec:
   maxUnavailable: 1
+  # By default, two pods that are not ready would block each other's eviction, and every drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: tern}
 ---

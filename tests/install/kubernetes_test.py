@@ -143,6 +143,7 @@ def check_objects() -> None:
     assert STATEFUL_SET["updateStrategy"] == {"type": "OnDelete"}
     assert MANIFEST["Service-http"]["spec"]["selector"] == labels
     assert 0 < 2 * budget["maxUnavailable"] < STATEFUL_SET["replicas"]
+    assert budget["unhealthyPodEvictionPolicy"] == "AlwaysAllow"
 
 
 def prepare_machine(tern: str) -> None:
