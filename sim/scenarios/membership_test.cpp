@@ -169,6 +169,31 @@ TEST(Membership, ReplacesAMemberThatDiedAtLevel0) {
     });
 }
 
+TEST(Membership, ChangesWhileAMemberWaitsOnAFullDisk) {
+    expect_to_depend_on(Fault::full_disk_stops_changed_member, [](sim::Run& run) {
+        Trio trio(run, {.settings = {{"aeron.archive.file.sync.level", "1"},
+                                     {"aeron.archive.catalog.file.sync.level", "1"}}});
+        MembershipOperator admin(run, trio);
+        auto& member = *trio.second;
+        trio.stop(member);
+        trio.lose(member, true);
+        make(run, admin, Change::raise_level);
+        auto& disk = member.host->disk();
+        const auto capacity = std::exchange(disk.options().capacity, disk.used_space("/"));
+        member.node->set_may_fail(true);
+        trio.bring_back();
+        trio.start_all();
+        const auto lives = member.node->lives();
+        run.await("the member to put the change off", kStoryPatienceNs,
+                  [&] { return has_line(member.node->findings(), "when its disk has room"); });
+        disk.options().capacity = capacity;
+        trio.await_voters();
+        if (member.node->lives() != lives) run.violation("the member has restarted");
+        if (status_of(member).membership_version != 1) run.violation("it has missed the change");
+        trio.end();
+    });
+}
+
 TEST(AMovedMember, CountsTowardsAQuorumAtItsNewAddress) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run);

@@ -1,6 +1,7 @@
 #pragma once
 // Reads and replaces small files in one piece. Errors: StorageError.
 
+#include <cerrno>
 #include <cstddef>
 #include <string>
 #include <vector>
@@ -28,6 +29,10 @@ inline void replace_whole_file(platform::Storage& storage, const std::string& di
     }
     storage.rename(temporary, path);
     storage.sync_directory(directory);
+}
+
+[[nodiscard]] inline bool is_out_of_space(const platform::StorageError& failure) {
+    return failure.error_number() == ENOSPC || failure.error_number() == EDQUOT;
 }
 
 }  // namespace tern::cluster

@@ -15,6 +15,7 @@
 #include "tern/memory/owner.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/platform/property_text.hpp"
+#include "tern/tools/text.hpp"
 
 namespace tern::node {
 namespace {
@@ -217,8 +218,17 @@ void MemberDirectory::write_files(bool is_first) const {
     }
     if (is_first ? found_.record == member_ : is_data_directory(found_.path, storage)) return;
     for (const std::string& part : parts_) create_durably(storage.absolute(part), storage);
-    cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kMemberFileName),
-                                as_bytes(format_member_file(member_)));
+    try {
+        cluster::replace_whole_file(storage, found_.path, join_path(found_.path, kMemberFileName),
+                                    as_bytes(format_member_file(member_)));
+    } catch (const platform::StorageError& failure) {
+        // In a directory that is in use, only the list can differ, and it is a copy of the
+        // members'.
+        if (!cluster::is_out_of_space(failure) || !is_first || !found_.is_in_use || !found_.record)
+            throw;
+        tools::warn("{} keeps the previous member list until the next start: {}", kMemberFileName,
+                    failure.what());
+    }
 }
 
 }  // namespace tern::node

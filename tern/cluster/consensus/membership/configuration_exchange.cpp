@@ -5,6 +5,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/base/planted_fault.hpp"
+#include "tern/cluster/whole_file.hpp"
+
 namespace tern::cluster {
 namespace {
 
@@ -68,12 +71,29 @@ void ConfigurationExchange::on_configuration(const ConfigurationMessage& message
     }
     // A configuration from before this member was added says nothing about it.
     if (core_.ctx.member_id >= offered.next_member_id) return;
-    core_.adopt(offered, identity);
+    if (!adopt(offered, identity)) return;
     if (election_ != nullptr) {
         election_->on_configuration();
     } else if (leader_ ||
                (core_.state() != ModuleState::init && !offered.contains(core_.leader_id()))) {
         core_.enter_election("a later term has issued another configuration");
+    }
+}
+
+/// A member that is starting must go on, to delete old data or to wait for space. For the others it
+/// is as if their message had been lost, so they offer the configuration again.
+bool ConfigurationExchange::adopt(const Configuration& offered, ClusterIdentity identity) {
+    try {
+        core_.adopt(offered, identity);
+        return true;
+    } catch (const platform::StorageError& failure) {
+        if (!is_out_of_space(failure) || planted(Fault::full_disk_stops_changed_member)) throw;
+        if (std::exchange(unstored_id_, offered.id) != offered.id) {
+            core_.errors.event(fmt::format(
+                "this member will store version {} of the membership when its disk has room: {}",
+                offered.id.version, failure.what()));
+        }
+        return false;
     }
 }
 

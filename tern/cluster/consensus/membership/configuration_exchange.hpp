@@ -38,6 +38,8 @@ class ConfigurationExchange {
     [[nodiscard]] bool is_own_cluster(const Configuration& offered, ClusterIdentity identity);
     void answer(const ChangeRequest& request);
     void on_introduction(const ConfigurationMessage& message);
+    /// Returns false if the disk is too full to store it.
+    [[nodiscard]] bool adopt(const Configuration& offered, ClusterIdentity identity);
     void leave_single_cluster(const Configuration& offered, ClusterIdentity identity);
     int introduce();
     void send_configuration(const ClusterMember& to);
@@ -45,6 +47,7 @@ class ConfigurationExchange {
     ModuleCore& core_;
     const std::unique_ptr<Election>& election_;
     std::optional<Leader>& leader_;
+    rules::ConfigurationId unstored_id_;
     rules::ConfigurationId sent_id_;
     std::optional<std::int64_t> first_send_ns_;
     std::optional<std::int64_t> relay_until_ns_;
