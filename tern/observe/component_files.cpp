@@ -2,14 +2,36 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <array>
 #include <set>
 #include <utility>
 
+#include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/memory/cnc_file.hpp"
 
 namespace tern::observe {
 namespace {
+
+bool has_component(const std::string& directory, platform::Storage& storage) {
+    return storage.is_directory(directory) &&
+           std::ranges::any_of(
+               std::to_array<std::string_view>({memory::kCncFileName, memory::kArchiveMarkFileName,
+                                                memory::kArchiveMarkLinkName,
+                                                memory::kClusterMarkFileName,
+                                                memory::kClusterMarkLinkName}),
+               [&](auto name) { return storage.exists(platform::join_path(directory, name)); });
+}
+
+/// Whether this subdirectory of a data directory is in use. A backup and a relay have no
+/// member.conf, so only their components' files show that.
+bool has_part(const std::string& directory, std::string_view part, platform::Storage& storage) {
+    return storage.is_directory(directory) &&
+           (storage.exists(platform::join_path(directory, cluster::kMemberFileName)) ||
+            (!has_component(directory, storage) &&
+             has_component(platform::join_path(directory, part), storage)));
+}
 
 class ComponentSearch {
   public:
@@ -85,20 +107,19 @@ std::vector<std::string> component_directories(const std::vector<std::string>& d
                                                platform::Storage& storage) {
     std::vector<std::string> components;
     for (const std::string& directory : directories) {
-        components.push_back(cluster_directory_of(directory, storage));
+        const std::string cluster = cluster_directory_of(directory, storage);
         const std::string archive = platform::join_path(directory, cluster::kArchiveSubdirectory);
         // It is missing if aeron.archive.dir names another directory.
-        if (components.back() != directory && storage.is_directory(archive)) {
-            components.push_back(archive);
-        }
+        const bool has_archive = has_part(directory, cluster::kArchiveSubdirectory, storage) &&
+                                 storage.is_directory(archive);
+        if (cluster != directory || !has_archive) components.push_back(cluster);
+        if (has_archive) components.push_back(archive);
     }
     return components;
 }
 
 std::string cluster_directory_of(const std::string& directory, platform::Storage& storage) {
-    if (!storage.is_directory(directory) ||
-        !storage.exists(platform::join_path(directory, cluster::kMemberFileName)))
-        return directory;
+    if (!has_part(directory, cluster::kClusterSubdirectory, storage)) return directory;
     return platform::join_path(directory, cluster::kClusterSubdirectory);
 }
 

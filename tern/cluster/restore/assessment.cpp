@@ -180,6 +180,12 @@ void Assessor::read_log() {
             plan.open_sessions.insert(*entry.session);
         if (entry.session && entry.type == LogEntryType::session_close)
             plan.open_sessions.erase(*entry.session);
+        if (const auto request =
+                wire::decode<wire::cluster::ClusterActionRequest>(message->bytes)) {
+            using enum wire::cluster::ClusterAction;
+            if (request->action == suspend || request->action == resume)
+                plan.is_suspended = request->action == suspend;
+        }
         if (const auto term = wire::decode<wire::cluster::NewLeadershipTermEvent>(message->bytes);
             term && entry.type == LogEntryType::new_term) {
             plan.terms.push_back({.leadership_term_id = term->leadership_term_id,

@@ -95,6 +95,12 @@ void RecordingCopy::write_frames(ConstBytes block) {
     writer_.write_data(block.first(length));
 }
 
+std::int64_t RecordingCopy::end_of_next(std::size_t length) const {
+    const std::int64_t frame_length =
+        archive::aligned_frame_length(static_cast<std::int32_t>(wire::kDataHeaderLength + length));
+    return writer_.position() + (rest_of_term() < frame_length ? rest_of_term() : 0) + frame_length;
+}
+
 void RecordingCopy::append(ConstBytes message) {
     const auto length = static_cast<std::int32_t>(wire::kDataHeaderLength + message.size());
     std::vector<std::byte> frame(static_cast<std::size_t>(archive::aligned_frame_length(length)));

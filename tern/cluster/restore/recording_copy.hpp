@@ -20,6 +20,8 @@ class RecordingCopy {
     void copy_up_to(std::int64_t end, const std::function<void(std::int64_t bytes)>& on_progress);
     /// Appends a message that fits one frame.
     void append(ConstBytes message);
+    /// The position at which a message of this length would end if it were appended now.
+    [[nodiscard]] std::int64_t end_of_next(std::size_t length) const;
     /// Stops the recording durably, and returns its id.
     std::int64_t finish();
 

@@ -29,6 +29,19 @@ void close_restored_sessions(RecordingCopy& log, const RestorePlan& plan) {
     }
 }
 
+/// A suspension was meant for the old cluster. The new one would admit no client.
+void resume_restored_cluster(RecordingCopy& log, const RestorePlan& plan) {
+    wire::cluster::ClusterActionRequest request{
+        .leadership_term_id = plan.terms.back().leadership_term_id,
+        .timestamp = plan.timestamp,
+        .action = wire::cluster::ClusterAction::resume,
+        .term_base_log_position = plan.terms.back().term_base_log_position};
+    std::vector<std::byte> bytes(wire::encoded_length(request));
+    request.log_position = log.end_of_next(bytes.size());
+    (void)wire::encode(bytes, request);
+    log.append(bytes);
+}
+
 /// Returns the id of each part's copy.
 std::vector<std::int64_t> copy_restored_parts(platform::Platform platform, const RestorePlan& plan,
                                               const std::string& directory,
@@ -47,6 +60,7 @@ std::vector<std::int64_t> copy_restored_parts(platform::Platform platform, const
             progress("copying", done += bytes, part.to - part.from);
         });
         if (batch) copy.append(as_bytes(batch->bytes));
+        if (ids.empty() && plan.is_suspended) resume_restored_cluster(copy, plan);
         if (ids.empty()) close_restored_sessions(copy, plan);
         ids.push_back(copy.finish());
     }

@@ -43,6 +43,7 @@ struct RestorePlan {
     std::vector<Store> stores;  ///< of those snapshots
     std::vector<RecordingLogEntry> terms;
     std::set<std::int64_t> open_sessions;
+    bool is_suspended = false;   ///< at the last entry that is kept
     std::int64_t timestamp = 0;  ///< of the last entry that is kept
     std::vector<std::string> warnings;
     /// What the source is known to have lost before the restore point.

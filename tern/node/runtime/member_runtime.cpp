@@ -129,6 +129,7 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         }
         stop.lower();  // From here on, only a signal raises it.
         tools::say("restarting the node");
+        process.restarting();
         node->close();
         if (directory) directory->restore_files();
     } while (!restarts.uses_exec && !stop.is_raised() && !stop.is_requested());
@@ -160,6 +161,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
                                           ServiceProcess<Stop>& process,
                                           const platform::Platform& platform) {
     const RestartNote before = program.exec ? RestartNote::received() : RestartNote{};
+    if (!before.cluster_directory.empty()) process.restarting();
     before.keep_ports(properties);
     if (label_commit() == kCommit) {
         set_label_commit(fmt::format("{}-{}", kCommit, release_version()));

@@ -10,6 +10,7 @@
 //
 // Thread safety: one thread; stop() from any.
 
+#include <algorithm>
 #include <string>
 #include <utility>
 #include <vector>
@@ -41,6 +42,14 @@ class ServiceProcess {
     void ready(std::vector<std::string> directories) {
         directories_ = std::move(directories);
         manager_.tell("READY=1");
+        if (std::exchange(is_restarting_, false)) set_watchdog(0);
+    }
+    /// Nothing has a heartbeat until the next ready(), so the watchdog allows the restart as much
+    /// time as systemd allows a start by default.
+    void restarting() {
+        constexpr std::int64_t kLongestStartNs = 90 * kNanosPerSecond;
+        is_restarting_ = true;
+        set_watchdog(kLongestStartNs);
     }
     /// Returns when the process must stop.
     void wait() {
@@ -62,12 +71,20 @@ class ServiceProcess {
         const std::int64_t now_ns = platform_.clock.nano_time();
         if (now_ns < std::exchange(next_restart_ns_, now_ns + kShortestRunNs)) return false;
         stop_.lower();
+        restarting();
         return !stop_.is_requested();
     }
 
     void closing() { manager_.tell("STOPPING=1"); }
 
   private:
+    /// Begins a new timeout, which is never shorter than the unit's own.
+    void set_watchdog(std::int64_t timeout_ns) {
+        if (manager_.watchdog_interval_ns() == 0) return;
+        timeout_ns = std::max(timeout_ns, 2 * manager_.watchdog_interval_ns());
+        manager_.tell("WATCHDOG=1");
+        manager_.tell("WATCHDOG_USEC=" + std::to_string(timeout_ns / kNanosPerMicro));
+    }
     void ping_watchdog() {
         if (has_fresh_heartbeats(directories_, platform_)) manager_.tell("WATCHDOG=1");
     }
@@ -78,6 +95,7 @@ class ServiceProcess {
     std::vector<std::string> directories_;
     std::int64_t next_ping_ns_ = 0;
     std::int64_t next_restart_ns_ = INT64_MIN;
+    bool is_restarting_ = false;
 };
 
 }  // namespace tern::node

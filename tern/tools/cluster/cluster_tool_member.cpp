@@ -95,7 +95,12 @@ int ClusterTool::bootstrap() {
     if (is_founded()) return fail("This member already belongs to a cluster. Nothing was changed.");
     const auto request = platform::join_path(directory_.path(), cluster::kBootstrapFileName);
     (void)storage.create(request, {.exclusive = false});
-    const bool is_done = await(timeout_ns_ > 0 ? timeout_ns_ : kBootstrapTimeoutNs, is_founded);
+    // A member stores the cluster's identity first, and becomes a voter afterwards.
+    const auto is_voter = [&] {
+        const auto state = cluster::MemberStateFile(storage, directory_.path()).state();
+        return state ? state->standing == cluster::rules::Standing::voter : is_founded();
+    };
+    const bool is_done = await(timeout_ns_ > 0 ? timeout_ns_ : kBootstrapTimeoutNs, is_voter);
     storage.remove(request);
     if (!is_done && !is_founded()) {
         return fail(
@@ -104,6 +109,8 @@ int ClusterTool::bootstrap() {
     }
     json_["founded"] = true;
     print("The cluster has been founded.");
+    if (!is_voter())
+        print("This member is not a voter yet. `tern health` says what it is waiting for.");
     return member_state();
 }
 
@@ -142,6 +149,8 @@ int ClusterTool::recover() {
               ? "Start this member, which is now the only one. Add the others with new ids and "
                 "empty directories."
               : "Start this member, and start every other member with empty directories.");
+    if (assessment && assessment->intact.is_suspended)
+        print("The cluster is suspended. Once it runs, use `tern cluster-tool DIR resume`.");
     if (assessment) print(consumer_advice(assessment->intact.parts.front().to));
     return exit_code;
 }

@@ -74,9 +74,9 @@ int run(const HealthOptions& options) {
 
 constexpr std::string_view kHealthHelp =
     "Reads the files of the components in DIR and of their media driver, and sends nothing.\n"
-    "DIR may be a member's data directory. Without DIR it checks aeron.dir, aeron.archive.dir,\n"
-    "aeron.cluster.dir and tern.node.data, as far as they are set with -D or in the "
-    "environment.\n\n"
+    "DIR may be the data directory of a member, backup or relay. Without DIR it checks aeron.dir,\n"
+    "aeron.archive.dir, aeron.cluster.dir and tern.node.data, as far as they are set with -D or\n"
+    "in the environment.\n\n"
     "A driver or archive is healthy if its heartbeat is fresh. A cluster member must also have\n"
     "finished recovery and any election, and must be making progress: it is unhealthy if entries\n"
     "are waiting and its commit position does not advance for 2 s (or half the timeout, if that\n"

@@ -68,6 +68,7 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
                           {"position", log.to},
                           {"omitted_bytes", std::max<std::int64_t>(0, log.recording.end - log.to)},
                           {"closed_sessions", plan.open_sessions.size()},
+                          {"resumed", plan.is_suspended},
                           {"warnings", plan.warnings},
                           {"losses", plan.losses},
                           {"resume_cursor_command", resume_cursor_command(log.to)}};
@@ -78,6 +79,8 @@ void print_restored(const RestoreOptions& options, const cluster::StoredLog& sou
         plan.snapshots.empty() ? "" : fmt::format("the snapshot at position {} and ", log.from),
         log.to);
     print_omitted(source, plan);
+    if (plan.is_suspended)
+        say("The source was suspended at that position. The new cluster is not.");
     say("Stop the old members and their clients. Start one member with --data {}, --members, "
         "--join and its service, and the others in the same way with empty directories.",
         printable(options.target));
