@@ -50,7 +50,7 @@ std::vector<std::string> left_in_driver(platform::Platform host,
     counters.for_each([&](std::int32_t id) {
         namespace type = memory::counter_type;
         const auto type_id = counters.type_id(id);
-        if (type_id == type::kSystem ||
+        if (type_id == type::kSystem || type_id == type::kFaultyAccessFile ||
             (type_id >= type::kSecurityMode && type_id <= type::kClearDatagrams))
             return;
         lines.push_back(

@@ -11,6 +11,7 @@
 #include "sim/harness/sealing.hpp"
 #include "sim/scenarios/test_runs.hpp"
 #include "sim/scenarios/trio.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/memory/counter_types.hpp"
 
 namespace tern::sim::security_test {
@@ -377,6 +378,58 @@ void contest_a_users_session(Run& run) {
     run.await("its answer", 5 * kNanosPerSecond, [&] { return answer.has_value(); });
     if (answer != wire::cluster::AdminResponseCode::unauthorised_access)
         run.violation("a client was allowed to take a snapshot");
+}
+
+/// The edit that removes a user also leaves a malformed line.
+void remove_a_user_clumsily(Run& run) {
+    const std::string directory = "/dev/shm/aeron-user";
+    MembersStage stage(in_fair_weather(run),
+                       {.clients = 0, .settings = {{"tern.cluster.auth.file", "/users"}}});
+    const auto write_users = [&](std::string_view text) {
+        for (auto& member : stage.members()) {
+            with_storage(member, [&](platform::Storage& storage) {
+                storage.remove("/users");
+                storage.create("/users", {.visibility = platform::Visibility::owner_only})
+                    ->write_at(0, as_bytes(text));
+                return true;
+            });
+        }
+    };
+    write_users("web secret client\nold secret client\n");
+    stage.await_all_active();
+    for (auto& member : stage.members()) member.node->set_may_fail(true);
+    write_users("web secret client\nhalf a\n");
+    auto& leader = stage.await_leader();
+    run.await("the leader to report the file", kStoryPatienceNs,
+              [&] { return stage.counter(leader, cluster::kFaultyAccessFileTypeId) == 1; });
+    DriverActor driver(run, run.world().add_host("user"),
+                       make_driver_context(directory, driver::ThreadingMode::shared));
+    std::vector<bool> admitted;
+    ProgramActor users(
+        run, driver.host(), directory, [&](ProgramActor& self, client::Aeron& aeron) {
+            for (const std::string_view credentials : {"web:secret", "old:secret"}) {
+                auto own = patient_client(stage, self.host());
+                own.credentials.encoded_credentials = [text = as_bytes(credentials)] {
+                    return std::vector(text.begin(), text.end());
+                };
+                try {
+                    cluster::AsyncClusterClient client(own, aeron, self.platform());
+                    while (self.pause() && !client.is_connected() && !client.is_closed())
+                        client.do_work();
+                    admitted.push_back(client.is_connected());
+                } catch (const Error&) {
+                    admitted.push_back(false);
+                }
+            }
+        });
+    driver.start();
+    users.start();
+    run.await("both verdicts", kStoryPatienceNs, [&] { return admitted.size() == 2; });
+    if (admitted != std::vector{true, false}) run.violation("the wrong users were admitted");
+}
+
+TEST(Security, AFaultyUsersFileStillRemovesAUser) {
+    expect_to_depend_on(Fault::stale_users_kept, remove_a_user_clumsily);
 }
 
 TEST(Security, AUsersSessionStaysWithItsHost) {

@@ -19,10 +19,6 @@ namespace msg = wire::archive;
 constexpr std::string_view kBlanks = " \t\r";
 constexpr std::string_view kChallenge = "name:secret";
 
-[[noreturn]] void fail(const std::string& source, std::size_t line, std::string_view what) {
-    throw ConfigurationError(fmt::format("{}, line {}: {}", source, line, what));
-}
-
 /// Takes the next field off the line; empty when there is none.
 std::string_view take_field(std::string_view& line) {
     line.remove_prefix(std::min(line.find_first_not_of(kBlanks), line.size()));
@@ -202,88 +198,100 @@ const Users::Vocabulary Users::kArchiveRights{
     "tern.archive.auth.file", parse_right,
     "a comma-separated list of permissions: all, read, record, replicate, manage"};
 
-Users Users::parse(std::string_view text, const std::string& source, const Vocabulary& vocabulary) {
+std::string Users::read_lines(std::string_view text, const Vocabulary& vocabulary) {
     text = without_byte_order_mark(text);
-    Users result;
-    std::size_t number = 0;
-    while (!text.empty()) {
-        ++number;
+    std::string first_problem;
+    for (std::size_t number = 1; !text.empty(); ++number) {
         std::string_view line = text.substr(0, text.find('\n'));
         text.remove_prefix(std::min(line.size() + 1, text.size()));
         const std::string_view name = take_field(line);
         if (name.empty() || name.front() == '#') continue;
         const std::string_view secret = take_field(line);
         const std::string_view rights = take_field(line);
+        const auto [entry, is_new] = users_.try_emplace(
+            std::string(name), User{hash_of_field(name, secret), parse_rights(rights, vocabulary)});
+        std::string problem;
         if (rights.empty() || !take_field(line).empty()) {
-            fail(source, number, "expected a name, a secret and permissions, separated by spaces");
+            problem = "expected a name, a secret and permissions, separated by spaces";
+        } else if (name.contains(':')) {
+            problem = "a name must not contain ':'";
+        } else if (name.size() > kMaxFieldLength || secret.size() > kMaxFieldLength) {
+            problem = fmt::format("a name or secret has more than {} bytes", kMaxFieldLength);
+        } else if (!is_new) {
+            problem = "duplicate user name";
+        } else if (entry->second.hash.empty()) {
+            problem = "sha256: must be followed by 64 hexadecimal digits";
+        } else if (entry->second.rights == 0) {
+            problem = fmt::format("the third field must be {}", vocabulary.expected);
+        } else {
+            continue;
         }
-        if (name.find(':') != std::string_view::npos)
-            fail(source, number, "a name must not contain ':'");
-        if (name.size() > kMaxFieldLength || secret.size() > kMaxFieldLength) {
-            fail(source, number,
-                 fmt::format("a name or secret has more than {} bytes", kMaxFieldLength));
-        }
-        User user{std::string(name), hash_of_field(name, secret), parse_rights(rights, vocabulary)};
-        if (user.hash.empty())
-            fail(source, number, "sha256: must be followed by 64 hexadecimal digits");
-        if (user.rights == 0) {
-            fail(source, number, fmt::format("the third field must be {}", vocabulary.expected));
-        }
-        if (std::ranges::find(result.users_, user.name, &User::name) != result.users_.end()) {
-            fail(source, number, "duplicate user name");
-        }
-        if (result.users_.size() == kMaxUsers) {
-            fail(source, number, fmt::format("more than {} users", kMaxUsers));
-        }
-        result.users_.push_back(std::move(user));
+        entry->second = {};
+        if (first_problem.empty()) first_problem = fmt::format("line {}: {}", number, problem);
     }
+    return first_problem;
+}
+
+Users Users::parse(std::string_view text, const std::string& source, const Vocabulary& vocabulary) {
+    Users result;
+    if (const auto problem = result.read_lines(text, vocabulary); !problem.empty())
+        throw ConfigurationError(fmt::format("{}, {}", source, problem));
     if (result.users_.empty()) {
         throw ConfigurationError(source + ": the file lists no users, so no client could connect");
     }
     return result;
 }
 
-Users Users::load(const std::string& path, platform::Storage& storage,
-                  const Vocabulary& vocabulary) {
-    return parse(read(path, storage, vocabulary), path, vocabulary);
+void Users::restrict_to(std::string_view text, const Vocabulary& vocabulary) {
+    Users listed;
+    listed.read_lines(text, vocabulary);
+    for (auto& [name, user] : users_) {
+        if (listed.users_[name] != user) user = {};
+    }
 }
 
-std::string Users::read(const std::string& path, platform::Storage& storage,
-                        const Vocabulary& vocabulary) {
-    const auto refuse = [&](const std::string& why) {
-        throw ConfigurationError(fmt::format("{}={}: {}", vocabulary.setting, path, why));
+Users Users::load(const std::string& path, platform::Storage& storage,
+                  const Vocabulary& vocabulary) {
+    const Content content = read(path, storage, vocabulary);
+    if (!content.problem.empty()) throw ConfigurationError(content.problem);
+    return parse(content.text.value_or(""), path, vocabulary);
+}
+
+Users::Content Users::read(const std::string& path, platform::Storage& storage,
+                           const Vocabulary& vocabulary) {
+    std::optional<std::string> text;
+    const auto refused = [&](std::string_view why) {
+        return Content{std::move(text), fmt::format("{}={}: {}", vocabulary.setting, path, why)};
     };
-    std::string text;
     try {
         const auto file = storage.open(path, platform::Access::read_only);
         const platform::FileProtection protection = file->protection();
-        if (!protection.is_regular) refuse("it is not a regular file");
+        if (!protection.is_regular) return refused("it is not a regular file");
+        const std::int64_t length = file->size();
+        if (length > kMaxFileLength)
+            return refused(fmt::format("it is longer than {} MiB", kMaxFileLength >> 20));
+        std::string bytes(static_cast<std::size_t>(length), '\0');
+        bytes.resize(file->read_at(0, std::as_writable_bytes(std::span(bytes))));
+        text = std::move(bytes);
         if (!protection.is_own && !protection.is_owned_by_root)
-            refuse("it is not owned by the user that this process runs as");
+            return refused("it is not owned by the user that this process runs as");
         if (!protection.is_private()) {
-            refuse(
+            return refused(
                 fmt::format("other users have access to it (mode {:04o}); run chmod 600 on it, and "
                             "change the secrets if others could read them",
                             protection.mode));
         }
-        if (file->size() > kMaxFileLength) {
-            refuse(fmt::format("it is longer than {} bytes", kMaxFileLength));
-        }
-        text.resize(static_cast<std::size_t>(file->size()));
-        text.resize(file->read_at(0, std::as_writable_bytes(std::span(text))));
     } catch (const platform::StorageError& error) {
-        refuse(error.what());
+        return refused(error.what());
     }
-    return text;
+    return {std::move(text), {}};
 }
 
 const std::string* Users::authenticate(ConstBytes credentials) const {
-    const std::string* found = nullptr;
     const std::string hash = hash_of(credentials);
-    for (const User& user : users_) {
-        if (same_secret(as_bytes(hash), user.hash)) found = &user.name;
-    }
-    return found;
+    const auto user = users_.find(as_text(credentials).substr(0, as_text(credentials).find(':')));
+    if (user == users_.end() || user->second.rights == 0) return nullptr;
+    return same_secret(as_bytes(hash), user->second.hash) ? &user->first : nullptr;
 }
 
 bool Users::is_authorised(std::int32_t action_id, ConstBytes name) const {
@@ -292,13 +300,13 @@ bool Users::is_authorised(std::int32_t action_id, ConstBytes name) const {
 }
 
 std::uint8_t Users::rights_of(std::string_view name) const {
-    const auto user = std::ranges::find(users_, name, &User::name);
-    return user == users_.end() ? 0 : user->rights;
+    const auto user = users_.find(name);
+    return user == users_.end() ? 0 : user->second.rights;
 }
 
 std::string_view Users::hash_of_user(std::string_view name) const {
-    const auto user = std::ranges::find(users_, name, &User::name);
-    return user == users_.end() ? std::string_view() : user->hash;
+    const auto user = users_.find(name);
+    return user == users_.end() ? std::string_view() : user->second.hash;
 }
 
 bool rights_permit(std::uint8_t rights, std::int32_t action_id) {

@@ -16,13 +16,15 @@
 //
 // Secrets are compared in a time that depends on what the client sent only, and are in no message.
 //
-// Thread safety: Users cannot change, any thread; what make_... returns is the conductor's.
+// Thread safety: any thread for a const Users; what make_... returns is the conductor's.
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "tern/archive/authentication.hpp"
 #include "tern/base/bytes.hpp"
@@ -41,9 +43,8 @@ inline constexpr std::uint8_t kAllRights = 15;
 
 class Users {
   public:
-    static constexpr std::size_t kMaxUsers = 1024;
     static constexpr std::size_t kMaxFieldLength = 256;  ///< of a name or a secret, bytes
-    static constexpr std::int64_t kMaxFileLength = 1 << 20;
+    static constexpr std::int64_t kMaxFileLength = 16 << 20;
 
     /// What the third field of a line holds.
     struct Vocabulary {
@@ -61,9 +62,19 @@ class Users {
     [[nodiscard]] static Users load(const std::string& path, platform::Storage& storage,
                                     const Vocabulary& vocabulary = kArchiveRights);
 
-    /// The text that load() parses.
-    [[nodiscard]] static std::string read(const std::string& path, platform::Storage& storage,
-                                          const Vocabulary& vocabulary);
+    /// What can be read of a file, also of one that load() refuses.
+    struct Content {
+        std::optional<std::string> text;  ///< absent if it cannot be read
+        std::string problem;              ///< why it must not be trusted, apart from its lines
+
+        bool operator==(const Content&) const = default;
+    };
+    [[nodiscard]] static Content read(const std::string& path, platform::Storage& storage,
+                                      const Vocabulary& vocabulary);
+    /// Locks out every user whose line is missing from `text`, is malformed or has changed.
+    void restrict_to(std::string_view text, const Vocabulary& vocabulary);
+    /// Also true for a user that is locked out.
+    [[nodiscard]] bool has_name(std::string_view name) const { return users_.contains(name); }
 
     /// The name of the user whose "name:secret" this is; nullptr for anything else.
     [[nodiscard]] const std::string* authenticate(ConstBytes credentials) const;
@@ -76,12 +87,18 @@ class Users {
     [[nodiscard]] std::string_view hash_of_user(std::string_view name) const;
 
   private:
+    /// Both fields are empty for a user that is locked out.
     struct User {
-        std::string name;
         std::string hash;
         std::uint8_t rights = 0;
+
+        bool operator==(const User&) const = default;
     };
-    std::vector<User> users_;
+
+    /// Locks out the names on malformed lines, and returns the first such line's problem.
+    std::string read_lines(std::string_view text, const Vocabulary& vocabulary);
+
+    std::map<std::string, User, std::less<>> users_;
 };
 
 /// Whether these rights suffice for the request with this template id.

@@ -104,9 +104,25 @@ TEST(Users, AMalformedFileIsRefusedByLineAndWithoutASecret) {
     EXPECT_THAT(refusal(std::string(257, 'n') + " s all"), HasSubstr("more than 256 bytes"));
     EXPECT_EQ(refusal(std::string(256, 'n') + " s all"), "taken");
     EXPECT_THAT(refusal("# nobody\n"), HasSubstr("users.txt: the file lists no users"));
-    std::string many;
-    for (std::size_t i = 0; i <= Users::kMaxUsers; ++i) many += fmt::format("u{} s all\n", i);
-    EXPECT_THAT(refusal(many), HasSubstr("line 1025: more than 1024 users"));
+}
+
+TEST(Users, KeepOnlyWhatAFaultyFileStillGivesThem) {
+    Users users = Users::parse(kFile, "users.txt");
+    users.restrict_to(
+        "dashboard 3xgA8k:Qz0 read\n"
+        "ingest Lk29smXc all\n"
+        "mirror Pw81 replicate\n"
+        "mirror revoked\n"
+        "keeper other manage\n"
+        "new Ab12 read\n",
+        Users::kArchiveRights);
+    EXPECT_NE(users.authenticate(as_bytes("dashboard:3xgA8k:Qz0")), nullptr);
+    for (const char* refused : {"ingest:Lk29smXc", "mirror:Pw81", "keeper:Zm55", "keeper:other",
+                                "admin:Qx00", "new:Ab12"}) {
+        EXPECT_EQ(users.authenticate(as_bytes(refused)), nullptr) << refused;
+    }
+    EXPECT_EQ(users.rights_of("admin"), 0);
+    EXPECT_TRUE(users.has_name("admin")) << "nobody else may take the name";
 }
 
 class UsersFile : public testing::Test {

@@ -35,6 +35,7 @@ inline constexpr std::int32_t kFailedHandshakes = 44;
 inline constexpr std::int32_t kRefusedDatagrams = 45;
 inline constexpr std::int32_t kClearDatagrams = 46;
 inline constexpr std::int32_t kImagePeer = 47;
+inline constexpr std::int32_t kFaultyAccessFile = 48;
 inline constexpr std::int32_t kSendPortUnreachable = 90;  ///< Tern only
 
 // Archive.

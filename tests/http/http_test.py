@@ -18,14 +18,25 @@ import sys
 import tempfile
 import unittest
 
+from access_files_test import AccessFilesTest
 from events_test import EventsTest
 from http_rig import BATCH, OPENAPI, Caller, Server, enter_test_machine, until
+from operations_test import OperationsTest
 from proxies_test import ProxiesTest
 from repair_test import RepairTest
 from threads_test import ThreadsTest
 from verdict_test import VerdictTest
 
-__all__ = ["EventsTest", "HttpTest", "ProxiesTest", "RepairTest", "ThreadsTest", "VerdictTest"]
+__all__ = [
+    "AccessFilesTest",
+    "EventsTest",
+    "HttpTest",
+    "OperationsTest",
+    "ProxiesTest",
+    "RepairTest",
+    "ThreadsTest",
+    "VerdictTest",
+]
 
 BIN = pathlib.Path(sys.argv[1]).resolve()
 POST = b"POST /v1/call HTTP/1.1\r\nHost: localhost\r\n"

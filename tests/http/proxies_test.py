@@ -172,8 +172,6 @@ class ProxiesTest(unittest.TestCase):
             self.assertEqual(api.send(f"GET /v1/events?ticket={forged}").status, 403)
         stream = Caller(member.port).open(f"GET /v1/events?ticket={ticket}", accept=STREAM)
 
-        pathlib.Path("users").write_text("half a line\n")
-        member.await_log("keeping the previous users")
         self.assertEqual(api.call(authorization=basic("shop:s1")).body, b"shop:1")
         hashed = hashlib.sha256(b"shop:new").hexdigest()
         pathlib.Path("users").write_text(f"shop sha256:{hashed} client\nboss s22 operator\n")

@@ -452,6 +452,10 @@ void ConsensusModule::Impl::report_each_second() {
     mark_file_deadline_ns_ = core_.now_ns() + kMarkFileUpdateIntervalNs;
     core_.files.update_activity();
     if (const auto problem = core_.callers.reload(); !problem.empty()) core_.errors.event(problem);
+    const bool is_faulty =
+        core_.callers.has_faulty_file() ||
+        (core_.ctx.has_faulty_http_authority && core_.ctx.has_faulty_http_authority());
+    core_.counters.set(ModuleCounter::faulty_access_file, is_faulty ? 1 : 0);
     const auto progress = election_ == nullptr ? std::nullopt : election_->progress();
     if (progress && core_.ctx.on_progress) core_.ctx.on_progress(*progress);
     save_committed_position();

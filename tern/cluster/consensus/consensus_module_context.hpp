@@ -195,6 +195,8 @@ struct ConsensusModuleContext {
     std::int64_t low_storage_threshold = 0;
     /// Returns true while other programs leave the driver no room for a stream. A node sets it.
     std::function<bool()> lacks_shared_memory{};
+    /// Returns true while the member's gateway cannot use tern.http.client.ca.file.
+    std::function<bool()> has_faulty_http_authority{};
     /// A node shares these two with its driver.
     std::shared_ptr<memory::UnreadImages> unread_images{};
     std::shared_ptr<memory::WrittenPublications> written_publications{};

@@ -65,6 +65,7 @@ std::array<Spec, kModuleCounterCount> specs(const ConsensusModuleContext& ctx) {
         {can_take_over, kCanTakeOverTypeId, "Cluster member can take over"},
         {snapshot_length, kSnapshotLengthTypeId, "Cluster snapshot length"},
         {newest_version, kNewestVersionTypeId, "Cluster member newest service version"},
+        {faulty_access_file, kFaultyAccessFileTypeId, "Cluster member has a faulty access file"},
     }};
 }
 

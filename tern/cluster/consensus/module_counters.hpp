@@ -56,6 +56,7 @@ inline constexpr std::int32_t kServiceVersionTypeId = 288;
 inline constexpr std::int32_t kRequestedVersionTypeId = 289;
 inline constexpr std::int32_t kNewestVersionTypeId = 279;
 inline constexpr std::int32_t kSnapshotLengthTypeId = 280;
+inline constexpr std::int32_t kFaultyAccessFileTypeId = 270;
 
 /// In the order of allocation.
 enum class ModuleCounter : std::uint8_t {
@@ -92,8 +93,9 @@ enum class ModuleCounter : std::uint8_t {
     can_take_over,           ///< Tern's own
     snapshot_length,         ///< Tern's own: of the latest that has been read back
     newest_version,          ///< Tern's own: that its services implement, or -1
+    faulty_access_file,  ///< Tern's own: 1 while the users file or HTTP's authorities are faulty
 };
-inline constexpr std::size_t kModuleCounterCount = 33;
+inline constexpr std::size_t kModuleCounterCount = 34;
 /// Aeron's consensus module does not have this counter.
 inline constexpr std::int32_t kLeaderCommitPositionTypeId = 290;
 /// Nor does it have this one, which counts the client commands that a member appended as leader.

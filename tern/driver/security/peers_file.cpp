@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <array>
 #include <charconv>
+#include <set>
 #include <utility>
 
 #include "tern/base/byte_order_mark.hpp"
@@ -97,6 +98,31 @@ PeersFile PeersFile::parse(std::string_view text, std::string_view source) {
     file.admits_any_ = file.admits_any_ || !file.has_members_;
     file.clear_peer_.is_admitted_by_default = file.admits_any_;
     return file;
+}
+
+void PeersFile::restrict_to(std::string_view text, std::string_view own_name) {
+    PeersFile listed;
+    listed.has_version_ = true;
+    std::set<std::string_view> on_bad_lines;
+    while (!text.empty()) {
+        const auto words = words_of_peers_line(take_peers_line(text));
+        try {
+            if (!words.empty() && words[0] != "version") listed.read_line(words);
+        } catch (const ConfigurationError&) {
+            if (words.size() > 1) on_bad_lines.insert(words[1]);
+        }
+    }
+    for (auto& [name, peer] : peers_) {
+        const auto now = listed.find(name, own_name);
+        const bool is_unchanged = now && now->is_same_as(peer) && !on_bad_lines.contains(name);
+        const bool is_needed = peer.role == PeerRole::member || name == own_name;
+        if (listed.is_revoked(name) || !(is_unchanged || is_needed)) peer = {.name = name};
+    }
+    std::erase_if(clear_networks_, [&](const Subnet& subnet) {
+        return std::ranges::count(listed.clear_networks_, subnet) == 0;
+    });
+    admits_any_ = admits_any_ && (listed.admits_any_ || !has_members_);
+    clear_peer_.is_admitted_by_default = admits_any_;
 }
 
 void PeersFile::read_line(const Words& words) {

@@ -27,6 +27,10 @@ class PeersFile {
 
     /// Throws ConfigurationError that names `source` and the line.
     [[nodiscard]] static PeersFile parse(std::string_view text, std::string_view source);
+    /// Applies a `text` that parse() refuses. It revokes the peers whose lines are missing or have
+    /// changed, and grants nothing. So that the cluster goes on, only an explicit revocation
+    /// affects a member or `own_name`.
+    void restrict_to(std::string_view text, std::string_view own_name);
 
     [[nodiscard]] SecurityMode mode() const noexcept { return mode_; }
     /// Returns nothing if the name is revoked or not listed.
@@ -44,6 +48,8 @@ class PeersFile {
     struct Subnet {
         platform::SocketAddress address;
         std::size_t prefix_length = 0;
+
+        bool operator==(const Subnet&) const = default;
     };
     using Words = std::vector<std::string_view>;
 

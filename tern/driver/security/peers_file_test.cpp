@@ -57,5 +57,24 @@ TEST(PeersFile, AnEditKeepsAllOtherLines) {
         "# peer a\npeer a revoked\npeer ab client\n");
 }
 
+TEST(PeersFile, GrantsNothingFromAFaultyTextAndKeepsTheMembers) {
+    const auto names_after = [](std::string_view text) {
+        auto file = PeersFile::parse(
+            "version 1\nmode require\nclear 10.1.0.0/16\npeer a member:0\npeer b member:1\n"
+            "peer own client\npeer ops operator\npeer web client\n",
+            "peers");
+        file.restrict_to(text, "own");
+        EXPECT_FALSE(file.has_clear_networks());
+        EXPECT_EQ(file.mode(), SecurityMode::require);
+        return file.names();
+    };
+    using Names = std::vector<std::string>;
+    EXPECT_EQ(names_after(""), (Names{"a", "b", "own"}));
+    EXPECT_EQ(names_after("peer b revoked\npeer new client\npeer ops operator\npeer web operator"),
+              (Names{"a", "ops", "own"}));
+    EXPECT_EQ(names_after("mode accept\npeer web client\npeer web revokd"),
+              (Names{"a", "b", "own"}));
+}
+
 }  // namespace
 }  // namespace tern::driver::peers_file_test

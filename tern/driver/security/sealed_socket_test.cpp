@@ -396,10 +396,15 @@ TEST_F(SealedSockets, EndARevokedLinkWithinASecondEvenIfTheCertificateFileIsBrok
     expect_refusal(alpha_, "is revoked");
 }
 
-TEST_F(SealedSockets, IgnoreABrokenPeersFile) {
+TEST_F(SealedSockets, KeepUnchangedPeersButRevokeOthersIfThePeersFileIsBroken) {
     edit_peers(beta_, "mode", "mode off");
+    pass(10, 60 * kNanosPerMilli);
     EXPECT_THAT(beta_.warnings, HasSubstr("peers, line 2: the mode must be"));
     connect();
+    edit_peers(beta_, "peer alpha", "peer alpha revoked");
+    alpha_.send(beta_, "too late");
+    pass(20);
+    EXPECT_THAT(beta_.take(), IsEmpty());
 }
 
 TEST_F(SealedSockets, SendOnlyToAdmittedPeers) {

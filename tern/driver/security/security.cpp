@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/planted_fault.hpp"
 #include "tern/driver/security/certificates.hpp"
 #include "tern/driver/security/tls.hpp"
 #include "tern/memory/counter_types.hpp"
@@ -52,7 +53,8 @@ void Security::attach(memory::CountersManager& counters,
                  allocate(type::kHandshakes, "Handshakes completed"),
                  allocate(type::kFailedHandshakes, "Handshakes failed"),
                  allocate(type::kRefusedDatagrams, "Datagrams refused by transport security"),
-                 allocate(type::kClearDatagrams, "Clear datagrams accepted before mode require")};
+                 allocate(type::kClearDatagrams, "Clear datagrams accepted before mode require"),
+                 allocate(type::kFaultyAccessFile, "Peers file or authorities not in force")};
     on_warning_ = std::move(on_warning);
     publish();
 }
@@ -61,6 +63,7 @@ void Security::publish() {
     const auto current = policy();
     counters_.mode.set(std::to_underlying(current->peers.mode()));
     counters_.expiry_s.set(current->tls->expiry_s());
+    counters_.faulty_access_file.set(peers_faults_ > 1 || is_authority_faulty_ ? 1 : 0);
     const auto problem = current->tls->problem(current->peers, clock_.epoch_ms() / 1'000);
     if (!problem.empty()) on_warning_("other drivers will refuse this one: " + problem);
 }
@@ -75,21 +78,24 @@ void Security::poll(std::int64_t now_ns) {
     }
 }
 
-/// A file that cannot be read counts as unchanged, so that it does not hold back the others.
+/// A certificate or key that cannot be read counts as unchanged, so that it does not hold back the
+/// others. The files that say who has access count as empty.
 CertificateFiles Security::reread_files() {
     if (options_.read_files) return options_.read_files();
-    const auto read = [&](std::string_view name, const std::string& previous) {
+    const auto read = [&](std::string_view name, const std::string& otherwise) {
         try {
             return read_certificate_file(options_.directory, name, storage_);
         } catch (const Error& error) {
-            warn(fmt::format("keeping the previous {}: {}", name, error.what()));
-            return previous;
+            warn(fmt::format("{} {}: {}",
+                             otherwise.empty() ? "cannot read" : "keeping the previous", name,
+                             error.what()));
+            return otherwise;
         }
     };
-    return {.authority = read(kAuthorityFileName, files_.authority),
+    return {.authority = read(kAuthorityFileName, ""),
             .certificate = read(kCertificateFileName, files_.certificate),
             .key = read(kKeyFileName, files_.key),
-            .peers = read(kPeersFileName, files_.peers)};
+            .peers = read(kPeersFileName, "")};
 }
 
 /// A working certificate is never given up for one that peers would refuse. The authorities are
@@ -114,6 +120,39 @@ std::shared_ptr<const TlsContext> Security::choose_tls(const PeersFile& peers) {
     return renewed;
 }
 
+void Security::reload_peers(SecurityPolicy& next) {
+    try {
+        next.peers = parse_peers_of(files_, options_.directory);
+        peers_faults_ = 0;
+    } catch (const Error& error) {
+        if (++peers_faults_ == 1) return;
+        if (!planted(Fault::stale_users_kept))
+            next.peers.restrict_to(files_.peers, next.tls->name());
+        on_warning_(fmt::format(
+            "{}. Until the peers file is corrected, only the members and the peers whose lines are "
+            "unchanged are admitted",
+            error.what()));
+    }
+}
+
+/// Without any authority the members could not reach each other, so a faulty ca.pem leaves the
+/// previous ones in place.
+void Security::reload_tls(SecurityPolicy& next) {
+    is_authority_faulty_ = false;
+    try {
+        next.tls = choose_tls(next.peers);
+        return;
+    } catch (const Error& error) {
+        on_warning_(fmt::format("keeping the previous certificates: {}", error.what()));
+    }
+    try {
+        used_.authority = files_.authority;
+        next.tls = std::make_shared<TlsContext>(used_, options_.directory, options_.library);
+    } catch (const Error&) {
+        is_authority_faulty_ = true;
+    }
+}
+
 /// The two parts are independent, so that a broken certificate cannot delay a revocation.
 void Security::reload(const CertificateFiles& files) {
     const auto tls_part = [](const CertificateFiles& of) {
@@ -122,20 +161,12 @@ void Security::reload(const CertificateFiles& files) {
     const bool has_new_tls =
         tls_part(files) != tls_part(files_) ||
         (deferred_ && deferred_->problem(policy()->peers, clock_.epoch_ms() / 1'000).empty());
-    const bool has_new_peers = files.peers != files_.peers;
+    const bool has_new_peers = files.peers != files_.peers || peers_faults_ == 1;
     if (!has_new_tls && !has_new_peers) return;
     files_ = files;
     auto next = std::make_shared<SecurityPolicy>(*policy());
-    try {
-        if (has_new_peers) next->peers = parse_peers_of(files, options_.directory);
-    } catch (const Error& error) {
-        on_warning_(fmt::format("keeping the previous peers file: {}", error.what()));
-    }
-    try {
-        if (has_new_tls) next->tls = choose_tls(next->peers);
-    } catch (const Error& error) {
-        on_warning_(fmt::format("keeping the previous certificates: {}", error.what()));
-    }
+    if (has_new_peers) reload_peers(*next);
+    if (has_new_tls) reload_tls(*next);
     {
         const std::scoped_lock lock(mutex_);
         policy_ = std::move(next);

@@ -39,6 +39,7 @@ struct SecurityCounters {
     memory::Counter failed_handshakes;
     memory::Counter refused_datagrams;
     memory::Counter clear_datagrams;
+    memory::Counter faulty_access_file;
 };
 
 class Security {
@@ -49,7 +50,7 @@ class Security {
     /// Must be called before any socket is used. `on_warning` may be called on any thread.
     void attach(memory::CountersManager& counters,
                 std::function<void(std::string_view)> on_warning);
-    /// Reads the files when that is due. A broken change is reported and ignored.
+    /// Reads the files when that is due. A broken change is reported, and grants nothing.
     void poll(std::int64_t now_ns);
 
     [[nodiscard]] std::shared_ptr<const SecurityPolicy> policy() const;
@@ -77,6 +78,8 @@ class Security {
     [[nodiscard]] CertificateFiles read_files() const;
     [[nodiscard]] CertificateFiles reread_files();
     void reload(const CertificateFiles& files);
+    void reload_peers(SecurityPolicy& next);
+    void reload_tls(SecurityPolicy& next);
     [[nodiscard]] std::shared_ptr<const TlsContext> choose_tls(const PeersFile& peers);
     void publish();
 
@@ -89,6 +92,9 @@ class Security {
     CertificateFiles used_ = files_;  // its certificate and key
     /// A renewal that peers would refuse. Time or a new peers file can make it valid.
     std::shared_ptr<const TlsContext> deferred_;
+    /// A fault in the peers file counts at the second reading, because it may be being written.
+    int peers_faults_ = 0;
+    bool is_authority_faulty_ = false;
     std::int64_t next_read_ns_ = INT64_MIN;
 
     std::atomic<std::uint64_t> generation_{1};

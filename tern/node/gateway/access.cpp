@@ -101,6 +101,12 @@ std::expected<Caller, Response> Access::identify(const Request& request, bool is
     if (anonymous && (!is_tls || is_anonymous_with_tls)) return *anonymous;
     if (!users)
         return std::unexpected(error_response(403, "forbidden", "present a client certificate"));
+    if (users->has_unreadable_file()) {
+        // An earlier attempt with the same key may have been applied.
+        return std::unexpected(error_response(
+            503, "unavailable", "this gateway cannot read its users file; try another one",
+            request.key ? "outcome_unknown" : "not_applied"));
+    }
     if (auto user = users->identify(
             nullptr, as_bytes(basic_credentials(request.authorization.value_or("")))))
         return Caller{std::move(user->name), user->role};

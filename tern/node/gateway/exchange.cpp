@@ -131,7 +131,7 @@ std::expected<Caller, Response> Exchange::identify() {
     if (is_of_cluster && listed) return Caller{listed->name, listed->role};
     // Members grant rights by name, so HTTP's authorities may vouch only for names of their own.
     const bool is_taken = listed || (policy && policy->peers.is_revoked(name)) ||
-                          (site_.access.users && site_.access.users->role_of_user(name));
+                          (site_.access.users && site_.access.users->is_name_of_user(name));
     if (!is_of_cluster && !name.empty() && !is_taken) return Caller{std::string(name)};
     // The certificate may be meant for another service.
     if (auto user = site_.access.identify(request_, true, epoch_s)) return user;
@@ -154,6 +154,9 @@ std::optional<Operation> Exchange::begin_operation() {
         respond(std::move(operation.error()));
     } else if (operation->route == Route::ticket) {
         respond(site_.access.issue_ticket(request_, site_.clock.epoch_ms() / 1'000));
+    } else if (operation->route == Route::ready && site_.access.users &&
+               site_.access.users->has_unreadable_file()) {
+        respond(error_response(503, "unavailable", "not ready"));
     } else if (operation->content_type != kStreamType) {
         return std::move(*operation);
     } else if (request_.method == "HEAD") {

@@ -121,6 +121,7 @@ class GatewayThread final : private Agent {
         next_reload_ns_ = now_ns + kReloadIntervalNs;
         site_.counters.buffered_bytes = static_cast<std::int64_t>(budget_.used);
         certificate_.reload(clock_.epoch_ms() / 1'000);
+        site_.counters.has_faulty_authority = certificate_.has_faulty_authority();
         site_.own_tls = certificate_.context();
         if (const auto problem = site_.access.users ? site_.access.users->reload() : "";
             !problem.empty())

@@ -216,6 +216,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     if (!hosts.await(platform, process.stop())) return std::nullopt;
     gateway.start(platform);
     context.guest = gateway.guest();
+    context.module.has_faulty_http_authority = [&] { return gateway.has_faulty_authority(); };
     if (directory) {
         directory->claim();
         tools::say("{}", directory->describe());

@@ -62,6 +62,7 @@ struct GatewayCounters : platform::posix::TcpCounters {
     std::array<std::atomic<std::int64_t>, 600> responses{};  ///< by HTTP status
 
     std::atomic<std::int64_t> buffered_bytes{0};
+    std::atomic<bool> has_faulty_authority{false};
     std::uint16_t port = 0;  ///< It is set when the server starts.
 };
 
@@ -81,8 +82,9 @@ class OwnGateway {
     void start(const platform::Platform& platform);
     void stop() { running_ = {}; }
     [[nodiscard]] const auto& guest() const noexcept { return running_.guest; }
-    /// Any thread may call it.
+    /// Any thread may call these two.
     void add_metrics(observe::MetricSet& metrics) const;
+    [[nodiscard]] bool has_faulty_authority() const { return counters_.has_faulty_authority; }
 
   private:
     const GatewaySettings settings_;

@@ -49,6 +49,18 @@ Verdict verdict_of(observe::Life life) {
     }
 }
 
+Verdict verdict_of_driver(const DriverFiles& files, observe::Life life) {
+    const auto shows_fault = [](const CounterSample& counter) {
+        return counter.type_id == type::kFaultyAccessFile && counter.value != 0;
+    };
+    if (life != observe::Life::alive ||
+        std::ranges::none_of(sample_counters(files.cnc().counters()), shows_fault))
+        return verdict_of(life);
+    return {false,
+            "its peers file or ca.pem is not in force: run `tern certs check` on its certificate "
+            "directory, and correct the file"};
+}
+
 std::int64_t count_errors(ConstBytes log) {
     return memory::for_each_error(log, INT64_MIN, [](const auto&) {});
 }
@@ -175,6 +187,11 @@ Verdict verdict_of_module(const MemberCounters& counters, std::int32_t member_id
     }
     if ((counters.impairments() & ~cluster::impairment::kWarnings) != 0)
         return {false, impairment_text(counters, member_id)};
+    if (counters.get<bool>(cluster::kFaultyAccessFileTypeId).value_or(false)) {
+        return {false,
+                "its users file or tern.http.client.ca.file is not in force: correct the file that "
+                "the member's log names; no restart is needed"};
+    }
     if (counters.outcomes() >= cluster::OutcomeCondition::unconfirmed)
         return {false, std::string(describe_outcomes(counters.outcomes()))};
     const auto stage = counters.get<cluster::RecoveryStage>(cluster::kRecoveryStageTypeId);
@@ -273,8 +290,8 @@ class Examination {
         try {
             const DriverFiles files(platform_.storage, directory);
             const observe::Life life = observe::life_of(files.cnc(), platform_);
-            return health("MEDIA_DRIVER", directory, life, verdict_of(life), files.cnc().pid(),
-                          files.cnc().error_log());
+            return health("MEDIA_DRIVER", directory, life, verdict_of_driver(files, life),
+                          files.cnc().pid(), files.cnc().error_log());
         } catch (const Error& error) {  // none is there, or it is just starting
             return health("MEDIA_DRIVER", directory, observe::Life::ended, {false, error.what()},
                           -1, {});

@@ -1,5 +1,9 @@
 #include "tern/cluster/consensus/access/callers.hpp"
 
+#include <fmt/format.h>
+
+#include <utility>
+
 #include "tern/base/planted_fault.hpp"
 #include "tern/wire/channel_uri.hpp"
 
@@ -29,23 +33,34 @@ std::string_view source_host_of(const client::Image& image) {
 
 Callers::Callers(std::string users_file, platform::Storage& storage)
     : path_(std::move(users_file)), storage_(&storage) {
-    if (!path_.empty()) load();
+    if (path_.empty()) return;
+    content_ = archive::Users::read(path_, *storage_, kUserRoles);
+    load(content_);
 }
 
-void Callers::load() {
-    std::string text = archive::Users::read(path_, *storage_, kUserRoles);
-    if (users_ && text == text_) return;
-    users_ = archive::Users::parse(text, path_, kUserRoles);
-    text_ = std::move(text);
+void Callers::load(const archive::Users::Content& content) {
+    if (!content.problem.empty()) throw ConfigurationError(content.problem);
+    users_ = archive::Users::parse(content.text.value_or(""), path_, kUserRoles);
 }
 
 std::string Callers::reload() {
+    if (!users_) return {};
+    auto content = archive::Users::read(path_, *storage_, kUserRoles);
+    const bool was_faulty = std::exchange(was_faulty_, false);
+    if (content == content_) return {};
     std::string problem;
     try {
-        if (users_) load();
+        load(content);
     } catch (const ConfigurationError& error) {
-        problem = std::string("keeping the previous users: ") + error.what();
+        was_faulty_ = true;
+        if (!was_faulty) return {};
+        if (!planted(Fault::stale_users_kept))
+            users_->restrict_to(content.text.value_or(""), kUserRoles);
+        problem = fmt::format("{}. Until the users file is corrected, {}", error.what(),
+                              content.text ? "only the users whose lines are unchanged are admitted"
+                                           : "no user is admitted");
     }
+    content_ = std::move(content);
     return std::exchange(problem_, problem) == problem ? "" : problem;
 }
 

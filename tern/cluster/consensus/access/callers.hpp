@@ -20,9 +20,17 @@ class Callers {
     Callers() = default;
     /// An empty `users_file` means that there is none. Throws ConfigurationError.
     Callers(std::string users_file, platform::Storage& storage);
-    /// Reads the users file again. If that cannot be used, it keeps the previous users, and returns
-    /// the reason the first time.
+    /// Reads the users file again. A faulty file takes access away, but grants none (SEC-9). It
+    /// counts when two calls in a row find a fault, because an editor may be writing the file.
+    /// Returns a message for the log when the fault is new.
     [[nodiscard]] std::string reload();
+    [[nodiscard]] bool has_faulty_file() const { return !problem_.empty(); }
+    /// No user is admitted, because nothing shows who is still listed.
+    [[nodiscard]] bool has_unreadable_file() const { return has_faulty_file() && !content_.text; }
+    /// Also true for a user that a faulty file has locked out.
+    [[nodiscard]] bool is_name_of_user(std::string_view name) const {
+        return users_ && users_->has_name(name);
+    }
 
     /// A certificate takes precedence over credentials. Returns nothing if there is a users file
     /// and the credentials do not match it. The role is `none` if nothing has been checked.
@@ -39,11 +47,12 @@ class Callers {
     [[nodiscard]] std::string host_to_bind(const client::Image* image) const;
 
   private:
-    void load();
+    void load(const archive::Users::Content& content);
 
     std::string path_;
     platform::Storage* storage_ = nullptr;
-    std::string text_;
+    archive::Users::Content content_;  // the latest that has counted
+    bool was_faulty_ = false;          // at the previous reading
     std::string problem_;
     std::optional<archive::Users> users_;
 };

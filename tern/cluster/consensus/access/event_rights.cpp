@@ -53,7 +53,7 @@ bool EventRights::may_read(std::string_view name) const {
 bool EventRights::has_owner(std::string_view consumer) const {
     const auto listed = owners_.find(consumer);
     return listed != owners_.end() ? !listed->second.contains(kAnyOwner)
-                                   : role_of(consumer).has_value();
+                                   : role_of(consumer) || callers_.is_name_of_user(consumer);
 }
 
 bool EventRights::may_acknowledge(std::string_view name, std::string_view consumer) const {
