@@ -20,7 +20,11 @@ const maxResponse = 256 << 20
 // request again by itself, and the results then say nothing about the first copy. `reached` is
 // the other end of the connection, if there was one.
 func (c *Client) attempt(member string, b *batch, requests []*request, l *lane, stamp string) (results []result, wasResent bool, reached net.Addr) {
-	ctx, cancel := context.WithTimeout(c.lifetime, c.config.AttemptTimeout+b.longPoll)
+	timeout := c.config.AttemptTimeout + b.longPoll
+	if b.path == "/v1/query" {
+		timeout += timeout / 5 // The gateway must have time to say that a query is too slow to repeat.
+	}
+	ctx, cancel := context.WithTimeout(c.lifetime, timeout)
 	defer cancel()
 	var copies atomic.Int32
 	var connection atomic.Pointer[net.Conn]

@@ -277,7 +277,9 @@ export class Dispatcher {
       body = wire.encodeBatch(batch.map((request) => request.body ?? new Uint8Array()));
     }
     const limit = new AbortController();
-    const timer = after(this.settings.attemptTimeoutMs + longPollMs, () => limit.abort());
+    // The gateway must have time to say that a query is too slow to repeat.
+    const factor = path === "/v1/query" ? 1.2 : 1;
+    const timer = after(factor * this.settings.attemptTimeoutMs + longPollMs, () => limit.abort());
     let wasSent = false;
     lane.leave = undefined;
     try {
