@@ -48,9 +48,9 @@ std::optional<std::string> named_directory(const DirectoryArgument& argument) {
 std::string driver_directory(const DirectoryArgument& argument, platform::Platform& platform) {
     const auto named = named_directory(argument);
     if (!named) return default_aeron_directory(platform);
-    if (!node::is_data_directory(*named, platform.storage)) return *named;
-    const cluster::ClusterDirectory member(platform.storage,
-                                           observe::cluster_directory_of(*named, platform.storage));
+    const std::string directory = observe::cluster_directory_of(*named, platform.storage);
+    if (directory == *named) return directory;
+    const cluster::ClusterDirectory member(platform.storage, directory);
     return member.open_module().fields().aeron_directory;
 }
 

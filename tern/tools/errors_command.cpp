@@ -69,7 +69,7 @@ void run(const ErrorsOptions& options) {
         if (options.where.directory.empty() && !platform.storage.exists(path)) {
             throw Error(no_driver_text(path));
         }
-        if (node::is_data_directory(path, platform.storage))
+        if (observe::cluster_directory_of(path, platform.storage) != path)
             return member_error_logs(path, platform);
         return find_error_logs(platform.storage, path);
     };

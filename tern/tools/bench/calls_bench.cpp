@@ -128,7 +128,7 @@ void add_calls_bench(Command& bench) {
     Command command = bench.add_command(
         "calls", "Measure what a release or a setting costs the calls to a three-member cluster");
     command.add_option("--baseline", options->baseline,
-                       "Compare with the members of this tern program, from release 1.0 on");
+                       "Compare with the members of this tern program");
     command
         .add_option("-D", options->settings,
                     "Set one property in the members, but not in the baseline's; may be repeated")

@@ -114,7 +114,7 @@ int ClusterTool::ask_leader(const cluster::ControlRequest& request) {
     if (!answer)
         return fail(
             "No answer came. Check that this member and the leader are running, and that neither "
-            "runs Aeron or Tern before 0.3.");
+            "runs Aeron.");
     if (answer->state == ChangeState::refused)
         return fail(fmt::format("The leader has refused: {}.", printable(answer->text)));
     if (answer->state == ChangeState::waiting) {

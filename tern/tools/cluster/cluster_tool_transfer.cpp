@@ -48,7 +48,7 @@ int ClusterTool::transfer_leadership(std::span<const std::string> arguments) {
         if (!controls.try_transfer(target)) {
             return fail(controls.successor()
                             ? "Another transfer is in progress. Try again when it is over."
-                            : "This member runs Aeron or Tern before 0.3, which cannot transfer "
+                            : "This member runs Aeron, which cannot transfer "
                               "its leadership. Stop it to cause an election.");
         }
         // The module resets the request when it gives up, or after its election has begun.

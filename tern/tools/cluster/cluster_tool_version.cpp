@@ -45,7 +45,7 @@ int ClusterTool::apply_service_version(std::optional<std::int32_t> wanted) {
     if (!members) return fail("The member did not answer. Nothing was changed.");
     cluster::NodeControls controls(platform_.storage, node.aeron_directory, node.cluster_id);
     if (!controls.service_version()) {
-        return fail("This member runs Aeron or Tern before 0.3, which has no service versions.");
+        return fail("This member runs Aeron, which has no service versions.");
     }
     const auto in_force = [&] { return controls.service_version().value_or(-1); };
     if (!await(kRaiseTimeoutNs, [&] {

@@ -43,7 +43,7 @@ std::vector<cluster::MemberStatus> RemoteCluster::ask_members(double grace_s, do
     if (!poll.statuses().empty()) return poll.statuses();
     throw TimeoutError(fmt::format(
         "no member at {} has replied within {} s. Check that they are running, and that UDP is "
-        "allowed in both directions. Aeron and Tern before 0.3 do not reply",
+        "allowed in both directions. Aeron does not reply",
         context().ingress_endpoints, timeout_s));
 }
 

@@ -391,7 +391,7 @@ std::string MemberStartup::reason_to_wait() const {
     }
     if (standing.is_cluster_mixed()) {
         return "this member's data is damaged, and it cannot confirm that the other members have a "
-               "complete copy, because one of them runs Aeron or Tern before 0.3. When they are "
+               "complete copy, because one of them runs Aeron. When they are "
                "serving, move this member's cluster and archive directories away and start it "
                "again";
     }

@@ -142,7 +142,7 @@ void Retention::report_state(const std::vector<std::int64_t>& positions) {
     if (has_too_many) {
         reason = may_purge() ? "the new snapshots have not been verified. Look for damage in the "
                                "error log, or raise tern.cluster.scrub.rate"
-                             : "a member may be running Aeron or Tern before 0.3";
+                             : "a member may be running Aeron";
         if (may_purge() && slowest_peer_position() < positions[positions.size() - 2]) {
             reason =
                 "a member or a backup that is behind needs it. It is kept while the disk has room";

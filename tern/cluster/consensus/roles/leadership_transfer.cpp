@@ -26,8 +26,7 @@ void LeadershipTransfer::poll() {
         if (is_ready(*target)) return enter(Step::hand_over);
         if (elapsed_ns < core_.ctx.leader_heartbeat_timeout_ns) return;
         return give_up(core_.state() == ModuleState::active
-                           ? "it is not a voter that keeps up with the log, or it runs Aeron or "
-                             "Tern before 0.3"
+                           ? "it is not a voter that keeps up with the log, or it runs Aeron"
                            : "the cluster is suspended, taking a snapshot or stopping");
     }
     // Only this leader knows what it has acknowledged, so it should draw the last verdict.

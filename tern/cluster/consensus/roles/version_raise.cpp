@@ -67,7 +67,7 @@ void VersionRaise::check_members() {
         } else {
             obstacle = fmt::format(
                 "member {} has not said which versions it implements. It is down, still starting, "
-                "or runs Aeron or Tern before 0.3. Start, upgrade or remove it first",
+                "or runs Aeron. Start, upgrade or remove it first",
                 peer.id);
         }
     }
