@@ -158,66 +158,74 @@ struct ConsensusModuleContext {
     /// and its services again will cure, because it can then fetch a snapshot from its peers.
     std::function<void()> on_restart_needed{};
 
+    // Founding and joining.
     /// A new cluster is founded only when all its members are present, or by `cluster-tool
     /// bootstrap`. Otherwise a majority is enough after the startup canvass timeout.
     bool does_founding_need_all = false;
+    /// An empty member listens this long for a running cluster before it may found a new one.
+    std::int64_t founding_delay_ns = 500'000'000;
+    /// An empty member founds a cluster only when `cluster-tool bootstrap` asks for it.
+    bool only_joins = false;
+    /// A member that has lost its data votes at once, as in Aeron. This can lose committed entries.
+    bool does_recovering_member_vote = false;
+    /// After every start, the member waits for admission as if it had been restored from a copy.
+    bool does_restart_need_admission = false;
+    /// The newest log format that this member lets its cluster begin. With 3, the cluster can be
+    /// rolled back to Tern 1.1.
+    std::int32_t log_format = 4;
+
+    // Failover.
     /// A follower starts an election as soon as the leader's host reports its consensus port as
     /// closed. Otherwise it waits for the heartbeat timeout.
     bool has_fast_failover = true;
-    /// A member that has lost its data votes at once, as in Aeron. This can lose committed entries.
-    bool does_recovering_member_vote = false;
-    /// How fast and how often a member of several reads its data back. A rate of 0 turns that off.
-    std::int64_t scrub_bytes_per_second = 16 * 1024 * 1024;
-    std::int64_t scrub_interval_ns = 7 * 24 * 3'600'000'000'000;
+    /// A leader is replaced when a quorum has not heard it for this long, or when only its own disk
+    /// has stalled for this long. 0 leaves both to the heartbeat timeout.
+    std::int64_t suspicion_timeout_ns = 0;
+
+    // Snapshots, retention and scrubbing.
     /// The leader takes a snapshot when the log has grown by this many bytes since the last one, or
     /// has grown at all and this much time has passed. 0 turns either off.
     std::int64_t snapshot_log_length = 0;
     std::int64_t snapshot_interval_ns = 0;
     /// One follower takes such a snapshot while the others serve, and they then copy it.
     bool is_snapshot_on_follower = false;
-    /// The member keeps this many snapshots, and the log from the oldest of them. 0 keeps all.
-    std::int32_t retained_snapshots = 0;
-    /// The users file, for clients without a certificate (docs/security.md). Empty admits them all.
-    std::string auth_file{};
-    /// An empty member listens this long for a running cluster before it may found a new one.
-    std::int64_t founding_delay_ns = 500'000'000;
-    /// Adds `lean=true` to the clients' channels, so that they take little memory.
-    bool has_lean_sessions = false;
-    /// An empty member founds a cluster only when `cluster-tool bootstrap` asks for it.
-    bool only_joins = false;
-    /// After every start, the member waits for admission as if it had been restored from a copy.
-    bool does_restart_need_admission = false;
-    /// At sync level 0, a member syncs the files in this directory when it stops gracefully. If it
-    /// is not set, the member needs admission after each reboot of its machine. A node sets it.
-    std::string archive_directory{};
-    /// The archive's aeron.archive.low.storage.space.threshold. With it, the member watches the
-    /// free space in `archive_directory`. A node sets it.
-    std::int64_t low_storage_threshold = 0;
-    /// Returns true while other programs leave the driver no room for a stream. A node sets it.
-    std::function<bool()> lacks_shared_memory{};
-    /// Returns true while the member's gateway cannot use tern.http.client.ca.file.
-    std::function<bool()> has_faulty_http_authority{};
-    /// A node shares these two with its driver.
-    std::shared_ptr<memory::UnreadImages> unread_images{};
-    std::shared_ptr<memory::WrittenPublications> written_publications{};
-    /// A leader is replaced when a quorum has not heard it for this long, or when only its own disk
-    /// has stalled for this long. 0 leaves both to the heartbeat timeout.
-    std::int64_t suspicion_timeout_ns = 0;
     /// From this snapshot length on, the followers take and compare the automatic snapshots while
     /// the leader serves. 0 turns that off.
     std::int64_t background_snapshot_length = 16 << 20;
     /// That needs services that do not change their state while they save it, which those with
     /// canonical snapshots promise. This makes the promise for any others.
     bool is_saving_read_only = false;
+    /// The member keeps this many snapshots, and the log from the oldest of them. 0 keeps all.
+    std::int32_t retained_snapshots = 0;
+    /// How fast and how often a member of several reads its data back. A rate of 0 turns that off.
+    std::int64_t scrub_bytes_per_second = 16 * 1024 * 1024;
+    std::int64_t scrub_interval_ns = 7 * 24 * 3'600'000'000'000;
+
+    // Clients.
+    /// The users file, for clients without a certificate (docs/security.md). Empty admits them all.
+    std::string auth_file{};
     /// Entries such as `warehouse=etl`, and names, each separated by commas (docs/security.md).
     std::string consumer_owners{};
     std::string event_readers{};
-    /// Looks a name up in the driver's peers file, where a revoked one has the role `none`. A node
-    /// sets it.
+    /// Adds `lean=true` to the clients' channels, so that they take little memory.
+    bool has_lean_sessions = false;
+
+    // The rest is not part of the API. A node sets it, to connect the module to its other parts.
+    /// At sync level 0, a member syncs the files in this directory when it stops gracefully. If it
+    /// is not set, the member needs admission after each reboot of its machine.
+    std::string archive_directory{};
+    /// The archive's aeron.archive.low.storage.space.threshold. With it, the member watches the
+    /// free space in `archive_directory`.
+    std::int64_t low_storage_threshold = 0;
+    /// Returns true while other programs leave the driver no room for a stream.
+    std::function<bool()> lacks_shared_memory{};
+    /// Returns true while the member's gateway cannot use tern.http.client.ca.file.
+    std::function<bool()> has_faulty_http_authority{};
+    /// The driver shares these two.
+    std::shared_ptr<memory::UnreadImages> unread_images{};
+    std::shared_ptr<memory::WrittenPublications> written_publications{};
+    /// Looks a name up in the driver's peers file, where a revoked one has the role `none`.
     std::function<std::optional<PeerRole>(std::string_view name)> role_of_peer{};
-    /// The newest log format that this member lets its cluster begin. With 3, the cluster can be
-    /// rolled back to Tern 1.1.
-    std::int32_t log_format = 4;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive. Throws
     /// ConfigurationError, also where a setting asks for what is not built in, such as an
