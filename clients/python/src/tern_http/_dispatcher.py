@@ -279,7 +279,7 @@ class Dispatcher:
             headers["Content-Type"] = _wire.BATCH_TYPE
             body = _wire.encode_batch(request.body for request in batch)
         timeout = self._attempt_timeout + first.long_poll
-        if first.kind is Kind.QUERIES:
+        if path == "/v1/query":
             timeout *= 1.2  # The gateway must have time to say that a query is too slow to repeat.
         try:
             response = member.exchange(first.method, path, headers, body, timeout)
