@@ -149,7 +149,7 @@ tern_part(tools_line OF tools FILES ${tools_line}
         nlohmann_json::nlohmann_json CLI11::CLI11)
 tern_part(tools_demo OF tools FILES ${tools_demo} USES tern_tools_line)
 tern_part(tools_load OF tools FILES ${tools_load} USES tern_tools)
-tern_room(tools USES tern_tools_demo tern_tools_load WITHOUT ${tools_line} ${tools_demo} ${tools_load} ${runtime_tools})
+tern_room(tools USES tern_tools_demo tern_tools_load WITHOUT ${tools_line} ${tools_demo} ${tools_load})
 file(GLOB console_page CONFIGURE_DEPENDS tern/tools/console/page/*)
 tern_texts(tern_tools tern/tools/console/page.hpp ${console_page})
 tern_quick_to_build(tern_tools_line)

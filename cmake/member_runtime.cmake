@@ -1,12 +1,6 @@
 # The member runtime and its extensions. They go into libtern_node.a, so that a member program links
 # nothing more, but compile separately, because only kernel bypass is on the data path.
 
-# The files of tern/tools that the runtime uses: the log format, and the readers of counters.
-set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS cmake/runtime_tools.txt)
-file(STRINGS cmake/runtime_tools.txt runtime_tools)
-list(TRANSFORM runtime_tools APPEND .cpp)
-list(TRANSFORM runtime_tools PREPEND tern/tools/ OUTPUT_VARIABLE runtime_tool_paths)
-
 # The same library without the HTTP gateway, so that tern_demo builds sooner.
 add_library(tern_node_core STATIC EXCLUDE_FROM_ALL)
 target_link_libraries(tern_node_core PUBLIC tern_cluster tern_driver)
@@ -34,7 +28,7 @@ tern_texts(tern_gateway tern/node/gateway/openapi.hpp ${TERN_ROOT}/tern/node/gat
 tern_node_objects(tern_web tern/observe/web/*.cpp)  # Every request of the gateway passes through it.
 tern_without_lto(tern_web)
 
-tern_node_objects(tern_runtime tern/node/runtime/*.cpp tern/observe/*.cpp ${runtime_tool_paths})
+tern_node_objects(tern_runtime tern/node/runtime/*.cpp tern/observe/*.cpp)
 tern_quick_to_build(tern_runtime)
 if(XDP_FOUND)
     tern_node_objects(tern_platform_xdp tern/platform/xdp/*.cpp)

@@ -33,9 +33,6 @@ LEFT_OF["testing"] = LEFT_OF["node"] | {"node"}
 LEFT_OF["capi"] = LEFT_OF["testing"] | {"testing"}
 LEFT_OF["tools"] = LEFT_OF["node"] | {"node"}
 
-# These files of tern/tools are part of the node library, and follow its rules.
-RUNTIME_TOOLS = {f"tern/tools/{name}" for name in (ROOT / "cmake/runtime_tools.txt").read_text().split()}
-
 INCLUDE = re.compile(r'^\s*#\s*include\s+"([^"]+)"')
 MACHINE = re.compile(
     r"(?<![\w.>])(?:::)(socket|bind|open|close|read|write|mmap|munmap|send|recv|fork|kill|usleep)\s*\("
@@ -108,7 +105,7 @@ def joins_without_header(root: pathlib.Path) -> Iterator[str]:
 
 def findings(path: pathlib.Path):
     relative = path.relative_to(ROOT)
-    room = "node" if str(relative.with_suffix("")) in RUNTIME_TOOLS else relative.parts[1]
+    room = relative.parts[1]
     is_test = path.name.endswith("_test.cpp") or "testing" in relative.parts
     for number, line in enumerate(path.read_text().splitlines(), 1):
         where = f"{relative}:{number}"
@@ -117,8 +114,6 @@ def findings(path: pathlib.Path):
             target = include.group(1).split("/")
             if room == "testing" and target[0] == "sim":
                 pass  # the test kit is built on the simulator
-            elif room in ("observe", "node") and include.group(1).removesuffix(".hpp") in RUNTIME_TOOLS:
-                pass
             elif target[0] != "tern":
                 yield f'{where}: arrow: include as "tern/<room>/<file>.hpp", not {include.group(1)}'
             elif target[1] != room and target[1] not in LEFT_OF[room] and not is_test:

@@ -14,8 +14,8 @@
 #include "tern/cluster/whole_file.hpp"
 #include "tern/memory/owner.hpp"
 #include "tern/node/security_settings.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/property_text.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::node {
 namespace {
@@ -226,8 +226,8 @@ void MemberDirectory::write_files(bool is_first) const {
         // members'.
         if (!cluster::is_out_of_space(failure) || !is_first || !found_.is_in_use || !found_.record)
             throw;
-        tools::warn("{} keeps the previous member list until the next start: {}", kMemberFileName,
-                    failure.what());
+        warn("{} keeps the previous member list until the next start: {}", kMemberFileName,
+             failure.what());
     }
 }
 

@@ -65,8 +65,8 @@ std::string replay_usage() {
 }
 
 MemberEnd log_failure(int exit_code, const std::exception& error) {
-    tools::begin_log();
-    tools::write_line(stderr, tools::Level::error, error.what());
+    begin_log();
+    write_line(stderr, Level::error, error.what());
     return {exit_code, error.what()};
 }
 

@@ -91,7 +91,7 @@ ClusterView view_of(const std::vector<MemberStatus>& statuses) {
     return view;
 }
 
-std::optional<cluster::Outage> outage_in(std::span<const tools::CounterSample> counters,
+std::optional<cluster::Outage> outage_in(std::span<const CounterSample> counters,
                                          std::int32_t cluster_id) {
     const auto* const found = OwnCounters(counters, cluster_id).find(cluster::kOutageTypeId);
     return found == nullptr ? std::nullopt

@@ -11,7 +11,7 @@
 
 #include "tern/cluster/outage.hpp"
 #include "tern/cluster/tool/status_poll.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
 namespace tern::observe {
 
@@ -28,8 +28,8 @@ struct ClusterView {
 /// From the members' replies, of which there may be none.
 [[nodiscard]] ClusterView view_of(const std::vector<cluster::MemberStatus>& statuses);
 /// From the counters of a member. It is empty if that member runs Aeron or an earlier release.
-[[nodiscard]] std::optional<cluster::Outage> outage_in(
-    std::span<const tools::CounterSample> counters, std::int32_t cluster_id);
+[[nodiscard]] std::optional<cluster::Outage> outage_in(std::span<const CounterSample> counters,
+                                                       std::int32_t cluster_id);
 
 /// Returns "up", or the word for why a member that has replied does not follow this leader.
 [[nodiscard]] std::string_view member_condition(const cluster::MemberStatus& status,

@@ -14,10 +14,10 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/observe/counter_names.hpp"
+#include "tern/observe/difference.hpp"
 #include "tern/observe/log_positions.hpp"
+#include "tern/observe/stream_counters.hpp"
 #include "tern/observe/text_values.hpp"
-#include "tern/tools/stat/difference.hpp"
-#include "tern/tools/stat/stream_counters.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::observe {
@@ -76,12 +76,12 @@ struct Ends {
 
 class CounterMetrics {
   public:
-    CounterMetrics(MetricSet& metrics, std::span<const tools::CounterSample> counters,
-                   std::int64_t now_ms, const CustomNames& names)
+    CounterMetrics(MetricSet& metrics, std::span<const CounterSample> counters, std::int64_t now_ms,
+                   const CustomNames& names)
         : metrics_(metrics), counters_(counters), now_ms_(now_ms), names_(names) {}
 
     void add_all() {
-        for (const tools::CounterSample& counter : counters_) {
+        for (const CounterSample& counter : counters_) {
             if (!add(counter)) add_other(counter);
         }
         add_driver_info();
@@ -97,7 +97,7 @@ class CounterMetrics {
 
   private:
     /// False when it has no name, or not the form that its type has.
-    bool add(const tools::CounterSample& counter) {
+    bool add(const CounterSample& counter) {
         if (counter.type_id == kSystem) return add_system(counter);
         if (has_no_metric(counter.type_id)) return true;
         if (counter.type_id == kClusterSession) return add_session(counter);
@@ -120,7 +120,7 @@ class CounterMetrics {
         return false;
     }
 
-    bool add_system(const tools::CounterSample& counter) {
+    bool add_system(const CounterSample& counter) {
         const auto id = int_at<std::int32_t>(counter, 0);
         if (id == static_cast<std::int32_t>(SystemCounter::aeron_version)) {
             software_ = &counter;
@@ -135,13 +135,13 @@ class CounterMetrics {
         return metric != nullptr;
     }
 
-    bool add_session(const tools::CounterSample& counter) {
+    bool add_session(const CounterSample& counter) {
         const bool is_open = int_at<std::int64_t>(counter, sizeof(std::int32_t)) >= 0;
         sessions_[int_at<std::int32_t>(counter, 0)] += is_open ? 1 : 0;
         return true;
     }
 
-    bool add_latency(const tools::CounterSample& counter) {
+    bool add_latency(const CounterSample& counter) {
         auto& latency = latencies_[{int_at<std::int32_t>(counter, 0),
                                     int_at<std::int32_t>(counter, sizeof(std::int32_t))}];
         const auto value = static_cast<std::uint64_t>(std::max<std::int64_t>(counter.value, 0));
@@ -174,7 +174,7 @@ class CounterMetrics {
         metrics_.add(kLatency, labels, static_cast<double>(latency.sum_us) / 1e6, 0, "_sum");
     }
 
-    void add_client_info(const tools::CounterSample& counter) {
+    void add_client_info(const CounterSample& counter) {
         const std::string_view label = counter.label;
         metrics_.add(kClientInfo,
                      {{"client_id", decimal(int_at<std::int64_t>(counter, 0))},
@@ -186,7 +186,7 @@ class CounterMetrics {
 
     void add_driver_info() {
         if (software_ == nullptr) return;
-        const auto version = [](const tools::CounterSample* counter) {
+        const auto version = [](const CounterSample* counter) {
             return counter == nullptr ? std::string()
                                       : version_text(static_cast<std::int32_t>(counter->value));
         };
@@ -197,14 +197,13 @@ class CounterMetrics {
                      1);
     }
 
-    void add_other(const tools::CounterSample& counter) {
+    void add_other(const CounterSample& counter) {
         if (names_.add(metrics_, counter) || others_++ >= kMaxOthers) return;
         metrics_.add(kOther, {{"type_id", decimal(counter.type_id)}, {"label", counter.label}},
                      counter.value, counter.registration_id);
     }
 
-    void add_value(const CounterMetric& metric, Labels labels,
-                   const tools::CounterSample& counter) {
+    void add_value(const CounterMetric& metric, Labels labels, const CounterSample& counter) {
         if (!metric.fixed_name.empty()) {
             labels.push_back({metric.fixed_name, std::string(metric.fixed_value)});
         }
@@ -223,21 +222,19 @@ class CounterMetrics {
                 break;
             case Reading::age_since_epoch_ms:
                 if (counter.value <= 0) return;  // it has ended
-                number =
-                    std::max(0.0, static_cast<double>(tools::difference(now_ms_, counter.value)) *
-                                      kSecondsPerMilli);
+                number = std::max(0.0, static_cast<double>(difference(now_ms_, counter.value)) *
+                                           kSecondsPerMilli);
                 break;
         }
         metrics_.add(metric.metric, std::move(labels), number, counter.registration_id);
     }
 
     template <typename Int>
-    static Int int_at(const tools::CounterSample& counter, std::size_t offset) {
+    static Int int_at(const CounterSample& counter, std::size_t offset) {
         return load<Int>(counter.key.data() + offset);
     }
 
-    static std::optional<Labels> labels_of(LabelSource source,
-                                           const tools::CounterSample& counter) {
+    static std::optional<Labels> labels_of(LabelSource source, const CounterSample& counter) {
         switch (source) {
             case LabelSource::channel:
                 return channel_labels(counter);
@@ -277,7 +274,7 @@ class CounterMetrics {
     }
 
     /// The key cuts a long channel; the label has it up to a blank.
-    static std::optional<Labels> channel_labels(const tools::CounterSample& counter) {
+    static std::optional<Labels> channel_labels(const CounterSample& counter) {
         const auto key = memory::parse_channel_key(counter.key);
         if (!key) return std::nullopt;
         const std::string_view text = word_after(counter.label, ": ");
@@ -285,7 +282,7 @@ class CounterMetrics {
     }
 
     /// "rec-pos: <recording> <session> <stream> <channel> - archiveId=<id>"
-    static std::optional<Labels> recording_labels(const tools::CounterSample& counter) {
+    static std::optional<Labels> recording_labels(const CounterSample& counter) {
         const auto key = memory::parse_recording_position_key(counter.key);
         if (!key) return std::nullopt;
         std::string_view text = word_after(counter.label, "rec-pos: ", " - archiveId=");
@@ -301,7 +298,7 @@ class CounterMetrics {
                       {"session_id", decimal(key->session_id)}};
     }
 
-    static std::optional<Labels> live_stream_labels(const tools::CounterSample& counter) {
+    static std::optional<Labels> live_stream_labels(const CounterSample& counter) {
         const std::string_view label = counter.label;
         const std::size_t channel = label.rfind(' ');
         if (channel == std::string_view::npos || channel == 0) return std::nullopt;
@@ -313,15 +310,14 @@ class CounterMetrics {
 
     // ---- Streams -------------------------------------------------------------------------------
 
-    [[nodiscard]] const tools::CounterSample& sample_of(const tools::StreamCounter& counter) const {
-        return *std::ranges::lower_bound(counters_, counter.counter_id, {},
-                                         &tools::CounterSample::id);
+    [[nodiscard]] const CounterSample& sample_of(const StreamCounter& counter) const {
+        return *std::ranges::lower_bound(counters_, counter.counter_id, {}, &CounterSample::id);
     }
 
-    void find_ends(std::span<const tools::Stream> streams) {
-        for (const tools::Stream& stream : streams) {
-            for (const tools::StreamCounter& counter : stream.counters) {
-                if (!tools::is_stream_position(counter.type_id) ||
+    void find_ends(std::span<const Stream> streams) {
+        for (const Stream& stream : streams) {
+            for (const StreamCounter& counter : stream.counters) {
+                if (!is_stream_position(counter.type_id) ||
                     counter.type_id == kSubscriberPosition) {
                     continue;
                 }
@@ -351,16 +347,15 @@ class CounterMetrics {
     }
 
     void add_streams() {
-        const std::vector<tools::Stream> streams =
-            tools::group_by_stream(counters_, has_stream_labels);
+        const std::vector<Stream> streams = group_by_stream(counters_, has_stream_labels);
         find_ends(streams);
-        for (const tools::Stream& stream : streams) {
-            for (const tools::StreamCounter& counter : stream.counters) add_stream(stream, counter);
+        for (const Stream& stream : streams) {
+            for (const StreamCounter& counter : stream.counters) add_stream(stream, counter);
         }
     }
 
-    void add_stream(const tools::Stream& stream, const tools::StreamCounter& counter) {
-        const tools::CounterSample& sample = sample_of(counter);
+    void add_stream(const Stream& stream, const StreamCounter& counter) {
+        const CounterSample& sample = sample_of(counter);
         Labels labels{{"channel", channel_label(counter.channel)},
                       {"stream_id", decimal(stream.name.stream_id)},
                       {"session_id", decimal(stream.name.session_id)}};
@@ -378,8 +373,8 @@ class CounterMetrics {
     }
 
     /// Each told with the counter that it is subtracted from, or what is.
-    void add_distances(const Labels& labels, const tools::StreamCounter& counter,
-                       const tools::CounterSample& sample) {
+    void add_distances(const Labels& labels, const StreamCounter& counter,
+                       const CounterSample& sample) {
         const bool is_subscriber = counter.type_id == kSubscriberPosition;
         const auto found =
             ends_.find(is_subscriber ? sample.reference_id : counter.registration_id);
@@ -388,8 +383,7 @@ class CounterMetrics {
         const auto tell = [&](const Metric& metric, std::optional<std::int64_t> ahead,
                               std::optional<std::int64_t> behind) {
             if (!ahead || !behind) return;
-            metrics_.add(metric, labels,
-                         std::max<std::int64_t>(0, tools::difference(*ahead, *behind)),
+            metrics_.add(metric, labels, std::max<std::int64_t>(0, difference(*ahead, *behind)),
                          sample.registration_id);
         };
         switch (counter.type_id) {
@@ -411,12 +405,12 @@ class CounterMetrics {
     }
 
     MetricSet& metrics_;
-    std::span<const tools::CounterSample> counters_;  // by id
+    std::span<const CounterSample> counters_;  // by id
     std::int64_t now_ms_;
     const CustomNames& names_;
     std::size_t others_ = 0;
-    const tools::CounterSample* software_ = nullptr;
-    const tools::CounterSample* protocol_ = nullptr;
+    const CounterSample* software_ = nullptr;
+    const CounterSample* protocol_ = nullptr;
     std::map<std::int32_t, std::int64_t> sessions_;  // by cluster id
     std::map<std::pair<std::int32_t, std::int32_t>, cluster::CommandLatency>
         latencies_;  // by service
@@ -425,12 +419,12 @@ class CounterMetrics {
 
 }  // namespace
 
-std::vector<tools::CounterSample> sample_in_order(const memory::CountersReader& counters) {
-    std::vector<tools::CounterSample> samples = tools::sample_counters(counters);
+std::vector<CounterSample> sample_in_order(const memory::CountersReader& counters) {
+    std::vector<CounterSample> samples = sample_counters(counters);
     for (const std::int32_t type :
          {kSubscriberPosition, kReceiverPosition, kReceiverHighWaterMark, kSenderPosition,
           kPublisherPosition, kSenderLimit, kPublisherLimit}) {
-        for (tools::CounterSample& sample : samples) {
+        for (CounterSample& sample : samples) {
             if (sample.type_id != type) continue;
             const std::int64_t value = counters.value(sample.id);
             if (counters.registration_id(sample.id) == sample.registration_id) sample.value = value;
@@ -439,8 +433,8 @@ std::vector<tools::CounterSample> sample_in_order(const memory::CountersReader& 
     return samples;
 }
 
-void add_counters(MetricSet& metrics, std::span<const tools::CounterSample> counters,
-                  std::int64_t now_ms, const CustomNames& names) {
+void add_counters(MetricSet& metrics, std::span<const CounterSample> counters, std::int64_t now_ms,
+                  const CustomNames& names) {
     CounterMetrics(metrics, counters, now_ms, names).add_all();
 }
 

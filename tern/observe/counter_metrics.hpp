@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "tern/memory/counters.hpp"
+#include "tern/observe/counter_samples.hpp"
 #include "tern/observe/custom_names.hpp"
 #include "tern/observe/metric_set.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
 
 namespace tern::observe {
 
@@ -21,12 +21,11 @@ inline constexpr std::size_t kMaxOthers = 1'000;
 
 /// sample_counters, and the positions of streams once more: those who follow before those whom they
 /// follow, so that nobody seems to be ahead (OBS-3.2).
-[[nodiscard]] std::vector<tools::CounterSample> sample_in_order(
-    const memory::CountersReader& counters);
+[[nodiscard]] std::vector<CounterSample> sample_in_order(const memory::CountersReader& counters);
 
 /// In order of id. `names`: for those that have none of their own.
-void add_counters(MetricSet& metrics, std::span<const tools::CounterSample> counters,
-                  std::int64_t now_ms, const CustomNames& names = {});
+void add_counters(MetricSet& metrics, std::span<const CounterSample> counters, std::int64_t now_ms,
+                  const CustomNames& names = {});
 
 /// What stands in a label behind `name`, up to `end`.
 [[nodiscard]] std::string_view word_after(std::string_view label, std::string_view name,

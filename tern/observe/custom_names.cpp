@@ -122,7 +122,7 @@ CustomNames::KeyLabel CustomNames::read_label(const std::string& field) {
     return {keep(std::string(name)), is_long, *offset};
 }
 
-bool CustomNames::add(MetricSet& metrics, const tools::CounterSample& counter) const {
+bool CustomNames::add(MetricSet& metrics, const CounterSample& counter) const {
     const auto found = entries_.find(counter.type_id);
     if (found == entries_.end()) return false;
     Labels labels;

@@ -15,8 +15,8 @@
 #include <string_view>
 #include <vector>
 
+#include "tern/observe/counter_samples.hpp"
 #include "tern/observe/metric_set.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
 
 namespace tern::observe {
 
@@ -29,7 +29,7 @@ class CustomNames {
     CustomNames& operator=(const CustomNames&) = delete;
 
     /// False when the type has no name here.
-    bool add(MetricSet& metrics, const tools::CounterSample& counter) const;
+    bool add(MetricSet& metrics, const CounterSample& counter) const;
 
   private:
     struct KeyLabel {

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
+#include "tern/observe/text.hpp"
 #include "tern/observe/web/http_message.hpp"
 #include "tern/platform/socket_address.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::observe {
 namespace {
@@ -42,10 +42,10 @@ std::vector<std::string> host_patterns(const std::vector<std::string>& words) {
         if (name == "*" || (!name.empty() && other == std::string::npos)) {
             patterns.push_back(name);
         } else if (!is_ip_address(name)) {
-            tools::warn(
+            warn(
                 "ignoring the host name '{}': expected a name such as api.example.com or "
                 "*.example.com, separated from the next by a comma",
-                tools::one_line(word));
+                one_line(word));
         }
     }
     return patterns;

@@ -8,8 +8,8 @@
 
 #include "tern/base/error.hpp"
 #include "tern/observe/host_names.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/idle_strategy.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::observe {
 namespace {
@@ -116,22 +116,19 @@ void OwnMetrics::start(std::vector<std::string> directories, const platform::Pla
     ExporterOptions exporter;
     exporter.add_own = std::move(add_own);
     exporter.directories = std::move(directories);
-    exporter.warn = [](const std::string& text) {
-        tools::warn("metrics: {}", tools::one_line(text));
-    };
+    exporter.warn = [](const std::string& text) { warn("metrics: {}", one_line(text)); };
     server_ = std::make_unique<Server>(options_, std::move(exporter), platform);
     tell_of(server_->service());
     runner_ = std::make_unique<platform::AgentRunner>(
-        *server_, platform::make_idle_strategy("backoff", ""), [](const std::exception& error) {
-            tools::warn("metrics: {}", tools::one_line(error.what()));
-        });
+        *server_, platform::make_idle_strategy("backoff", ""),
+        [](const std::exception& error) { warn("metrics: {}", one_line(error.what())); });
     runner_->start();
 }
 
 void tell_of(const MetricsService& service, std::string_view what, std::string_view path) {
     const std::string url = service.url() + std::string(path);
-    tools::say("{} at {}", what, url);
-    if (service.is_public()) tools::warn("anyone who can reach {} can read the {}", url, what);
+    say("{} at {}", what, url);
+    if (service.is_public()) warn("anyone who can reach {} can read the {}", url, what);
 }
 
 }  // namespace tern::observe

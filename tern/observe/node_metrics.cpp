@@ -17,13 +17,13 @@
 #include "tern/memory/loss_report.hpp"
 #include "tern/observe/cluster_view.hpp"
 #include "tern/observe/counter_metrics.hpp"
+#include "tern/observe/difference.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/observe/life.hpp"
 #include "tern/observe/own_counters.hpp"
 #include "tern/observe/socket_drops.hpp"
 #include "tern/observe/text_values.hpp"
 #include "tern/platform/try_open_mapped.hpp"
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/stat/difference.hpp"
 
 namespace tern::observe {
 namespace {
@@ -81,9 +81,7 @@ constexpr std::size_t kLargeCatalog = 10'000;  // recordings
 constexpr std::int64_t kCatalogGoodNs = 10 * kNanosPerSecond;
 
 /// Modulo 2^64, as difference().
-std::int64_t sum(std::int64_t a, std::int64_t b) {
-    return tools::difference(a, tools::difference(0, b));
-}
+std::int64_t sum(std::int64_t a, std::int64_t b) { return difference(a, difference(0, b)); }
 
 double seconds(std::int64_t epoch_ms) { return static_cast<double>(epoch_ms) * kSecondsPerMilli; }
 
@@ -127,9 +125,8 @@ Recordings read_catalog(platform::Storage& storage, const std::string& directory
             found.start_positions[recording.recording_id] = recording.start_position;
         } else {
             ++found.stopped;
-            found.stopped_bytes =
-                sum(found.stopped_bytes,
-                    tools::difference(recording.stop_position, recording.start_position));
+            found.stopped_bytes = sum(
+                found.stopped_bytes, difference(recording.stop_position, recording.start_position));
         }
     }
     return found;
@@ -151,7 +148,7 @@ const Recordings& CatalogCache::recordings(const std::string& directory,
 }
 
 double NodeMetrics::age_s(std::int64_t epoch_ms) const {
-    return std::max(0.0, seconds(tools::difference(platform_.clock.epoch_ms(), epoch_ms)));
+    return std::max(0.0, seconds(difference(platform_.clock.epoch_ms(), epoch_ms)));
 }
 
 void NodeMetrics::add_driver(const std::string& directory) {
@@ -159,7 +156,7 @@ void NodeMetrics::add_driver(const std::string& directory) {
         metrics_.add(kDriverUp, {}, 0);
         return;
     }
-    const tools::DriverFiles files(platform_.storage, directory);
+    const DriverFiles files(platform_.storage, directory);
     const memory::CncFile& cnc = files.cnc();
     const bool is_alive = life_of(cnc, platform_) == Life::alive;
     metrics_.add(kDriverUp, {}, is_alive ? 1 : 0);
@@ -180,7 +177,7 @@ void NodeMetrics::add_driver(const std::string& directory) {
 void NodeMetrics::add_socket_drops(std::int64_t driver_pid) {
     const SocketDrops drops = socket_drops(platform_.storage, driver_pid);
     std::set<std::string> told;  // several channels may share a socket
-    for (const tools::CounterSample& counter : counters_) {
+    for (const CounterSample& counter : counters_) {
         if (counter.type_id != memory::counter_type::kLocalSocketAddress) continue;
         const auto key = memory::parse_socket_address_key(counter.key);
         if (!key) continue;
@@ -221,13 +218,13 @@ void NodeMetrics::add_recordings(const std::string& directory, std::int64_t arch
     metrics_.add(kRecordings, {{"archive_id", id}, {"state", "stopped"}}, recordings.stopped);
     metrics_.add(kRecordings, {{"archive_id", id}, {"state", "invalid"}}, recordings.invalid);
     std::int64_t bytes = recordings.stopped_bytes;
-    for (const tools::CounterSample& counter : counters_) {
+    for (const CounterSample& counter : counters_) {
         if (counter.type_id != memory::counter_type::kRecordingPosition) continue;
         const auto key = memory::parse_recording_position_key(counter.key);
         if (!key || key->archive_id != archive_id) continue;
         const auto start = recordings.start_positions.find(key->recording_id);
         if (start != recordings.start_positions.end()) {
-            bytes = sum(bytes, tools::difference(counter.value, start->second));
+            bytes = sum(bytes, difference(counter.value, start->second));
         }
     }
     metrics_.add(kRecordedBytes, {{"archive_id", id}}, bytes);
@@ -252,7 +249,7 @@ void NodeMetrics::add_member(const std::string& directory, const memory::Cluster
     }
     add_error_log(mark.error_log(), of_component);
     if (mark.component() == ClusterComponent::container) return;
-    if (const tools::CounterSample* const errors =
+    if (const CounterSample* const errors =
             OwnCounters(counters_, fields.cluster_id)
                 .find(memory::counter_type::kConsensusModuleErrorCount)) {
         metrics_.add(kClusterInfo,
@@ -285,10 +282,10 @@ void NodeMetrics::add_snapshot(const std::string& directory, std::int32_t cluste
         metrics_.add(kSnapshotPosition, labels, position);
         metrics_.add(kSnapshotTime, labels, cluster_seconds(snapshots.front().timestamp));
     }
-    if (const tools::CounterSample* const commit =
+    if (const CounterSample* const commit =
             OwnCounters(counters_, cluster_id).find(memory::counter_type::kClusterCommitPosition)) {
         metrics_.add(kSinceSnapshot, labels,
-                     std::max<std::int64_t>(0, tools::difference(commit->value, position)));
+                     std::max<std::int64_t>(0, difference(commit->value, position)));
     }
 }
 

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "tern/observe/component_files.hpp"
+#include "tern/observe/counter_samples.hpp"
 #include "tern/observe/custom_names.hpp"
 #include "tern/observe/metric_set.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
 
 namespace tern::observe {
 
@@ -72,7 +72,7 @@ class NodeMetrics {
     platform::Platform platform_;
     CatalogCache& catalogs_;
     const CustomNames& names_;
-    std::vector<tools::CounterSample> counters_;  // of a driver that lives, else none
+    std::vector<CounterSample> counters_;  // of a driver that lives, else none
 };
 
 }  // namespace tern::observe

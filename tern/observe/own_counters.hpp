@@ -6,7 +6,7 @@
 #include <span>
 
 #include "tern/base/bytes.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
 namespace tern::observe {
 
@@ -15,17 +15,16 @@ template <typename Id>
 class OwnCounters {
   public:
     /// `counters` have to outlive this.
-    OwnCounters(std::span<const tools::CounterSample> counters, Id id)
-        : counters_(counters), id_(id) {}
+    OwnCounters(std::span<const CounterSample> counters, Id id) : counters_(counters), id_(id) {}
 
-    [[nodiscard]] bool owns(const tools::CounterSample& counter, std::int32_t type_id) const {
+    [[nodiscard]] bool owns(const CounterSample& counter, std::int32_t type_id) const {
         return counter.type_id == type_id && load<Id>(counter.key.data()) == id_;
     }
     /// The latest of this type, or null: for some seconds those of one that was killed are there,
     /// too.
-    [[nodiscard]] const tools::CounterSample* find(std::int32_t type_id) const {
-        const tools::CounterSample* latest = nullptr;
-        for (const tools::CounterSample& each : counters_) {
+    [[nodiscard]] const CounterSample* find(std::int32_t type_id) const {
+        const CounterSample* latest = nullptr;
+        for (const CounterSample& each : counters_) {
             if (!owns(each, type_id)) continue;
             if (latest == nullptr || each.registration_id >= latest->registration_id) {
                 latest = &each;
@@ -35,11 +34,11 @@ class OwnCounters {
     }
     [[nodiscard]] std::int64_t count(std::int32_t type_id) const {
         return std::ranges::count_if(
-            counters_, [&](const tools::CounterSample& each) { return owns(each, type_id); });
+            counters_, [&](const CounterSample& each) { return owns(each, type_id); });
     }
 
   private:
-    std::span<const tools::CounterSample> counters_;
+    std::span<const CounterSample> counters_;
     Id id_;
 };
 

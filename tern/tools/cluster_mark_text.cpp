@@ -2,7 +2,7 @@
 
 #include <fmt/format.h>
 
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 

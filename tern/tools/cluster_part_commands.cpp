@@ -16,14 +16,14 @@
 #include "tern/node/runtime/service_process.hpp"
 #include "tern/node/service_replay.hpp"
 #include "tern/node/shared_event_log.hpp"
+#include "tern/observe/error_lines.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/error_lines.hpp"
 #include "tern/tools/sql/sql_service.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -12,6 +12,7 @@
 #include "tern/cluster/tool/recording_log_rewrite.hpp"
 #include "tern/cluster/tool/snapshot_fallback.hpp"
 #include "tern/observe/life.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster_mark_text.hpp"
@@ -19,7 +20,6 @@
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/error_text.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

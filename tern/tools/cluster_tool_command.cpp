@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/directory_argument.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

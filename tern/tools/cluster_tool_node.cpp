@@ -8,6 +8,7 @@
 #include "tern/archive/client/archive_client.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/observe/life.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/try_open_mapped.hpp"
@@ -16,7 +17,6 @@
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/driver_files.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {

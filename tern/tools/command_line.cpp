@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "tern/node/runtime/misspelling.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 namespace {

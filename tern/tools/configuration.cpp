@@ -9,10 +9,10 @@
 #include "tern/node/member_directory.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/property_text.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/settings/upstream_profiles.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

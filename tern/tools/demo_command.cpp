@@ -10,13 +10,13 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/demo/demo_client.hpp"
 #include "tern/tools/demo/demo_cluster.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

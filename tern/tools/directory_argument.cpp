@@ -7,9 +7,9 @@
 #include "tern/cluster/tool/cluster_directory.hpp"
 #include "tern/node/member_directory.hpp"
 #include "tern/node/runtime/misspelling.hpp"
+#include "tern/observe/driver_files.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

@@ -11,14 +11,14 @@
 #include "tern/node/runtime/own_hosts.hpp"
 #include "tern/node/runtime/service_process.hpp"
 #include "tern/node/runtime/thread_room.hpp"
+#include "tern/observe/driver_profile.hpp"
 #include "tern/observe/metrics_service.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/driver_profile.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

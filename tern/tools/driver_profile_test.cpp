@@ -1,4 +1,4 @@
-#include "tern/tools/driver_profile.hpp"
+#include "tern/observe/driver_profile.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

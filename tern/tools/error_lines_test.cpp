@@ -1,4 +1,4 @@
-#include "tern/tools/error_lines.hpp"
+#include "tern/observe/error_lines.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,7 +4,7 @@
 
 #include "tern/base/append_format.hpp"
 #include "tern/memory/distinct_error_log.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 

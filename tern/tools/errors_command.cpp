@@ -4,6 +4,7 @@
 
 #include "tern/node/member_directory.hpp"
 #include "tern/observe/life.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/error_logs.hpp"
@@ -13,7 +14,6 @@
 #include "tern/tools/stat/driver_documents.hpp"
 #include "tern/tools/stat/driver_view.hpp"
 #include "tern/tools/stat/watch_tables.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -1,11 +1,11 @@
 // tern ping and pong: round trips (TLG-15.2).
 
 #include "tern/node/runtime/misspelling.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/samples/ping.hpp"
 #include "tern/tools/samples/pong.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -3,11 +3,11 @@
 #include <fmt/format.h>
 
 #include "tern/node/runtime/misspelling.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/samples/record.hpp"
 #include "tern/tools/samples/replay.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

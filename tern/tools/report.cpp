@@ -6,13 +6,13 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/observe/life.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/platform/posix/terminal.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/stat/driver_view.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/tools/watch/watch_screen.hpp"
 
 namespace tern::tools {

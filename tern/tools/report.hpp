@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
+#include "tern/observe/driver_files.hpp"
 #include "tern/tools/directory_argument.hpp"
-#include "tern/tools/driver_files.hpp"
 #include "tern/tools/watch/watch_table.hpp"
 #include "tern/tools/watch/watch_view.hpp"
 

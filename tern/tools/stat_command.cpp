@@ -1,6 +1,7 @@
 // tern stat: the counters of a running driver (TLG-2).
 
 #include "tern/base/properties.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/report.hpp"
@@ -9,7 +10,6 @@
 #include "tern/tools/stat/driver_view.hpp"
 #include "tern/tools/stat/lonely_ends.hpp"
 #include "tern/tools/stat/watch_tables.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

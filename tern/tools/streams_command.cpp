@@ -4,6 +4,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "tern/observe/text.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/report.hpp"
@@ -14,7 +15,6 @@
 #include "tern/tools/stat/loss_table.hpp"
 #include "tern/tools/stat/streams_report.hpp"
 #include "tern/tools/stat/watch_tables.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -9,9 +9,9 @@
 #include <memory>
 
 #include "tern/base/error.hpp"
+#include "tern/observe/driver_files.hpp"
+#include "tern/observe/error_lines.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/error_lines.hpp"
 
 namespace tern::tools {
 namespace {

@@ -6,8 +6,8 @@
 #include "tern/base/error.hpp"
 #include "tern/base/utf8.hpp"
 #include "tern/node/event_text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

@@ -8,9 +8,9 @@
 #include "tern/node/gateway/gateway.hpp"
 #include "tern/node/gateway/own_certificate.hpp"
 #include "tern/node/private_driver.hpp"
+#include "tern/observe/error_lines.hpp"
 #include "tern/platform/lending_runner.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
-#include "tern/tools/error_lines.hpp"
 
 namespace tern::node::gateway {
 namespace {
@@ -29,8 +29,8 @@ std::size_t connection_limit(const GatewaySettings& settings) {
     const std::int64_t reserved =
         std::min(settings.is_in_member ? kMemberDescriptors : kOwnDescriptors, limit * 3 / 4);
     if (limit - reserved < settings.max_connections)
-        tools::say("the limit of {} open files leaves room for {} HTTP connections", limit,
-                   limit - reserved);
+        say("the limit of {} open files leaves room for {} HTTP connections", limit,
+            limit - reserved);
     return static_cast<std::size_t>(std::min(limit - reserved, settings.max_connections));
 }
 
@@ -52,7 +52,7 @@ class GatewayThread final : private Agent {
     GatewayThread(const GatewaySettings& settings, const platform::SocketAddress& address,
                   GatewayCounters& counters, const platform::Platform& platform)
         : clock_(platform.clock),
-          errors_(platform.clock, tools::fallback_logger(Properties())),
+          errors_(platform.clock, fallback_logger(Properties())),
           driver_(settings.driver, client_context(), platform),
           certificate_(settings.certificate_paths, platform.storage),
           budget_{.limit = static_cast<std::size_t>(settings.max_buffered_bytes)},
@@ -90,8 +90,8 @@ class GatewayThread final : private Agent {
             address, connection_limit(settings), clock_, counters,
             [this] { return std::make_unique<Exchange>(site_); }});
         counters.port = server_->port();
-        tools::say("HTTP API at {}://{}", settings.uses_tls() ? "https" : "http",
-                   address.with_port(server_->port()).to_string());
+        say("HTTP API at {}://{}", settings.uses_tls() ? "https" : "http",
+            address.with_port(server_->port()).to_string());
         runner_ = std::make_shared<platform::LendingRunner>(static_cast<Agent&>(*this), clock_,
                                                             std::ref(errors_));
         runner_->start();
@@ -125,7 +125,7 @@ class GatewayThread final : private Agent {
         site_.own_tls = certificate_.context();
         if (const auto problem = site_.access.users ? site_.access.users->reload() : "";
             !problem.empty())
-            tools::warn("{}", tools::one_line(problem));
+            warn("{}", one_line(problem));
     }
 
     client::Context client_context() {
@@ -174,7 +174,7 @@ class GatewayThread final : private Agent {
     const platform::Clock& clock_;
     std::int64_t stop_ns_ = 0;
     std::int64_t next_reload_ns_ = INT64_MIN;
-    tools::ErrorLines errors_;
+    ErrorLines errors_;
     PrivateDriver driver_;
     OwnCertificate certificate_;
     BufferBudget budget_;

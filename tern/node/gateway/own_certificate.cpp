@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "tern/driver/security/certificates.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::node::gateway {
 
@@ -36,7 +36,7 @@ void OwnCertificate::use(const std::optional<std::string>& authority,
     authority_ = authority;
     certificate_ = certificate;
     key_ = key;
-    if (is_renewal) tools::say("the HTTP API has loaded its changed certificate files");
+    if (is_renewal) say("the HTTP API has loaded its changed certificate files");
 }
 
 /// The two parts are independent, so that a broken key cannot delay the removal of an authority.
@@ -60,7 +60,7 @@ void OwnCertificate::reload(std::int64_t epoch_s) {
         problem = fmt::format("the HTTP API keeps its previous certificate: {}", error.what());
     }
     if (std::exchange(problem_, problem) != problem && !problem.empty())
-        tools::warn("{}", tools::one_line(problem));
+        warn("{}", one_line(problem));
 }
 
 }  // namespace tern::node::gateway

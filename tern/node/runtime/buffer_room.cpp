@@ -6,8 +6,8 @@
 #include <span>
 #include <string_view>
 
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/driver_files.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::node {
 namespace {
@@ -59,8 +59,7 @@ std::int64_t size_of(const std::string& path, platform::Storage& storage) {
 }  // namespace
 
 std::int64_t room_for_driver(const Properties& properties, platform::Platform platform) {
-    const std::string directory =
-        properties.get("aeron.dir", tools::default_aeron_directory(platform));
+    const std::string directory = properties.get("aeron.dir", default_aeron_directory(platform));
     return platform.storage.free_space(directory) + size_of(directory, platform.storage);
 }
 
@@ -75,8 +74,7 @@ std::string choose_node_buffers(Properties& properties, std::int64_t room) {
 }
 
 void tell_of_short_buffers(const std::string& chosen) {
-    if (!chosen.empty())
-        tools::say("the driver's directory has little free space, so using {}", chosen);
+    if (!chosen.empty()) say("the driver's directory has little free space, so using {}", chosen);
 }
 
 }  // namespace tern::node

@@ -3,8 +3,8 @@
 #include <ranges>
 #include <vector>
 
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/network.hpp"
-#include "tern/tools/text.hpp"
 
 #ifdef TERN_WITH_XDP
 #include "tern/platform/xdp/libraries.hpp"
@@ -33,7 +33,7 @@ platform::Platform DriverNetwork::start(platform::Platform platform) {
 #ifdef TERN_WITH_XDP
 std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& sockets) const {
     if (!platform::xdp::libraries().are_complete) {
-        tools::warn("AF_XDP is unavailable, so streams use sockets: install libxdp.so.1");
+        warn("AF_XDP is unavailable, so streams use sockets: install libxdp.so.1");
         platform::xdp::give_up_rights();
         return nullptr;
     }
@@ -42,7 +42,7 @@ std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& 
         names.emplace_back(std::string_view(name));
     }
     const auto notice = [](const std::string& interface, const std::string& text) {
-        tools::warn("{}: {}", tools::printable(interface), tools::printable(text));
+        warn("{}: {}", printable(interface), printable(text));
     };
     auto network = std::make_unique<platform::xdp::XdpNetwork>(names, sockets, notice);
     bool is_any_past = false;
@@ -52,8 +52,7 @@ std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& 
             continue;
         }
         is_any_past = true;
-        tools::say("{}: AF_XDP kernel bypass enabled: streams go past the kernel",
-                   tools::printable(name));
+        say("{}: AF_XDP kernel bypass enabled: streams go past the kernel", printable(name));
         if (!warning.empty()) notice(name, warning);
     }
     platform::xdp::give_up_rights();
@@ -61,7 +60,7 @@ std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& 
 }
 #else
 std::unique_ptr<platform::Network> DriverNetwork::open_cards(platform::Network& /*sockets*/) const {
-    tools::warn("AF_XDP is unavailable, so streams use sockets: build Tern with libxdp's headers");
+    warn("AF_XDP is unavailable, so streams use sockets: build Tern with libxdp's headers");
     return nullptr;
 }
 #endif

@@ -8,7 +8,7 @@
 #include "tern/node/member_settings.hpp"
 #include "tern/node/runtime/buffer_room.hpp"
 #include "tern/node/runtime/thread_room.hpp"
-#include "tern/tools/driver_profile.hpp"
+#include "tern/observe/driver_profile.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::node {
@@ -23,7 +23,7 @@ constexpr std::int64_t kMemberWindow = 4 << 20;
 constexpr std::int64_t kWindowsPerTerm = 16;
 
 std::string choose_profile_and_threads(Properties& properties, int cpus) {
-    std::string profile = tools::apply_driver_profile(properties, cpus);
+    std::string profile = apply_driver_profile(properties, cpus);
     // A node takes the driver's threading mode from its own setting.
     if (!profile.empty() && properties.find("aeron.threading.mode") == "DEDICATED" &&
         !properties.find("tern.node.threading")) {

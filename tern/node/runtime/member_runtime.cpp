@@ -23,11 +23,11 @@
 #include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/runtime/unknown_settings.hpp"
 #include "tern/node/source_ports.hpp"
+#include "tern/observe/error_lines.hpp"
 #include "tern/observe/metrics_service.hpp"
 #include "tern/platform/posix/descriptor_limit.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/stop_flag.hpp"
-#include "tern/tools/error_lines.hpp"
 
 namespace tern::node {
 namespace {
@@ -61,15 +61,15 @@ void check_settings(const Properties& properties, const NodeContext& context,
 }
 
 void log_start(const NodeContext& context, const std::string& service, std::int64_t pid) {
-    tools::say("node started, pid {}", pid);
-    tools::say("  media driver      {}", context.driver.aeron_directory);
-    tools::say("  archive           {}", context.archive.archive_directory);
-    tools::say("  consensus module  {}, member {} of {}", context.module.cluster_directory,
-               context.module.member_id, context.module.cluster_members);
+    say("node started, pid {}", pid);
+    say("  media driver      {}", context.driver.aeron_directory);
+    say("  archive           {}", context.archive.archive_directory);
+    say("  consensus module  {}, member {} of {}", context.module.cluster_directory,
+        context.module.member_id, context.module.cluster_members);
     if (!context.container && context.module.service_count > 0) {
-        tools::say("waiting for {} service container(s) to attach", context.module.service_count);
+        say("waiting for {} service container(s) to attach", context.module.service_count);
     } else if (context.container && service != kProgramService) {
-        tools::say("  service           {} (built in)", service);
+        say("  service           {} (built in)", service);
     }
 }
 
@@ -77,8 +77,7 @@ void log_start(const NodeContext& context, const std::string& service, std::int6
 void await_successor(const ClusteredNode& node, const platform::Clock& clock) {
     constexpr std::int64_t kLongestWaitNs = 45 * kNanosPerSecond;  // systemd allows a stop 60 s.
     if (!node.awaits_successor()) return;
-    tools::say(
-        "asked to stop; leading on for up to {} s, until a follower has finished its snapshot",
+    say("asked to stop; leading on for up to {} s, until a follower has finished its snapshot",
         kLongestWaitNs / kNanosPerSecond);
     const std::int64_t deadline_ns = clock.nano_time() + kLongestWaitNs;
     while (node.awaits_successor() && clock.nano_time() < deadline_ns)
@@ -122,13 +121,13 @@ std::string run_nodes(NodeContext context, ServiceProcess<Stop>& process,
         const bool is_curable = is_restart_needed.exchange(false) || node->is_failure_curable();
         if (!node->ended() || !is_curable || ++restarts.count > kMaxRestarts) {
             process.closing();
-            tools::say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
+            say("{}, closing", node->ended() ? "node has stopped" : "asked to stop");
             gateway.stop();
             node->close();
             return node->failure();
         }
         stop.lower();  // From here on, only a signal raises it.
-        tools::say("restarting the node");
+        say("restarting the node");
         process.restarting();
         node->close();
         if (directory) directory->restore_files();
@@ -181,8 +180,8 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     DriverNetwork network(properties);
     OwnGateway gateway(GatewaySettings::of_member(properties, context, platform));
     observe::OwnMetrics metrics(properties);
-    tools::ErrorLines errors(platform.clock, tools::fallback_logger(properties));
-    tools::ErrorLines callback_errors(platform.clock, tools::fallback_logger(properties));
+    ErrorLines errors(platform.clock, fallback_logger(properties));
+    ErrorLines callback_errors(platform.clock, fallback_logger(properties));
     OwnHosts hosts(properties);
     auto source_ports = SourcePorts::from_properties(properties);
     Restarts restarts{before.restarts, restarts_by_exec(program, properties)};
@@ -196,9 +195,9 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
         context.container->make_service = keeping_exception(make_service, factory_error);
     context.error_handler = std::ref(errors);
     context.callback_error_handler = std::ref(callback_errors);
-    context.archive.event_sink = [](std::string_view line) { tools::say("archive: {}", line); };
+    context.archive.event_sink = [](std::string_view line) { say("archive: {}", line); };
     log_elections(context.module);
-    context.on_service_progress = [](std::string_view line) { tools::say("{}", line); };
+    context.on_service_progress = [](std::string_view line) { say("{}", line); };
     context.on_blocked_close = [&](const std::string& failure) {
         if (!process.stop().is_raised()) return;  // A restart can wait.
         errors(Error(failure));
@@ -219,7 +218,7 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     context.module.has_faulty_http_authority = [&] { return gateway.has_faulty_authority(); };
     if (directory) {
         directory->claim();
-        tools::say("{}", directory->describe());
+        say("{}", directory->describe());
     }
     metrics.start({context.module.cluster_directory, context.archive.archive_directory}, platform,
                   [&](auto& set) { gateway.add_metrics(set); });
@@ -228,13 +227,13 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
                   {platform.clock, sockets, platform.storage, platform.random, platform.system},
                   directory, gateway, restarts, [&](const NodeContext& started) {
                       log_start(started, service, platform.system.process_id());
-                      if (!plan.profile.empty()) tools::say("profile: {}", plan.profile);
+                      if (!plan.profile.empty()) say("profile: {}", plan.profile);
                   });
     if (factory_error) std::rethrow_exception(factory_error);
     throw_any_failure(std::move(failure));
     if (restarts.is_exec_due)
         return RestartNote{restarts.count, gateway.port(), metrics.port(), cluster_directory};
-    tools::say("node closed");
+    say("node closed");
     return std::nullopt;
 }
 

@@ -6,7 +6,7 @@
 #include <array>
 #include <utility>
 
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::node {
@@ -126,8 +126,8 @@ void warn_of_misspelt_parameters(const std::string& channel) {
         const std::vector<std::string> words = one_slip_from(name);
         const auto meant = std::ranges::find_if(words, is_parameter);
         if (meant == words.end()) return;
-        tools::warn("{} is not a channel parameter; it has no effect in {}: did you mean {}?", name,
-                    channel, *meant);
+        warn("{} is not a channel parameter; it has no effect in {}: did you mean {}?", name,
+             channel, *meant);
     });
 }
 

@@ -10,8 +10,8 @@
 #include "tern/node/security_settings.hpp"
 #include "tern/observe/host_names.hpp"
 #include "tern/observe/metrics_service.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/observe/web/http_message.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::node {
 namespace {
@@ -154,8 +154,8 @@ void OwnGateway::start(const platform::Platform& platform) {
                             "Use 127.0.0.1 instead, or --http-insecure if you trust the network",
                             settings_.address));
         }
-        tools::warn("the HTTP API on {} is not encrypted{}", settings_.address,
-                    settings_.users_file.empty() ? ", and admits everybody" : "");
+        warn("the HTTP API on {} is not encrypted{}", settings_.address,
+             settings_.users_file.empty() ? ", and admits everybody" : "");
     }
     if (!address.is_loopback() && settings_.uses_tls() && settings_.users_file.empty() &&
         !settings_.has_callers_to_check()) {

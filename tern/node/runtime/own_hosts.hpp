@@ -21,9 +21,9 @@
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/driver/context.hpp"
 #include "tern/driver/name_resolver.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::node {
@@ -77,7 +77,7 @@ class OwnHosts {
         const std::int64_t begin_ns = platform.clock.nano_time();
         for (const std::string& host : hosts_) {
             if (timeout_ns_ > 0 && !await_host(host, begin_ns, platform, stop)) {
-                tools::say("asked to stop while resolving host name {}", host);
+                say("asked to stop while resolving host name {}", host);
                 return false;
             }
         }
@@ -131,18 +131,17 @@ class OwnHosts {
             const auto* answer = look_up->answer();
             if (answer == nullptr) break;
             if (answer->has_value() || is_known_to_driver(host, platform)) {
-                if (!is_first) tools::say("host name {} resolves now", host);
+                if (!is_first) say("host name {} resolves now", host);
                 return true;
             }
             if (is_first) {
-                tools::warn("{}; retrying for up to {} (tern.host.resolve.timeout)",
-                            answer->error(), format_duration_ns(timeout_ns_));
+                warn("{}; retrying for up to {} (tern.host.resolve.timeout)", answer->error(),
+                     format_duration_ns(timeout_ns_));
             }
             if (stop.wait(kRetryNs)) return false;
         }
-        tools::warn(
-            "host name {} did not resolve within {}; check DNS and the configured endpoints", host,
-            format_duration_ns(timeout_ns_));
+        warn("host name {} did not resolve within {}; check DNS and the configured endpoints", host,
+             format_duration_ns(timeout_ns_));
         return true;
     }
 

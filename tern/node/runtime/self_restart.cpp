@@ -6,8 +6,8 @@
 
 #include "tern/base/error.hpp"
 #include "tern/node/runtime/own_gateway.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/signals.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::node {
 namespace {
@@ -68,7 +68,7 @@ void exec_or_log_failure(const OwnProgram& program, const std::string& note) {
     try {
         program.exec(note);
     } catch (const Error& failure) {
-        tools::complain("{}", failure.what());
+        complain("{}", failure.what());
         throw;
     }
 }

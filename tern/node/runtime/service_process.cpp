@@ -4,8 +4,8 @@
 #include <variant>
 
 #include "tern/observe/component_files.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/observe/life.hpp"
-#include "tern/tools/driver_files.hpp"
 
 namespace tern::node {
 namespace {
@@ -19,7 +19,7 @@ bool is_own_and_silent(const auto& file, const std::string& /*directory*/,
 bool is_own_and_silent(std::monostate /*driver*/, const std::string& directory,
                        const platform::Platform& platform) {
     try {
-        return is_own_and_silent(tools::DriverFiles(platform.storage, directory).cnc(), directory,
+        return is_own_and_silent(DriverFiles(platform.storage, directory).cnc(), directory,
                                  platform);
     } catch (const Error&) {  // A separate driver is starting, or has stopped.
         return false;

@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/service_manager.hpp"
 #include "tern/platform/posix/signals.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::node {
 
@@ -33,7 +33,7 @@ class ServiceProcess {
   public:
     explicit ServiceProcess(const platform::Platform& platform, Stop& stop = Stop::of_process())
         : platform_(platform), stop_(stop), manager_(platform.system) {
-        tools::begin_log();
+        begin_log();
     }
 
     [[nodiscard]] Stop& stop() noexcept { return stop_; }

@@ -7,7 +7,7 @@
 
 #include "tern/driver/configuration.hpp"
 #include "tern/node/runtime/misspelling.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::node {
 namespace {
@@ -42,16 +42,14 @@ void report_missing_event_logs(const Properties& properties) {
             return Properties::fold(other) == Properties::fold(name);
         });
         if (!is_asked_for) continue;
-        tools::say("{}={}: no event log is written", name,
-                   tools::printable(properties.get(name, "")));
+        say("{}={}: no event log is written", name, printable(properties.get(name, "")));
     }
 }
 
 }  // namespace
 
 void refuse_unknown_settings(const Properties& properties, bool shares_environment) {
-    for (const std::string& warning : properties.warnings())
-        tools::warn("{}", tools::printable_lines(warning));
+    for (const std::string& warning : properties.warnings()) warn("{}", printable_lines(warning));
     report_missing_event_logs(properties);
     // Tern 1.1 needs it, and a member keeps its settings through an upgrade and a rollback.
     static_cast<void>(properties.find("tern.cluster.builtin.exactly.once"));
@@ -65,7 +63,7 @@ void refuse_unknown_settings(const Properties& properties, bool shares_environme
                             shares_environment ? "program" : "command (--help lists its settings)",
                             did_you_mean(meant)));
         }
-        if (meant) tools::warn("{} is not a setting{}", name, did_you_mean(meant));
+        if (meant) warn("{} is not a setting{}", name, did_you_mean(meant));
     }
     warn_of_unknown(driver::unknown_driver_settings(properties), "a driver", properties);
     for (const std::string_view name : kChannels) {
@@ -76,8 +74,8 @@ void refuse_unknown_settings(const Properties& properties, bool shares_environme
 void warn_of_unknown(const std::vector<std::string>& names, std::string_view component,
                      const Properties& properties) {
     for (const std::string& name : names) {
-        tools::warn("{} is not a setting of {}; it has no effect{}", name, component,
-                    did_you_mean(meant_setting(name, properties)));
+        warn("{} is not a setting of {}; it has no effect{}", name, component,
+             did_you_mean(meant_setting(name, properties)));
     }
 }
 

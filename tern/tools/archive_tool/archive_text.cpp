@@ -9,7 +9,7 @@
 #include "tern/archive/catalog_layout.hpp"
 #include "tern/archive/catalog_record.hpp"
 #include "tern/base/append_format.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 

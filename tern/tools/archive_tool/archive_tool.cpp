@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <array>
 
+#include "tern/observe/text.hpp"
 #include "tern/tools/archive_tool/archive_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

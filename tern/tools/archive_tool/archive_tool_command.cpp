@@ -4,12 +4,12 @@
 
 #include <iostream>
 
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/terminal.hpp"
 #include "tern/tools/archive_tool/archive_tool.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/directory_argument.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

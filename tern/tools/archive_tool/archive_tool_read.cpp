@@ -6,6 +6,7 @@
 
 #include "tern/archive/catalog_record.hpp"
 #include "tern/memory/cnc_file.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/archive_tool/archive_text.hpp"
 #include "tern/tools/archive_tool/archive_tool.hpp"
 #include "tern/tools/archive_tool/archive_tool_commands.hpp"
@@ -13,7 +14,6 @@
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/error_text.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "tern/base/duration.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 

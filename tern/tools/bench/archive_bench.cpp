@@ -11,13 +11,13 @@
 
 #include "tern/archive/catalog.hpp"
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/archive_process.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/recording.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools::bench {
 namespace {

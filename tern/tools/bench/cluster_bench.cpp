@@ -11,6 +11,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/bare_quorum.hpp"
 #include "tern/tools/bench/bare_syncs.hpp"
@@ -28,7 +29,6 @@
 #include "tern/tools/bench/sustained_load.hpp"
 #include "tern/tools/bench/warm_memory.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools::bench {
 namespace {

@@ -8,12 +8,12 @@
 #include <nlohmann/json.hpp>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/echo.hpp"
 #include "tern/tools/bench/node_process.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools::bench {
 namespace {

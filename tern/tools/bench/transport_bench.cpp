@@ -9,12 +9,12 @@
 #include <optional>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/bench_client.hpp"
 #include "tern/tools/bench/benches.hpp"
 #include "tern/tools/bench/driver_process.hpp"
 #include "tern/tools/bench/transport.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools::bench {
 namespace {

@@ -6,11 +6,11 @@
 #include <memory>
 
 #include "tern/driver/security/tls.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/certs/authority_directory.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

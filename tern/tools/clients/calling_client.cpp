@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "tern/cluster/tool/status_poll.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/wire/channel_uri_builder.hpp"
 
 namespace tern::tools {

@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "tern/observe/text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

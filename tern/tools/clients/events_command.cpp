@@ -6,9 +6,9 @@
 
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/node/event_text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {

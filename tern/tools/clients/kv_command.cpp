@@ -4,11 +4,11 @@
 
 #include <cstdio>
 
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/terminal.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/clients/kv_text.hpp"
 #include "tern/tools/command.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {

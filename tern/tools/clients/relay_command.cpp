@@ -5,11 +5,11 @@
 #include "tern/cluster/backup/backup_origin.hpp"
 #include "tern/cluster/event_relay.hpp"
 #include "tern/node/event_text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/archive_command.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

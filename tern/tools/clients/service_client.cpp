@@ -8,12 +8,12 @@
 #include "tern/client/aeron.hpp"
 #include "tern/memory/cnc_file.hpp"
 #include "tern/node/security_settings.hpp"
+#include "tern/observe/driver_files.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/configuration.hpp"
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {

@@ -7,11 +7,11 @@
 #include <utility>
 
 #include "tern/cluster/control/client.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/cluster/operations.hpp"
 #include "tern/tools/cluster/remote_cluster.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -6,10 +6,10 @@
 #include "tern/memory/cnc_file.hpp"
 #include "tern/memory/counter.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/try_open_mapped.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

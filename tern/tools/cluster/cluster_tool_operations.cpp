@@ -9,10 +9,10 @@
 #include "tern/cluster/control/client.hpp"
 #include "tern/cluster/tool/member_state_edits.hpp"
 #include "tern/node/member_directory.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/cluster_tool.hpp"
 #include "tern/tools/cluster_tool_commands.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -7,7 +7,7 @@
 #include "tern/base/append_format.hpp"
 #include "tern/base/error.hpp"
 #include "tern/cluster/cluster_types.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/wire/cluster_client_messages.hpp"
 #include "tern/wire/cluster_snapshot_messages.hpp"
 

@@ -15,7 +15,7 @@
 #include "tern/cluster/service/call_limits.hpp"
 #include "tern/cluster/service_versions.hpp"
 #include "tern/node/member_list.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -1,10 +1,10 @@
 // tern status: the members of a cluster and their condition, from any machine.
 
+#include "tern/observe/text.hpp"
 #include "tern/tools/cluster/remote_cluster.hpp"
 #include "tern/tools/cluster/status_report.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -9,7 +9,7 @@
 #include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/observe/cluster_view.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/watch/screen_text.hpp"
 
 namespace tern::tools {

@@ -2,11 +2,11 @@
 
 #include <utility>
 
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/console_pages.hpp"
 #include "tern/tools/console/served_nodes.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

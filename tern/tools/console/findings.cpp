@@ -8,7 +8,7 @@
 #include <set>
 
 #include "tern/base/error.hpp"
-#include "tern/tools/driver_files.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/tools/stat/lonely_ends.hpp"
 
 namespace tern::tools::console {

@@ -8,9 +8,9 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
+#include "tern/observe/difference.hpp"
 #include "tern/observe/log_positions.hpp"
 #include "tern/observe/own_counters.hpp"
-#include "tern/tools/stat/difference.hpp"
 
 namespace tern::tools::console {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "tern/base/bytes.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
 namespace tern::tools::console {
 

@@ -19,8 +19,8 @@
 #include <vector>
 
 #include "tern/observe/component_files.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/platform/platform.hpp"
-#include "tern/tools/driver_files.hpp"
 #include "tern/tools/health/stall_watch.hpp"
 
 namespace tern::tools::console {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
-#include "tern/tools/stat/difference.hpp"
+#include "tern/observe/difference.hpp"
 
 namespace tern::tools::console {
 namespace {

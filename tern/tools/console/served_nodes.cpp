@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "tern/node/runtime/service_process.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -7,11 +7,11 @@
 #include "tern/base/agent.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/agent_runner.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/tools/console/status_document.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools::console {
 namespace {

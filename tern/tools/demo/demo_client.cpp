@@ -9,7 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/driver/configuration.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "tern/base/error.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/network.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

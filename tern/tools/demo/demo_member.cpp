@@ -15,7 +15,7 @@
 #include "tern/cluster/cluster_types.hpp"
 #include "tern/cluster/recording_log.hpp"
 #include "tern/memory/counter_types.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/wire/data_header.hpp"
 
 namespace tern::tools {

@@ -15,10 +15,10 @@
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/observe/cluster_view.hpp"
 #include "tern/observe/component_files.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/observe/life.hpp"
 #include "tern/observe/own_counters.hpp"
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 namespace {

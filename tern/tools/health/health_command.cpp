@@ -6,6 +6,7 @@
 #include <algorithm>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/thread.hpp"
 #include "tern/platform/posix/time_limit.hpp"
@@ -13,7 +14,6 @@
 #include "tern/tools/directory_argument.hpp"
 #include "tern/tools/health/health.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -12,12 +12,12 @@
 #include "tern/cluster/log/typed_number.hpp"
 #include "tern/cluster/restore/recording_extent.hpp"
 #include "tern/node/stored_member.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/directory_argument.hpp"
 #include "tern/tools/log/log_text.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

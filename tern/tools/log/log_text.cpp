@@ -10,8 +10,8 @@
 #include "tern/cluster/client/call_envelope.hpp"
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/node/event_text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {

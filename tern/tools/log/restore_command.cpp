@@ -4,6 +4,7 @@
 #include "tern/cluster/whole_file.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/stored_member.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/terminal.hpp"
 #include "tern/tools/archive_tool/progress.hpp"
@@ -14,7 +15,6 @@
 #include "tern/tools/log/log_text.hpp"
 #include "tern/tools/log/restore_point.hpp"
 #include "tern/tools/report.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -3,6 +3,7 @@
 #include "tern/cluster/log/stored_store.hpp"
 #include "tern/cluster/store/checkpoint/page_pool.hpp"
 #include "tern/node/stored_member.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/platform/posix/terminal.hpp"
@@ -11,7 +12,6 @@
 #include "tern/tools/json.hpp"
 #include "tern/tools/log/log_command.hpp"
 #include "tern/tools/report.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -3,11 +3,11 @@
 #include <set>
 
 #include "tern/base/bytes.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command_line.hpp"
 #include "tern/tools/manual/manual.hpp"
 #include "tern/tools/settings/setting_list.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

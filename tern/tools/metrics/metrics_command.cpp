@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "tern/observe/exporter.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/console/served_nodes.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/metrics/alerts.hpp"
 #include "tern/tools/metrics/dashboard.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -8,9 +8,9 @@
 #include "tern/archive/error_codes.hpp"
 #include "tern/base/duration.hpp"
 #include "tern/node/security_settings.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -4,8 +4,8 @@
 
 #include <utility>
 
+#include "tern/observe/text.hpp"
 #include "tern/tools/samples/verified_message.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -6,8 +6,8 @@
 #include <nlohmann/json.hpp>
 
 #include "tern/base/duration.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/wire/archive_messages.hpp"
 
 namespace tern::tools {

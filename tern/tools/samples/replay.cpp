@@ -10,10 +10,10 @@
 #include "tern/base/duration.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/random.hpp"
 #include "tern/platform/socket_address.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {

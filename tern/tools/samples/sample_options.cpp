@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "tern/observe/text.hpp"
 #include "tern/tools/command_line.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/wire/channel_uri.hpp"
 
 namespace tern::tools {

@@ -7,9 +7,9 @@
 #include "tern/base/duration.hpp"
 #include "tern/driver/configuration.hpp"
 #include "tern/memory/cnc_file.hpp"
+#include "tern/observe/driver_files.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -12,11 +12,11 @@
 #include "tern/client/aeron.hpp"
 #include "tern/driver/media_driver.hpp"
 #include "tern/node/runtime/driver_network.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/platform.hpp"
 #include "tern/platform/posix/signals.hpp"
 #include "tern/tools/samples/sample_options.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 

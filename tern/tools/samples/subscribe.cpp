@@ -5,8 +5,8 @@
 #include <algorithm>
 
 #include "tern/node/event_text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/json.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {

@@ -24,10 +24,10 @@
 #include "tern/node/runtime/self_restart.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
+#include "tern/observe/driver_profile.hpp"
+#include "tern/observe/error_lines.hpp"
 #include "tern/observe/metrics_service.hpp"
 #include "tern/tools/cluster_tool.hpp"
-#include "tern/tools/driver_profile.hpp"
-#include "tern/tools/error_lines.hpp"
 
 namespace tern::tools {
 namespace {

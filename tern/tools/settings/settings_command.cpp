@@ -1,10 +1,10 @@
 // tern settings: every setting that there is, with its default and what it means.
 
+#include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 #include "tern/tools/settings/setting_list.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -7,10 +7,10 @@
 #include <cctype>
 
 #include "tern/node/event_text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/sql/sql_arguments.hpp"
-#include "tern/tools/text.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {

@@ -7,8 +7,8 @@
 
 #include "tern/base/append_format.hpp"
 #include "tern/memory/counter_types.hpp"
-#include "tern/tools/stat/difference.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/difference.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 

@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "tern/tools/stat/stream_counters.hpp"
+#include "tern/observe/stream_counters.hpp"
 
 namespace tern::tools {
 

@@ -12,7 +12,7 @@
 #include "tern/base/error.hpp"
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
-#include "tern/tools/stat/stream_counters.hpp"
+#include "tern/observe/stream_counters.hpp"
 
 namespace tern::tools {
 namespace {

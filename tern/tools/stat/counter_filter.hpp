@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
 namespace tern::tools {
 

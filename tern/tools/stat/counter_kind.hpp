@@ -4,7 +4,7 @@
 
 #include <cstdint>
 
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
 namespace tern::tools {
 

@@ -5,8 +5,8 @@
 #include <span>
 #include <string>
 
+#include "tern/observe/counter_samples.hpp"
 #include "tern/tools/stat/counter_filter.hpp"
-#include "tern/tools/stat/counter_samples.hpp"
 
 namespace tern::tools {
 

@@ -6,7 +6,7 @@
 #include <nlohmann/json_fwd.hpp>
 #include <span>
 
-#include "tern/tools/driver_files.hpp"
+#include "tern/observe/driver_files.hpp"
 #include "tern/tools/error_logs.hpp"
 #include "tern/tools/stat/counter_filter.hpp"
 

@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <nlohmann/json.hpp>
 
+#include "tern/observe/difference.hpp"
 #include "tern/observe/life.hpp"
-#include "tern/tools/stat/difference.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 namespace {

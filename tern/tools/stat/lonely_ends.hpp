@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "tern/tools/driver_files.hpp"
-#include "tern/tools/stat/stream_counters.hpp"
+#include "tern/observe/driver_files.hpp"
+#include "tern/observe/stream_counters.hpp"
 
 namespace tern::tools {
 

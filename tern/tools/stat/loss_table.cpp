@@ -9,7 +9,7 @@
 
 #include "tern/base/append_format.hpp"
 #include "tern/memory/loss_report.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/watch/screen_text.hpp"
 
 namespace tern::tools {

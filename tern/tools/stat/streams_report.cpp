@@ -5,7 +5,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tern/base/append_format.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 namespace tern::tools {
 

@@ -6,7 +6,7 @@
 #include <span>
 #include <string>
 
-#include "tern/tools/stat/stream_counters.hpp"
+#include "tern/observe/stream_counters.hpp"
 
 namespace tern::tools {
 

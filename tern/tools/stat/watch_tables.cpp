@@ -14,10 +14,10 @@
 #include "tern/memory/counter_types.hpp"
 #include "tern/memory/distinct_error_log.hpp"
 #include "tern/memory/loss_report.hpp"
+#include "tern/observe/difference.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/stat/backlog_report.hpp"
 #include "tern/tools/stat/counter_kind.hpp"
-#include "tern/tools/stat/difference.hpp"
-#include "tern/tools/text.hpp"
 
 namespace tern::tools {
 namespace {

@@ -5,10 +5,10 @@
 #include <span>
 #include <vector>
 
+#include "tern/observe/stream_counters.hpp"
 #include "tern/tools/error_logs.hpp"
 #include "tern/tools/stat/counter_filter.hpp"
 #include "tern/tools/stat/lonely_ends.hpp"
-#include "tern/tools/stat/stream_counters.hpp"
 #include "tern/tools/watch/watch_table.hpp"
 
 namespace tern::tools {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
-#include "tern/tools/stat/difference.hpp"
+#include "tern/observe/difference.hpp"
 
 namespace tern::tools {
 

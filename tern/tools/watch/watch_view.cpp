@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "tern/base/error.hpp"
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/tools/watch/screen_text.hpp"
 
 namespace tern::tools {

@@ -7,7 +7,7 @@
 #include "tern/memory/cnc_file.hpp"
 #include "tern/platform/platform.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 /// AERON_DIR, or the default directory of this user (TRN-2.1): /dev/shm/aeron-<user> on Linux.
 [[nodiscard]] std::string default_aeron_directory(platform::Platform& platform);
@@ -38,4 +38,4 @@ class DriverFiles {
     std::unique_ptr<memory::CncFile> cnc_;
 };
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -11,7 +11,7 @@
 
 #include "tern/base/escaped.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 /// 1234567 -> "1,234,567".
 [[nodiscard]] std::string group_thousands(std::int64_t value);
@@ -79,4 +79,4 @@ void warn(fmt::format_string<Arguments...> format, Arguments&&... arguments) {
 /// ConfigurationError, 1 for any other, 0 for none.
 [[nodiscard]] int guarded(const std::function<void()>& action);
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 struct StreamCounter {
     std::int32_t counter_id = 0;
@@ -48,4 +48,4 @@ struct Stream {
 [[nodiscard]] std::vector<Stream> group_by_stream(std::span<const CounterSample> counters,
                                                   bool (*wanted)(std::int32_t type_id) noexcept);
 
-}  // namespace tern::tools
+}  // namespace tern

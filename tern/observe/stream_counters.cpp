@@ -1,4 +1,4 @@
-#include "tern/tools/stat/stream_counters.hpp"
+#include "tern/observe/stream_counters.hpp"
 
 #include <algorithm>
 #include <map>
@@ -8,7 +8,7 @@
 #include "tern/memory/counter_keys.hpp"
 #include "tern/memory/counter_types.hpp"
 
-namespace tern::tools {
+namespace tern {
 namespace {
 
 using namespace memory::counter_type;
@@ -74,4 +74,4 @@ std::vector<Stream> group_by_stream(std::span<const CounterSample> counters,
     return streams;
 }
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -16,7 +16,7 @@
 
 #include "tern/base/properties.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 inline constexpr std::string_view kProfileProperty = "tern.driver.profile";
 
@@ -80,4 +80,4 @@ inline std::string apply_driver_profile(Properties& properties, int cpus) {
     return text;
 }
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -1,9 +1,9 @@
-#include "tern/tools/stat/counter_samples.hpp"
+#include "tern/observe/counter_samples.hpp"
 
 #include <algorithm>
 #include <utility>
 
-namespace tern::tools {
+namespace tern {
 
 std::vector<CounterSample> sample_counters(const memory::CountersReader& counters) {
     std::vector<CounterSample> samples;
@@ -25,4 +25,4 @@ std::vector<CounterSample> sample_counters(const memory::CountersReader& counter
     return samples;
 }
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -1,4 +1,4 @@
-#include "tern/tools/driver_files.hpp"
+#include "tern/observe/driver_files.hpp"
 
 #include <fmt/format.h>
 
@@ -8,7 +8,7 @@
 #include "tern/memory/loss_report.hpp"
 #include "tern/platform/try_open_mapped.hpp"
 
-namespace tern::tools {
+namespace tern {
 namespace {
 
 constexpr int kMajorShift = 16;
@@ -83,4 +83,4 @@ std::unique_ptr<platform::Mapping> DriverFiles::loss_report() const {
     return mapping;
 }
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -1,4 +1,4 @@
-#include "tern/tools/text.hpp"
+#include "tern/observe/text.hpp"
 
 #include <fmt/chrono.h>
 #include <fmt/format.h>
@@ -15,7 +15,7 @@
 #include "tern/platform/posix/clock.hpp"
 #include "tern/platform/posix/log_output.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 std::string group_thousands(std::int64_t value) {
     std::string digits = fmt::format("{}", value);
@@ -135,4 +135,4 @@ int guarded(const std::function<void()>& action) {
     }
 }
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -10,7 +10,7 @@
 #include "tern/base/bytes.hpp"
 #include "tern/memory/counters.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 struct CounterSample {
     std::int32_t id = 0;
@@ -27,4 +27,4 @@ struct CounterSample {
 /// while it was being read is left out (TRN-9.4).
 [[nodiscard]] std::vector<CounterSample> sample_counters(const memory::CountersReader& counters);
 
-}  // namespace tern::tools
+}  // namespace tern

@@ -19,10 +19,10 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/error.hpp"
 #include "tern/base/properties.hpp"
+#include "tern/observe/text.hpp"
 #include "tern/platform/clock.hpp"
-#include "tern/tools/text.hpp"
 
-namespace tern::tools {
+namespace tern {
 
 /// `aeron.fallback.logger`, for ErrorLines.
 [[nodiscard]] inline std::FILE* fallback_logger(const Properties& properties) {
@@ -100,4 +100,4 @@ class ErrorLines {
     Kind overflow_;
 };
 
-}  // namespace tern::tools
+}  // namespace tern
