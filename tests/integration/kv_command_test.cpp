@@ -54,6 +54,14 @@ TEST_F(ServiceCommands, WorkWithAnAeronDirectoryThatIsNotAscii) {
     end();
 }
 
+TEST_F(ServiceCommands, KvSendsNothingToAnotherService) {
+    start("counter");
+    EXPECT_THAT(expect({"kv", "put", "colour", "green"}, 1), HasSubstr("a different service"));
+    EXPECT_THAT(expect({"kv", "watch", "--timeout", "5"}, 1), HasSubstr("a different service"));
+    EXPECT_EQ(expect({"counter", "read"}, 0), "0\n");
+    end();
+}
+
 TEST_F(ServiceCommands, KvReportsAValueThatIsTooLongForTheLog) {
     start("kv");
     EXPECT_THAT(expect({"kv", "put", "key", std::string(20'000, 'x')}, 1),
@@ -94,7 +102,8 @@ TEST_F(ServiceCommands, KvReadsChangesAndWatches) {
     }
     EXPECT_THAT(expect({"counter", "add", "5"}, 1), HasSubstr("a different service"));
     end();
-    EXPECT_THAT(expect({"kv", "get", "colour", "--timeout", "1"}, 1), HasSubstr("within 1s"));
+    EXPECT_THAT(expect({"kv", "get", "colour", "--timeout", "1"}, 1),
+                HasSubstr("timed out after 1s"));
 }
 
 TEST_F(ServiceCommands, KvKeepsEveryByte) {

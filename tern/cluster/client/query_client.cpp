@@ -129,7 +129,7 @@ int QueryClient::poll_connection(std::int64_t now_ns) {
         timeouts_ += was_open ? 1U : 0U;
         end = {QueryStatus::unavailable,
                was_open ? "it has not replied, so its service is busy or it cannot reach a quorum"
-                        : "it is down, in an election, or runs a release without queries"};
+                        : "it is down, in an election, or runs Aeron"};
     }
     if (!end) return work;
     try_next_member(*end, now_ns);

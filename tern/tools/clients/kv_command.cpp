@@ -124,6 +124,7 @@ std::int64_t begin_watch(const KvOptions& options, ServiceClient& client, std::i
 }
 
 int watch(const KvOptions& options) {
+    CallingClient(options.service).require_service("kv", sizeof(KvStatus));
     ServiceClient client(options.service);
     std::int64_t position = -1;
     try {
