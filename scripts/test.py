@@ -179,7 +179,7 @@ def release(tier: Tier) -> None:
 
 def interop(tier: Tier) -> None:
     environment = java("tshark")
-    tier.build("debug", "interop_tests")
+    tier.build("debug", "interop_tests", "example_visitors_client")
     subprocess.run(["./dev", "prometheus"], cwd=ROOT, check=True)
     upstream = [
         "java",

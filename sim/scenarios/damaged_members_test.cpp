@@ -42,12 +42,16 @@ class FirstSegment {
         return positions;
     }
 
-    /// Flips one of the first 64 bytes' bits: half of them are the header's.
+    /// Flips one of the first 64 bytes' bits, apart from the padding. Half of them are the
+    /// header's.
     void flip_bit_of(Run& run, std::int64_t frame) {
         member_.node->set_may_fail(true);
-        const auto bit = run.prng().between({0, 8 * 64 - 1});
-        run.tell(fmt::format("bit {} of the frame at {} of {} flips", bit, frame, path_));
+        auto bit = run.prng().between({0, 8 * 64 - 1});
         with_file([&](platform::File& file) {
+            std::int32_t length = 0;
+            (void)file.read_at(frame, std::as_writable_bytes(std::span(&length, 1)));
+            bit %= 8 * std::int64_t{std::clamp(length, 32, 64)};
+            run.tell(fmt::format("bit {} of the frame at {} of {} flips", bit, frame, path_));
             std::byte byte{};
             (void)file.read_at(frame + bit / 8, {&byte, 1});
             byte ^= static_cast<std::byte>(1 << (bit % 8));

@@ -190,20 +190,21 @@ class SimulatedGateway {
         node::GatewayCounters counters;
         http::BufferBudget budget;
         http::Site site{{}, {}, platform.clock, budget, counters};
-        http::Exchange exchange(site);
+        std::optional<http::Exchange> exchange(site);
         http::Gateway gateway(
             {context_, aeron, platform, [this](int) { program_.pause(); }, 5 * kNanosPerSecond},
             budget);
         while (program_.pause()) {
             site.access.anonymous = caller_;
-            exchange.receive(std::exchange(request_, {}));
-            if (auto operation = exchange.advance()) {
+            exchange->receive(std::exchange(request_, {}));
+            if (auto operation = exchange->advance()) {
                 gateway.submit(std::move(*operation),
-                               [&](auto response) { exchange.respond(std::move(response)); });
+                               [&](auto response) { exchange->respond(std::move(response)); });
             }
             gateway.poll();
-            response_ += exchange.output();
-            exchange.on_sent(exchange.output().size());
+            response_ += exchange->output();
+            exchange->on_sent(exchange->output().size());
+            if (exchange->state() == http::Exchange::State::closing) exchange.emplace(site);
         }
     }
 

@@ -239,6 +239,7 @@ void MembersStage::serve_again(std::string_view when) {
 }
 
 void MembersStage::lose(Member& member, bool by_death) {
+    watch_terms();  // A dead member can no longer show which terms it has stored.
     lost_ = &member;
     if (by_death) return member.node->kill();
     run_.tell(member.host->name() + " is cut off from the others");

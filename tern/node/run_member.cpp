@@ -73,6 +73,7 @@ MemberEnd log_failure(int exit_code, const std::exception& error) {
 ReplayOptions read_replay_options(int argc, const char* const* argv,
                                   const platform::Platform& platform) {
     std::vector<cluster::SettingFlag> flags;
+    flags.reserve(kReplayFlags.size());
     for (const ReplayFlag& each : kReplayFlags) flags.push_back(each.flag);
     return replay_options_from(cluster::read_program_arguments(argc, argv, flags, platform));
 }

@@ -48,7 +48,7 @@ std::optional<std::string> named_directory(const DirectoryArgument& argument) {
 std::string driver_directory(const DirectoryArgument& argument, platform::Platform& platform) {
     const auto named = named_directory(argument);
     if (!named) return default_aeron_directory(platform);
-    const std::string directory = observe::cluster_directory_of(*named, platform.storage);
+    std::string directory = observe::cluster_directory_of(*named, platform.storage);
     if (directory == *named) return directory;
     const cluster::ClusterDirectory member(platform.storage, directory);
     return member.open_module().fields().aeron_directory;

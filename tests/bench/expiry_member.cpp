@@ -76,7 +76,7 @@ void add_keys(const cluster::ClusterClientContext& context, std::size_t count) {
     const auto client =
         tern::node::exactly_once_client(context, {.on_result = on_result, .timeout_ns = kDayNs});
     for (std::size_t sent = 1; sent <= count; ++sent) {
-        while (!client->call_async(kCommand, {.key = random_key()})) client->wait();
+        while (!client->call_async(tern::as_bytes(kCommand), {.key = random_key()})) client->wait();
         if (sent % 1'000'000 == 0) fmt::print(stderr, "{} of {} keys\n", sent, count);
     }
     while (client->pending() > 0) client->wait();

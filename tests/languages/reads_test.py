@@ -58,7 +58,7 @@ def check_reads(members, expected):
     streams = []
     for member in members:
         failure = json.loads(ask(member, "ada", "query", "?"))
-        assert failure["error"] == "failed" and "the only query" in failure["message"], failure
+        assert failure["error"] == "failed" and "`tern errors`" in failure["message"], failure
         for user in ("ada", "bob"):
             assert ask(member, user, "query", "count") == f"{user}:{len(expected)}"
         streams.append(json.loads(ask(member, "ada", "events"))["events"])

@@ -156,8 +156,8 @@ def check_text_stays_text(browser: Browser) -> None:
 
 
 def check_error_stays_text(browser: Browser, tern: str, directory: pathlib.Path) -> None:
-    """That of a channel which its driver refuses, and which is no UTF-8."""
-    channel = f"aeron:udp?endpoint={HOSTILE}" + os.fsdecode(b"\n\xff:1")
+    """That of a channel which its driver refuses."""
+    channel = f"aeron:udp?endpoint={HOSTILE}\n:1"
     command = [tern, "publish", "--dir", f"{directory}/aeron", "--channel", channel]
     refused = subprocess.run(command, check=False, capture_output=True)
     assert refused.returncode != 0

@@ -77,8 +77,10 @@ class Cluster:
         )
 
     def add(self, number: int) -> None:
+        """Sends a plain message. With calls, the members would differ in their outcomes first."""
         ingress = ",".join(endpoints(member)["ingress"] for member in self._nodes)
-        self._run("counter", "add", str(number), "--endpoints", ingress).check_returncode()
+        client = pathlib.Path(self._tern).with_name("example_visitors_client")
+        subprocess.run([client, ingress, f"{number:08}"], check=True, stdout=subprocess.DEVNULL)
 
     def take_snapshot(self) -> int:
         """Returns its log position."""

@@ -168,7 +168,7 @@ def test_the_blocking_client(endpoints):
         assert other.call("a", key="k") == count
         with refused(tern.NotAppliedError, tern.Refusal.KEY_REUSED):
             other.call("b", key="k")
-        with pytest.raises(tern.QueryFailedError, match="the only query"):
+        with pytest.raises(tern.QueryFailedError, match="`tern errors` on member 0"):
             client.query("?")
         reply, cursor = client.read("count")
         assert reply == b":" + count

@@ -113,7 +113,7 @@ fn a_client_reads_from_a_real_member() -> Result<()> {
     assert_eq!(client.call_with_key("a", "k")?, b"1");
     assert_eq!(Client::new(&site.members)?.call_with_key("a", "k")?, b"1");
     assert_error(client.call_with_key("a", ""), ErrorKind::InvalidInput, &["is empty"]);
-    assert_error(client.query("?"), ErrorKind::QueryFailed, &["the only query"]);
+    assert_error(client.query("?"), ErrorKind::QueryFailed, &["`tern errors`"]);
 
     let state = client.read("count")?;
     assert_eq!(state.reply, b":1");
