@@ -135,15 +135,22 @@ class ClusterRollbackWithCalls : public ClusterRollback,
                                  "set-limit", "key_timeout", "15s"}),
                     0);
     }
-    /// Calls are still in flight when it returns.
+    /// Calls are still in flight when it returns. They are paced, because no member can catch up
+    /// with a leader whose service is as slow as its own and always busy.
     void call_until(const std::function<bool()>& is_done) {
         constexpr std::int64_t kOne = 1;
         const ConstBytes command = is_sql() ? as_bytes("UPDATE total SET n = n + 1 RETURNING n")
                                             : std::as_bytes(std::span(&kOne, 1));
         const auto least = total_ + kReplies;
+        constexpr std::int64_t kIntervalNs = kNanosPerSecond / 2000;
+        const auto& clock = rig_.platform().clock;
+        std::int64_t next_ns = clock.nano_time();
         rig_.await("the replies", [&] {
             client_->poll();
-            while (client_->call_async(command, {.key = std::to_string(keys_)})) ++keys_;
+            for (; next_ns < clock.nano_time() &&
+                   client_->call_async(command, {.key = std::to_string(keys_)});
+                 next_ns += kIntervalNs)
+                ++keys_;
             return total_ >= least && is_done();
         });
         const std::int64_t acknowledged = total_;
