@@ -1,4 +1,4 @@
-"""Opens the directories that earlier releases wrote for Python services (tests/stored/README.md).
+"""Opens the directories whose checks need the Python package (tests/stored/README.md).
 
 Their ports are fixed, so each check runs in namespaces of its own.
 """
@@ -19,7 +19,12 @@ UNSHARE = ["unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc"
     reason="this machine allows no mount namespaces",
 )
 @pytest.mark.parametrize(
-    ("name", "check"), [("data4-91b661f4", "stored_notes"), ("data5-7bb46a4a", "stored_depot")]
+    ("name", "check"),
+    [
+        ("data4-91b661f4", "stored_notes"),
+        ("data5-7bb46a4a", "stored_depot"),
+        ("data6-9d15cce6", "stored_due_keys"),
+    ],
 )
 def test_a_stored_cluster_keeps_every_value(name, check, tmp_path):
     archive = HERE.parents[2] / "tests/stored" / f"{name}.tar.xz"
