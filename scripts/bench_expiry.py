@@ -16,6 +16,7 @@ from pathlib import Path
 from bench_common import ROOT, Members, output_of
 
 PATIENCE_S = 1200
+KINDS = ["memory", "store"]
 LOWERED = {"max_event_bytes": "1m", "client_timeout": "2s", "key_timeout": "2s"}
 
 
@@ -43,6 +44,7 @@ def measure(options: argparse.Namespace, kind: str) -> dict[str, float]:
         print(f"filling the tables ({kind})", file=sys.stderr)
         output_of(program, "fill", address, str(options.percent))
         figures = {"full": longest_wait({}), "all due": longest_wait(LOWERED)}
+        print(f"{figures}; restarting the member", file=sys.stderr)
         member.kill()
         member.wait()
         member = start()
@@ -59,19 +61,21 @@ def main() -> None:
     parser.add_argument("--dir", type=Path, default=ROOT / "build", help="where the data goes")
     parser.add_argument("--bin", type=Path, help="has tern and expiry_member; default: build them")
     parser.add_argument("-D", dest="settings", action="append", default=[], type="-D{}".format)
+    parser.add_argument("--only", choices=KINDS, help="measure one kind of service")
     parser.add_argument("--json", action="store_true")
     options = parser.parse_args()
     if options.bin is None:
         build = [str(ROOT / "dev"), "build", "release", "tern", "expiry_member"]
         subprocess.run(build, check=True, stdout=sys.stderr)
         options.bin = ROOT / "build/release/bin"
-    results = {kind: measure(options, kind) for kind in ["memory", "store"]}
+    results = {kind: measure(options, kind) for kind in KINDS if options.only in (None, kind)}
     if options.json:
         print(json.dumps(results))
         return
-    print("| Longest wait of a call, ms | In memory | With a store |\n| --- | --: | --: |")
-    for row in results["memory"]:
-        print(f"| {row} | {results['memory'][row]:.0f} | {results['store'][row]:.0f} |")
+    print("| Longest wait of a call, ms | Full | All due | After a replay |")
+    print("| --- | --: | --: | --: |")
+    for kind, figures in results.items():
+        print(f"| {kind} |", *(f"{wait:.0f} |" for wait in figures.values()))
 
 
 if __name__ == "__main__":
