@@ -219,8 +219,9 @@ def check_commands(browser: Browser, tern: str, console: str, leader: int) -> No
     assert commands() == 0
     ingress = ",".join(endpoints(member)["ingress"] for member in range(3))
     sent = 3
+    plain_client = pathlib.Path(tern).with_name("example_visitors_client")
     for _ in range(sent):
-        subprocess.run([tern, "counter", "add", "0", "--endpoints", ingress], check=True)
+        subprocess.run([plain_client, ingress, "8 letters"], check=True, stdout=subprocess.DEVNULL)
     await_that(f"a count of {sent} commands", lambda: commands() == sent)
     await_text(browser, r"Commands per second\n.*\n.*\npeak (?:[1-9]|0\.[1-9])")
 
