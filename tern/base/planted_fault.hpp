@@ -302,6 +302,16 @@
     X(checkpoint_during_snapshot, "cluster", "a large checkpoint begins while clients wait")       \
     X(appointed_leader_steps_down, "cluster", "a stall deposes the only possible leader")          \
     X(full_disk_at_snapshot_fatal, "cluster", "a member exits although it can free space")         \
+    X(reply_before_changes_commit, "cluster", "the leader replies before its changes commit")      \
+    X(query_sees_uncommitted, "cluster", "a query shows changes that are not committed")           \
+    X(deposed_leader_keeps_changes, "cluster", "a deposed leader keeps its uncommitted work")      \
+    X(unfinished_changes_kept, "cluster", "a new term continues an unfinished series")             \
+    X(snapshot_before_changes, "cluster", "a snapshot follows entries without outcomes")           \
+    X(stale_page_cache, "cluster", "a follower's SQLite keeps pages that have changed")            \
+    X(failed_script_raises_version, "cluster", "a failed script still raises the version")         \
+    X(fatal_command_repeated, "cluster", "a command that kills leaders is always run")             \
+    X(refusal_keeps_effects, "cluster", "a refused command keeps its timers and events")           \
+    X(refusal_not_remembered, "cluster", "a key's refusal is repeated as a success")               \
     X(stored_keys_forgotten, "cluster", "keys that were moved to the store are not found")         \
     X(stored_events_deleted, "cluster", "events in the store are deleted too early")               \
     X(joining_member_outrun, "cluster", "the log that a joining member needs is deleted")          \

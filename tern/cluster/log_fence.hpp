@@ -13,10 +13,12 @@ namespace tern::cluster {
 
 /// Format 1 adds extended calls, format 2 the entries of outcome_messages.hpp, and format 3 that of
 /// batch_entry.hpp. From format 4 on, each entry does a bounded amount of work on the tables.
+/// Format 5 adds the changes of a store, and only a cluster with a store begins it.
 inline constexpr std::int32_t kExtendedCallsFormat = 1;
 inline constexpr std::int32_t kOutcomesFormat = 2;
 inline constexpr std::int32_t kBatchesFormat = 3;
 inline constexpr std::int32_t kBoundedWorkFormat = 4;
+inline constexpr std::int32_t kChangesFormat = 5;
 /// The newest log format that this release reads.
 inline constexpr std::int32_t kLogFormat = kBoundedWorkFormat;
 /// The previous release reads this format, so a cluster that is held at it can be rolled back.
