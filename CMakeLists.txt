@@ -60,7 +60,7 @@ set(cluster_service service/.* store/.* mark_file_places.cpp)
 find_path(TERN_SQLITE_INCLUDE_DIR sqlite3.h)
 if(NOT TERN_SQLITE_INCLUDE_DIR)
     message(STATUS "sqlite3.h was not found, so services cannot have a store. Install libsqlite3-dev.")
-    set(unused_store_files store/sql.*)
+    set(unused_store_files "store/(sql|deterministic/|plain/).*")
 endif()
 
 # A new version recompiles only this file.

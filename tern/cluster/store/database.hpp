@@ -31,16 +31,42 @@ class Database : public Store {
     struct Moment {
         std::int64_t log_position = 0;
         std::int64_t epoch_ms = 0;
+        // Only the plain rules use these:
+        std::int64_t time_limit_ns = 0;  ///< for all SQL of the entry or query; 0 is none
+        std::uint64_t random_seed = 0;
     };
 
     /// Commits what `entry` executes, or undoes it and lets the exception pass. Returns a hash of
-    /// the changed rows that does not depend on their order, or 0 if there are none.
+    /// the changed rows that does not depend on their order, or 0 if there are none. It is
+    /// always 0 under the plain rules.
     virtual std::uint64_t transact(Moment moment, FunctionRef<void()> entry) = 0;
     /// Runs a script as one transaction, without a limit on its steps. Returns the same hash.
     virtual std::uint64_t migrate(Moment moment, const std::string& script) = 0;
     /// The statements of `query` share one limit. Outside all three, statements can only read too.
     /// If `query` throws after a limit was exceeded, this throws QueryLimitError instead.
     virtual void read(Moment moment, FunctionRef<void()> query) = 0;
+
+    /// Changes from the deterministic rules to the plain ones. Call it between entries. From then
+    /// on, pages change only during an entry, a script, or a statement of own_tables(). An entry
+    /// that is undone can still change free pages.
+    virtual void replicate_changes() = 0;
+    /// Call it between entries after writing to pages().file(). `is_replaced` says that the pages
+    /// may come from another history, in which the same schema cookie means another schema.
+    virtual void forget_pages(bool is_replaced) = 0;
+
+    // These need the plain rules. Each is one transaction, which an exception undoes.
+
+    /// Runs the script and then the callback, without a time limit. Foreign keys are off, and are
+    /// checked at the end. A statement after the line `-- backfill` is only checked and stored.
+    /// Earlier backfills are finished first, and it fails if they need more than 100 batches.
+    virtual void migrate(Moment moment, const std::string& script, FunctionRef<void()> then,
+                         bool is_dry_run) = 0;
+    [[nodiscard]] virtual bool has_backfill() = 0;
+    /// Runs the first stored backfill once, and removes it if it has changed no row.
+    virtual void continue_backfill(Moment moment) = 0;
+    /// If the store was last written by another version of SQLite, this rebuilds its partial
+    /// indexes and those on expressions and generated columns. Otherwise it writes nothing.
+    virtual void adapt_to_library() = 0;
 
     /// For Tern's own tables, whose names begin with `__tern_`. It may write only between entries.
     /// Its statements are neither counted nor hashed, and any failure is an AgentTermination.

@@ -357,6 +357,35 @@ TEST_F(StoreDatabase, StopsAtPagesThatAreNoDatabase) {
     EXPECT_THROW(write("SELECT 1"), AgentTermination);
 }
 
+TEST_F(StoreDatabase, FailsOnlyTheEntryThatMeetsAWrongIndex) {
+    db_->migrate({}, "CREATE TABLE t(a); CREATE INDEX i ON t(a + 111); INSERT INTO t VALUES (1)");
+    std::string bytes = saved(*db_);
+    bytes.replace(bytes.find("111"), 3, "222");
+    db_ = make_database(place_);
+    db_->load(as_bytes(bytes));
+    const auto careless = [&] {
+        db_->execute("INSERT INTO t VALUES (2)");
+        EXPECT_THROW(db_->execute("DELETE FROM t WHERE a = 1"), SqlError);
+    };
+    EXPECT_THAT([&] { entry(careless); }, ThrowsMessage<SqlError>(HasSubstr("REINDEX")));
+    write("REINDEX");
+    EXPECT_EQ(write("DELETE FROM t WHERE a > 0").changes, 1);
+}
+
+TEST_F(StoreDatabase, RunsAnOrdinaryMigrationFile) {
+    db_->migrate({},
+                 "CREATE TABLE p(id INTEGER PRIMARY KEY); INSERT INTO p VALUES (1);"
+                 "CREATE TABLE t(a REFERENCES p ON DELETE CASCADE); INSERT INTO t VALUES (1)");
+    db_->migrate({},
+                 "PRAGMA foreign_keys=OFF; BEGIN; CREATE TABLE q(id INTEGER PRIMARY KEY, b);"
+                 "INSERT INTO q SELECT id, 0 FROM p; DROP TABLE p; ALTER TABLE q RENAME TO p;"
+                 "PRAGMA foreign_key_check; COMMIT; PRAGMA foreign_keys=ON;");
+    EXPECT_THROW(db_->migrate({}, "PRAGMA foreign_keys=OFF; DELETE FROM p"), SqlError);
+    EXPECT_EQ(count(), 1);
+    write("DELETE FROM p");
+    EXPECT_EQ(count(), 0);
+}
+
 TEST_F(StoreDatabase, PutsThePagesOfAFailedCheckpointIntoTheNext) {
     use_checkpoints();
     fill(400);

@@ -47,6 +47,16 @@ void SqliteConnection::check(int status) const {
     throw SqlError(sqlite().errmsg(get()), code);
 }
 
+void SqliteConnection::configure(int option, bool is_on) const noexcept {
+    sqlite().db_config(get(), option, is_on ? 1 : 0, nullptr);
+}
+
+bool SqliteConnection::is_configured(int option) const noexcept {
+    int is_on = 0;
+    sqlite().db_config(get(), option, -1, &is_on);
+    return is_on != 0;
+}
+
 void SqliteConnection::run_script(const std::string& sql) const {
     check(sqlite().exec(get(), sql.c_str(), nullptr, nullptr, nullptr));
 }
@@ -78,19 +88,34 @@ SqliteStatement::SqliteStatement(const SqliteConnection& connection, std::string
 
 void SqliteStatement::bind(std::span<const SqlParameter> parameters) {
     const int count = sqlite().bind_parameter_count(get());
-    if (count != std::ssize(parameters)) {
+    const bool are_named = !parameters.empty() && !parameters.front().name().empty();
+    if (!are_named && count != std::ssize(parameters)) {
         throw SqlError(fmt::format("the statement has {} parameters, but {} arguments were given",
                                    count, parameters.size()),
                        SQLITE_RANGE);
     }
-    for (int index = 0; const SqlParameter& parameter : parameters) {
-        const int status = std::visit(SqliteBinder{get(), ++index}, parameter.value());
+    for (int index = 1; index <= count; ++index) {
+        const SqlParameter& parameter = are_named ? find_named(parameters, index)
+                                                  : parameters[static_cast<std::size_t>(index - 1)];
+        const int status = std::visit(SqliteBinder{get(), index}, parameter.value());
         if (status == SQLITE_NOMEM) throw std::bad_alloc();
         if (status != SQLITE_OK) throw SqlError(sqlite().errstr(status), status);
     }
 }
 
-SqlResult SqliteStatement::run(std::span<const SqlParameter> parameters) {
+/// An argument's name may have the parameter's first character, such as the colon.
+const SqlParameter& SqliteStatement::find_named(std::span<const SqlParameter> parameters,
+                                                int index) const {
+    const char* const found = sqlite().bind_parameter_name(get(), index);
+    const std::string_view name = found == nullptr ? "?" : found;
+    for (const SqlParameter& parameter : parameters) {
+        if (found != nullptr && (parameter.name() == name || parameter.name() == name.substr(1)))
+            return parameter;
+    }
+    throw SqlError(fmt::format("no argument is named after the parameter {}", name), SQLITE_RANGE);
+}
+
+SqlResult SqliteStatement::run(std::span<const SqlParameter> parameters, std::size_t max_rows) {
     bind(parameters);
     const std::unique_ptr<sqlite3_stmt, int (*)(sqlite3_stmt*)> resetter(get(), sqlite().reset);
     SqlResult result{.columns = columns_};
@@ -101,6 +126,7 @@ SqlResult SqliteStatement::run(std::span<const SqlParameter> parameters) {
         row.reserve(columns_->size());
         for (int column = 0; column < std::ssize(*columns_); ++column)
             row.push_back(read(column, length));
+        if (result.rows.size() == max_rows) return result;
     }
     if (status != SQLITE_DONE) connection_.check(status);
     return result;

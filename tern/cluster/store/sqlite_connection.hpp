@@ -19,6 +19,9 @@ class SqliteConnection {
 
     [[nodiscard]] sqlite3* get() const noexcept { return handle_.get(); }
     void check(int status) const;
+    /// Sets and reads an SQLITE_DBCONFIG flag. A change makes SQLite prepare its statements again.
+    void configure(int option, bool is_on) const noexcept;
+    [[nodiscard]] bool is_configured(int option) const noexcept;
     /// Runs any number of statements.
     void run_script(const std::string& sql) const;
 
@@ -32,11 +35,13 @@ class SqliteStatement {
     SqliteStatement(const SqliteConnection& connection, std::string_view sql);
 
     [[nodiscard]] sqlite3_stmt* get() const noexcept { return handle_.get(); }
-    /// Runs it to its end. It does not set `changes`.
-    SqlResult run(std::span<const SqlParameter> parameters = {});
+    /// Runs it to its end, or to that many rows. It does not set `changes`.
+    SqlResult run(std::span<const SqlParameter> parameters = {}, std::size_t max_rows = SIZE_MAX);
 
   private:
     void bind(std::span<const SqlParameter> parameters);
+    [[nodiscard]] const SqlParameter& find_named(std::span<const SqlParameter> parameters,
+                                                 int index) const;
     [[nodiscard]] SqlValue read(int column, std::size_t& total_length) const;
 
     const SqliteConnection& connection_;

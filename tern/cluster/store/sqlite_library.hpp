@@ -19,7 +19,8 @@ namespace tern::cluster {
     X(stmt_isexplain) X(stmt_readonly) X(stmt_status) X(user_data) X(value_blob) X(value_bytes)    \
     X(value_double) X(value_int64) X(value_type) X(vfs_register) X(vfs_unregister)                \
     X(hard_heap_limit64) X(interrupt) X(memory_used) X(soft_heap_limit64) X(aggregate_context)     \
-    X(clear_bindings) X(create_window_function) X(result_subtype) X(value_subtype)
+    X(clear_bindings) X(create_window_function) X(result_subtype) X(value_subtype)                \
+    X(bind_parameter_name) X(db_status) X(free) X(libversion_number) X(malloc64) X(total_changes64)
 // clang-format on
 
 struct SqliteLibrary {

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <memory>
 
+#include "tern/cluster/store/canonical_pages.hpp"
+
 namespace tern::cluster {
 
 /// SQLite allocates this, and passes a pointer to its first member.
@@ -13,6 +15,10 @@ struct SqliteSystem::OpenFile {
     SqliteSystem* system;
     WorkingFile* file;  // It is owned, unless it is the database.
     bool is_journal;
+
+    /// SQLite compares these bytes of the header to find out whether another process has written.
+    static constexpr int kVersionOffset = 24;
+    static constexpr int kVersionLength = 16;
 
     static OpenFile& of(sqlite3_file* base) { return *reinterpret_cast<OpenFile*>(base); }
     [[nodiscard]] bool is_database() const { return file == &system->database(); }
@@ -37,14 +43,25 @@ struct SqliteSystem::OpenFile {
     static int read(sqlite3_file* base, void* into, int length, sqlite3_int64 offset) {
         if (const auto& handler = of(base).system->on_read_) handler();
         const Bytes bytes(static_cast<std::byte*>(into), static_cast<std::size_t>(length));
+        if (of(base).is_database() && offset == kVersionOffset && length == kVersionLength &&
+            std::exchange(of(base).system->has_other_writer_, false)) {
+            std::ranges::fill(bytes, std::byte{0xFE});  // No database has that many pages.
+            return SQLITE_OK;
+        }
         const int status = of(base).attempt([&](WorkingFile& file) { file.read(offset, bytes); });
         const bool is_short = offset + length > of(base).file->size();
         return status == SQLITE_OK && is_short ? SQLITE_IOERR_SHORT_READ : status;
     }
     static int write(sqlite3_file* base, const void* from, int length, sqlite3_int64 offset) {
-        const ConstBytes bytes(static_cast<const std::byte*>(from),
-                               static_cast<std::size_t>(length));
+        ConstBytes bytes(static_cast<const std::byte*>(from), static_cast<std::size_t>(length));
         OpenFile& self = of(base);
+        StorePage first;
+        if (offset == 0 && bytes.size() == first.size() && self.is_database() &&
+            self.system->is_canonical_) {
+            std::ranges::copy(bytes, first.begin());
+            clear_own_counters(first);
+            bytes = first;
+        }
         if (!self.is_journal)
             self.system->growth_ += std::max(offset + length - self.file->size(), 0LL);
         return self.attempt([&](WorkingFile& file) { file.write(offset, bytes); });

@@ -36,6 +36,14 @@ class SqliteSystem {
     [[nodiscard]] const std::int64_t& growth() const noexcept { return growth_; }
     /// Why SQLite has been given an I/O error, if it has.
     [[nodiscard]] Failure take_failure() noexcept { return std::exchange(failure_, {}); }
+    /// SQLite does not report an I/O error during a rollback that it has begun by itself.
+    void throw_failure() {
+        if (failure_.exception) std::rethrow_exception(take_failure().exception);
+    }
+    /// SQLite drops its cached pages at the next transaction, unless it has locked the database.
+    void report_other_writer() noexcept { has_other_writer_ = true; }
+    /// From now on, the first page is written as a checkpoint has it, without SQLite's counters.
+    void write_canonical_pages() noexcept { is_canonical_ = true; }
 
   private:
     struct OpenFile;
@@ -48,6 +56,8 @@ class SqliteSystem {
     sqlite3_vfs vfs_{};
     std::int64_t epoch_ms_ = 0;
     std::int64_t growth_ = 0;
+    bool has_other_writer_ = false;
+    bool is_canonical_ = false;
     Failure failure_;
     std::function<void()> on_read_;
 };

@@ -28,18 +28,20 @@ namespace tern::cluster {
 inline constexpr std::size_t kMaxSqlValueLength = std::size_t{8} << 20;
 /// The size of a result, in which each value counts 64 bytes plus its length.
 inline constexpr std::size_t kMaxSqlResultLength = std::size_t{16} << 20;
-/// The steps of SQLite's virtual machine that one log entry, and one query, may take. The first
-/// decides what a log means, so it must never change.
+/// The steps of SQLite's virtual machine that one log entry, and one query, may take under the
+/// deterministic rules. The first decides what a log means, so it must never change.
 inline constexpr std::int64_t kMaxSqlStepsPerEntry = 100'000'000;
 inline constexpr std::int64_t kMaxSqlStepsPerQuery = 10'000'000;
-/// The longest statement, value or row with SqlLimits::strict.
+/// The longest statement, value or row with SqlLimits::strict under the deterministic rules.
 inline constexpr std::size_t kStrictSqlLength = std::size_t{64} << 10;
+/// The new and temporary disk space of one entry with SqlLimits::strict.
+inline constexpr std::int64_t kMaxStrictSqlGrowth = std::int64_t{512} << 20;
 
 /// Choose `strict` if the service runs SQL that its callers have written. The choice decides what a
 /// log means, so a later build must keep it.
 enum class SqlLimits : bool { ordinary, strict };
 
-/// A statement has failed, as it does on every member. code() is SQLite's extended result code.
+/// A statement has failed, and the member can go on. code() is SQLite's extended result code.
 class SqlError : public Error {
   public:
     using Error::Error;
@@ -71,10 +73,18 @@ class SqlParameter {
         if (optional) *this = SqlParameter(*optional);
     }
 
+    /// The argument for `:name`, `@name` or `$name`. Name all arguments of a statement, or none.
+    [[nodiscard]] static SqlParameter named(std::string_view name, SqlParameter value) noexcept {
+        value.name_ = name;
+        return value;
+    }
+
     [[nodiscard]] const Value& value() const noexcept { return value_; }
+    [[nodiscard]] std::string_view name() const noexcept { return name_; }
 
   private:
     Value value_;
+    std::string_view name_;
 };
 
 /// A value in a result. The functions that read it throw Error if it has another type.
@@ -121,7 +131,8 @@ class SqlExecutor {
   public:
     /// Runs one statement, whose `?` stand for the arguments. It may write only in the callbacks of
     /// log entries. Throws SqlError, which the service may catch, or AgentTermination if this
-    /// member must stop.
+    /// member must stop. A store that replicates its changes also runs several statements, and
+    /// returns the result of the last.
     template <typename... Arguments>
     SqlResult execute(std::string_view sql, const Arguments&... arguments) {
         const std::array<SqlParameter, sizeof...(Arguments)> parameters{SqlParameter(arguments)...};
@@ -137,6 +148,12 @@ class Store : public SqlExecutor {
   public:
     /// Undoes what this log entry has changed in the store. The entry goes on, so it can answer.
     virtual void roll_back() = 0;
+    /// Throws the SqlError with which the entry would fail if it ended now, for example because of
+    /// a deferred foreign key.
+    virtual void check_constraints() = 0;
+    /// Whether only the leader runs the SQL. Otherwise every member does, under the deterministic
+    /// rules.
+    [[nodiscard]] virtual bool is_replicating_changes() const noexcept = 0;
 };
 
 }  // namespace tern::cluster

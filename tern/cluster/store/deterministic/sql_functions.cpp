@@ -1,4 +1,4 @@
-#include "tern/cluster/store/sql_functions.hpp"
+#include "tern/cluster/store/deterministic/sql_functions.hpp"
 
 #include <fmt/format.h>
 
@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/store/sql_function_steps.hpp"
-#include "tern/cluster/store/sql_guard.hpp"
+#include "tern/cluster/store/deterministic/sql_function_steps.hpp"
+#include "tern/cluster/store/deterministic/sql_guard.hpp"
 
 namespace tern::cluster {
 namespace {

@@ -1,4 +1,4 @@
-#include "tern/cluster/store/sql_guard.hpp"
+#include "tern/cluster/store/deterministic/sql_guard.hpp"
 
 #include <bit>
 #include <cmath>

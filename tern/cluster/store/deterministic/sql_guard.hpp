@@ -7,7 +7,7 @@
 #include <cstdint>
 #include <string_view>
 
-#include "tern/cluster/store/query_timer.hpp"
+#include "tern/cluster/store/deterministic/query_timer.hpp"
 #include "tern/cluster/store/sqlite_connection.hpp"
 
 namespace tern::cluster {
@@ -37,7 +37,7 @@ class SqlGuard {
     void allow_steps(std::int64_t count, SqlLimits limits, const platform::Clock* clock) noexcept {
         is_strict_ = limits == SqlLimits::strict;
         steps_left_ = is_strict_ ? std::min(count, kMaxSqlStepsPerQuery) : count;
-        max_growth_ = growth_ + kMaxStrictGrowth;
+        max_growth_ = growth_ + kMaxStrictSqlGrowth;
         timer_ = QueryTimer(clock);
     }
     /// Counts steps that SQLite does not. Returns false if the statement must stop.
@@ -60,7 +60,6 @@ class SqlGuard {
   private:
     static constexpr int kStepsPerCheck = 1000;
     static constexpr int kChangedBytesPerStep = 8;
-    static constexpr std::int64_t kMaxStrictGrowth = 512 << 20;
 
     int authorize(int action, const char* subject, const char* database) noexcept;
     void on_row(sqlite3* connection, int action, std::string_view table, std::int64_t old_id,

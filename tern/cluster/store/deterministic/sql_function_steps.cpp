@@ -1,4 +1,4 @@
-#include "tern/cluster/store/sql_function_steps.hpp"
+#include "tern/cluster/store/deterministic/sql_function_steps.hpp"
 
 #include <algorithm>
 #include <array>
