@@ -120,13 +120,15 @@ std::string ServiceHarness::call(std::int64_t client, std::string_view command,
         throw cluster::CallError("the first call with this key has failed",
                                  cluster::CallStatus::failed);
     const auto refusal = outcome == Kind::refused
-                             ? static_cast<cluster::CallRefusal>(response.back())
+                             ? static_cast<cluster::CallRefusal>(response.at(CallEnvelope::kLength))
                              : cluster::CallRefusal::none;
     const bool is_unknown = refusal == cluster::CallRefusal::stale_sequence;
     throw cluster::CallError(
         std::string(describe_refusal(refusal)),
         is_unknown ? cluster::CallStatus::outcome_unknown : cluster::CallStatus::not_applied,
-        refusal);
+        refusal,
+        refusal == cluster::CallRefusal::by_service ? response.substr(CallEnvelope::kLength + 1)
+                                                    : "");
 }
 
 std::string ServiceHarness::call(std::string_view command,

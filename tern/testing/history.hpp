@@ -50,8 +50,8 @@ struct ClientEvent {
 struct AnsweredQuery {
     std::int64_t log_position = 0;
     std::string request{};
-    bool has_failed = false;
-    std::string reply{};  ///< the error, if it has failed
+    bool has_failed = false;  ///< A refusal is no failure, and has its reply.
+    std::string reply{};      ///< the error, if it has failed
 };
 
 struct History {

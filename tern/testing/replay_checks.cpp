@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tern/base/duration.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/platform/sim/prng.hpp"
 #include "tern/testing/causes.hpp"
 #include "tern/testing/command_client.hpp"
@@ -150,6 +151,9 @@ class Replay {
     static Outcome answer(Replica& replica, AnsweredQuery& query) {
         try {
             query.reply = replica.query("", as_bytes(query.request));
+            return {.query_reply = query.reply};
+        } catch (const cluster::Refusal& refusal) {
+            query.reply = refusal.reply();
             return {.query_reply = query.reply};
         } catch (const std::exception& error) {
             query.has_failed = true;

@@ -6,6 +6,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/cluster/service/event_table.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/testing/descriptions.hpp"
 
 namespace tern::testkit {
@@ -51,7 +52,12 @@ Outcome Replica::save() {
 }
 
 std::string Replica::query(std::string_view caller, ConstBytes request) {
-    return host_.value().query({.request = request, .principal = caller}).reply;
+    try {
+        return host_.value().query({.request = request, .principal = caller}).reply;
+    } catch (const cluster::QueryError& error) {
+        if (error.status() == cluster::QueryStatus::refused) throw cluster::Refusal(error.reply());
+        throw;
+    }
 }
 
 Outcome events_of(cluster::ClusteredService& service, cluster::EventCursor after) {

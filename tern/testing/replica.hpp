@@ -46,7 +46,7 @@ class Replica {
     Outcome do_background_work(std::int64_t now_ns);
     /// Does nothing but save the state again.
     Outcome save();
-    /// This is not a step. Throws QueryError.
+    /// This is not a step. Throws the service's Refusal, or QueryError.
     std::string query(std::string_view caller, ConstBytes request);
 
     /// The snapshot after the last step.

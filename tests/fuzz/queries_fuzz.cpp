@@ -28,7 +28,7 @@ void parse(ConstBytes message) {
     if (const auto cursor = EventCursor::parse(as_text(message)))
         fuzz::require(EventCursor::parse(cursor->to_string()) == cursor);
     if (const auto response = wire::decode<ReadResponse>(message))
-        fuzz::require(response->result().status <= QueryStatus::other_history);
+        fuzz::require(response->result().status <= QueryStatus::refused);
     fuzz::allow_errors([&] { static_cast<void>(decode_events(message)); });
     fuzz::allow_errors(
         [&] { fuzz::require(EventStatus::decode(message).encode() == as_text(message)); });

@@ -42,7 +42,9 @@ enum class CallRefusal : std::uint8_t {
     other_history,
     too_old,        ///< The request has waited for so long that its key may have been forgotten.
     other_cluster,  ///< The request's stamp is that of another cluster.
-    already_acknowledged,  ///< The command's consumer is at or beyond its cursor.
+    already_acknowledged,   ///< The command's consumer is at or beyond its cursor.
+    by_service,             ///< The service has thrown a Refusal, whose reply the result has.
+    by_service_reply_lost,  ///< The same, but its reply was too long to send or to store.
 };
 
 /// For all but `command`, the call's bytes are the name of a consumer of events.
@@ -82,7 +84,7 @@ struct CallAttributes {
 struct CallResult {
     CallId id = 0;
     CallStatus status = CallStatus::ok;
-    ConstBytes reply{};        ///< empty unless the status is `ok`
+    ConstBytes reply{};        ///< empty unless the status is `ok`, or the refusal `by_service`
     std::string_view error{};  ///< empty if the status is `ok`
     CallRefusal refusal = CallRefusal::none;
     ClusterStamp stamp{};  ///< the latest that the client has received
@@ -92,14 +94,20 @@ struct CallResult {
 class CallError : public Error {
   public:
     CallError(const std::string& message, CallStatus status,
-              CallRefusal refusal = CallRefusal::none)
-        : Error(message), status_(status), refusal_(refusal) {}
+              CallRefusal refusal = CallRefusal::none, std::string_view reply = {})
+        : Error(error_with_reply(message, as_bytes(reply))),
+          status_(status),
+          refusal_(refusal),
+          reply_(reply) {}
+    /// It is empty unless the refusal is `by_service`.
+    [[nodiscard]] std::string_view reply() const noexcept { return reply_; }
     [[nodiscard]] CallRefusal refusal() const noexcept { return refusal_; }
     [[nodiscard]] CallStatus status() const noexcept { return status_; }
 
   private:
     CallStatus status_;
     CallRefusal refusal_;
+    std::string reply_;
 };
 
 struct CallOptions {

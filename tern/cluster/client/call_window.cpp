@@ -340,7 +340,8 @@ void CallWindow::on_outcome(Kind kind, ConstBytes reply) {
             needs_probe_ = true;
         finish_first(refusal == CallRefusal::stale_sequence ? CallStatus::outcome_unknown
                                                             : CallStatus::not_applied,
-                     {}, describe_refusal(refusal), refusal);
+                     refusal == CallRefusal::by_service ? reply.subspan(1) : ConstBytes{},
+                     describe_refusal(refusal), refusal);
     } else {
         finish_first(CallStatus::reply_lost, {},
                      "the command was applied, but its reply was too long to send or to store");

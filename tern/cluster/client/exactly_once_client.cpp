@@ -83,7 +83,8 @@ class ExactlyOnceClient::Impl {
 
     struct Outcome {
         std::optional<CallStatus> status;
-        std::string text;  // the reply or the error
+        std::string reply;
+        std::string error;
         CallRefusal refusal = CallRefusal::none;
     };
     struct QueryOutcome {
@@ -270,8 +271,8 @@ std::string ExactlyOnceClient::Impl::call(ConstBytes command, const CallAttribut
     for (int work = poll(); !outcome->status; work = poll()) wait(lock, work);
     turns_.wake_others();
     if (*outcome->status != CallStatus::ok)
-        throw CallError(outcome->text, *outcome->status, outcome->refusal);
-    return std::move(outcome->text);
+        throw CallError(outcome->error, *outcome->status, outcome->refusal, outcome->reply);
+    return std::move(outcome->reply);
 }
 
 void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
@@ -279,10 +280,8 @@ void ExactlyOnceClient::Impl::on_result(const CallResult& result) {
     turns_.wake_others();
     if (result.status == CallStatus::ok) sole_member_.reset();
     if (const auto awaited = awaited_.extract(result.id)) {
-        *awaited.mapped() = {
-            result.status,
-            std::string(result.status == CallStatus::ok ? as_text(result.reply) : result.error),
-            result.refusal};
+        *awaited.mapped() = {result.status, std::string(as_text(result.reply)),
+                             std::string(result.error), result.refusal};
     } else if (on_result_) {
         on_result_(result);
     }

@@ -148,6 +148,13 @@ void ExtendedCall::forbid(Bytes message) noexcept {
     header[offsetof(ExtendedCallHeader, has_principal)] = std::byte{1};
 }
 
+std::string error_with_reply(std::string_view error, ConstBytes reply) {
+    constexpr std::size_t kMaxShownLength = 2048;
+    std::string text(error);
+    if (!reply.empty()) text.append(": ").append(as_text(reply).substr(0, kMaxShownLength));
+    return text;
+}
+
 std::string_view describe_refusal(CallRefusal refusal) noexcept {
     switch (refusal) {
         case CallRefusal::unsupported:
@@ -193,6 +200,11 @@ std::string_view describe_refusal(CallRefusal refusal) noexcept {
         case CallRefusal::already_acknowledged:
             return "the consumer has acknowledged this event already, so the command was not "
                    "applied again: go on with the next event";
+        case CallRefusal::by_service:
+            return "the service has refused the command";
+        case CallRefusal::by_service_reply_lost:
+            return "the service has refused the command, but its reply was too long to send or to "
+                   "store";
         case CallRefusal::none:
             break;
     }

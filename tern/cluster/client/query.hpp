@@ -45,6 +45,7 @@ enum class QueryStatus : std::uint8_t {
     too_long,       ///< The request or the reply exceeds its limit.
     trimmed,        ///< Events after the cursor have been dropped.
     other_history,  ///< The cursor does not belong to this stream of events.
+    refused,        ///< The service has thrown a Refusal, whose reply the result has.
 };
 
 /// The views are valid only during the callback.
@@ -67,17 +68,26 @@ struct QueryReply {
     std::optional<EventCursor> cursor{};  ///< as in QueryResult
 };
 
+/// Adds the start of a refusal's reply to the text of its error, if there is a reply.
+[[nodiscard]] std::string error_with_reply(std::string_view error, ConstBytes reply);
+
 /// A blocking query has ended with a status other than `ok`.
 class QueryError : public Error {
   public:
     explicit QueryError(const QueryResult& result)
-        : Error(std::string(result.error)), status_(result.status), cursor_(result.cursor) {}
+        : Error(error_with_reply(result.error, result.reply)),
+          status_(result.status),
+          cursor_(result.cursor),
+          reply_(as_text(result.reply)) {}
+    /// It is empty unless the status is `refused`.
+    [[nodiscard]] std::string_view reply() const noexcept { return reply_; }
     [[nodiscard]] QueryStatus status() const noexcept { return status_; }
     [[nodiscard]] std::optional<EventCursor> cursor() const noexcept { return cursor_; }
 
   private:
     QueryStatus status_;
     std::optional<EventCursor> cursor_;
+    std::string reply_;
 };
 
 }  // namespace tern::cluster

@@ -17,6 +17,7 @@ inline constexpr std::int64_t kReaderTimeoutNs = 60 * kNanosPerSecond;
 
 inline constexpr std::string_view kNoQueriesText =
     "the service does not answer such queries: it must enable queries or events (docs/events.md)";
+inline constexpr std::string_view kRefusedQueryText = "the service has refused the query";
 inline constexpr std::string_view kLongQueryText =
     "a query may have at most 64 KiB, and its principal 255 bytes";
 
@@ -99,24 +100,27 @@ struct ReadResponse {
     ClusterStamp stamp = kNoStamp;
     QueryId running_id = 0;
 
+    [[nodiscard]] static bool has_reply(QueryStatus status) noexcept {
+        return status == QueryStatus::ok || status == QueryStatus::refused;
+    }
     [[nodiscard]] static ReadResponse of(std::int64_t correlation_id, const QueryResult& result) {
         return {correlation_id,
                 result.id,
                 result.cursor.value_or(EventCursor{}),
                 static_cast<std::uint8_t>(result.status),
                 static_cast<std::uint8_t>(result.cursor.has_value()),
-                result.status == QueryStatus::ok ? result.reply : as_bytes(result.error),
+                has_reply(result.status) ? result.reply : as_bytes(result.error),
                 result.stamp.value_or(kNoStamp)};
     }
     [[nodiscard]] QueryResult result() const {
-        const auto known = static_cast<QueryStatus>(status) > QueryStatus::other_history
+        const auto known = static_cast<QueryStatus>(status) > QueryStatus::refused
                                ? QueryStatus::unsupported
                                : static_cast<QueryStatus>(status);
-        const bool is_ok = known == QueryStatus::ok;
+        const auto error = known == QueryStatus::refused ? kRefusedQueryText : as_text(body);
         return {query_id,
                 known,
-                is_ok ? body : ConstBytes{},
-                is_ok ? std::string_view{} : as_text(body),
+                has_reply(known) ? body : ConstBytes{},
+                known == QueryStatus::ok ? std::string_view{} : error,
                 has_cursor != 0 ? std::optional(cursor) : std::nullopt,
                 stamp.elapsed_ms >= 0 ? std::optional(stamp) : std::nullopt};
     }

@@ -80,7 +80,8 @@ bool CallDispatcher::are_events_full() {
             answer(*caller_, as_bytes(earlier->reply));
             using enum CallEnvelope::Kind;
             const auto success = earlier->is_reply_lost ? reply_lost : applied;
-            end_call(request.response(earlier->has_failed ? failed : success));
+            const auto outcome = earlier->is_refused ? refused : success;
+            end_call(request.response(earlier->has_failed ? failed : outcome));
             return std::nullopt;
         }
     }
@@ -92,7 +93,7 @@ bool CallDispatcher::are_events_full() {
     return call_.command;
 }
 
-/// A command that throws has been applied too, so its acknowledgement can come first.
+/// A failure or a refusal is the command's result too, so its acknowledgement can come first.
 CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
     if (attributes.consumer.empty())
         return are_events_full() ? CallRefusal::events_full : CallRefusal::none;
@@ -109,6 +110,14 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
     end_call(
         request.response(is_refused ? CallEnvelope::Kind::refused : CallEnvelope::Kind::applied));
     return std::nullopt;
+}
+
+[[gnu::noinline]] void CallDispatcher::refuse(const CallEnvelope& request, std::string_view reply) {
+    response_.resize(CallEnvelope::kLength);
+    response_.push_back(static_cast<std::byte>(CallRefusal::by_service));
+    const ConstBytes bytes = as_bytes(reply);
+    response_.insert(response_.end(), bytes.begin(), bytes.end());
+    end_call(request.response(CallEnvelope::Kind::refused));
 }
 
 [[gnu::flatten]] void CallDispatcher::answer(ClientSession& receiver, ConstBytes message) {
@@ -137,8 +146,10 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
                                       ConstBytes(response_).subspan(CallEnvelope::kLength));
     }
     if (std::exchange(has_key_, false)) {
-        tables_.keys().store(outcome.kind == CallEnvelope::Kind::failed,
-                             ConstBytes(response_).subspan(CallEnvelope::kLength));
+        const ConstBytes reply = ConstBytes(response_).subspan(CallEnvelope::kLength);
+        outcome.kind == CallEnvelope::Kind::refused
+            ? tables_.keys().store_refusal(reply)
+            : tables_.keys().store(outcome.kind == CallEnvelope::Kind::failed, reply);
     }
     tables_.replies().store(response_);
     send(caller, response_);
@@ -146,7 +157,10 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
 
 void CallDispatcher::send(ClientSession& receiver, ConstBytes response) {
     if (cluster::answer(cluster_, receiver, response) != kAnswerTooLong) return;
-    if (const auto outcome = CallEnvelope::read(response)) {
+    const auto outcome = CallEnvelope::read(response);
+    if (outcome && outcome->kind == CallEnvelope::Kind::refused) {
+        cluster::answer(cluster_, receiver, refusal_without_reply(*outcome));
+    } else if (outcome) {
         send(receiver, outcome->response(CallEnvelope::Kind::reply_lost));
     }
 }

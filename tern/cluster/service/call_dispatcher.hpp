@@ -10,6 +10,7 @@
 #include "tern/base/error.hpp"
 #include "tern/base/resource_failure.hpp"
 #include "tern/cluster/service/clustered_service.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/service/service_tables.hpp"
 
 namespace tern::cluster {
@@ -26,20 +27,27 @@ class CallDispatcher {
     [[nodiscard]] bool are_events_full();
     [[nodiscard]] std::int64_t now_ns() const;
 
-    /// Calls `handle(ConstBytes)` for a plain message or a new command. Its exceptions pass.
+    /// Calls `handle(ConstBytes)` for a plain message or a new command. Its exceptions pass,
+    /// except for a Refusal, whose effects it must have undone.
     template <typename Handler>
     void dispatch(ClientSession* sender, ConstBytes message, const Handler& handle,
                   bool stops_on_exception = false) {
         const auto request = sender == nullptr ? std::nullopt : CallEnvelope::read(message);
         if (!request) {
             if (tables_.has_callers()) expire(tables_.age_clock_ns(now_ns()));
-            handle(message);
+            try {
+                handle(message);
+            } catch (const Refusal& refusal) {
+                if (sender != nullptr) answer(*sender, as_bytes(refusal.reply()));
+            }
             return;
         }
         const auto command = begin_call(*sender, *request, message.subspan(CallEnvelope::kLength));
         if (!command) return;
         try {
             handle(*command);
+        } catch (const Refusal& refusal) {
+            return refuse(*request, refusal.reply());
         } catch (const AgentTermination&) {
             caller_ = nullptr;  // Only this member stops. The others finish the command.
             throw;
@@ -78,6 +86,7 @@ class CallDispatcher {
     [[nodiscard]] CallRefusal admit(const CallAttributes& attributes);
     /// Ends the call without the service. `none` reports a success.
     std::nullopt_t settle(const CallEnvelope& request, CallRefusal refusal);
+    void refuse(const CallEnvelope& request, std::string_view reply);
     void end_call(CallEnvelope outcome);
     void send(ClientSession& receiver, ConstBytes response);
     void send(ClientSession& receiver, const CallEnvelope& response);

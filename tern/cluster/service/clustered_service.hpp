@@ -124,6 +124,7 @@ class Cluster {
     virtual void check_may_send() const {}
 
   private:
+    friend class RefusableEffects;
     friend class ServiceStore;
 
     [[nodiscard]] virtual StorePlace store_place() const { return {}; }

@@ -55,6 +55,10 @@ std::int64_t ContainerSession::offer(ConstBytes message) { return offer({&messag
 std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
     const bool is_answering = host_.is_answering();
     if (HeldEffects* const held = host_.held_effects()) {  // Its limit must apply in every role.
+        if (held->is_transparent()) {
+            if (!is_answering) return kMockedOffer;
+            if (const std::int64_t result = obstacle(); result != 0) return result;
+        }
         held->add({HeldEffects::Kind::reply, this}, parts);
         return kMockedOffer;
     }
@@ -106,6 +110,21 @@ std::int64_t ContainerSession::offer(std::span<const ConstBytes> parts) {
     host_.backlog().add(id_, *publication_, parts_, stamp.unconfirmed);
     has_backlog_ = true;
     return kMockedOffer;  // as on the followers
+}
+
+std::int64_t ContainerSession::obstacle() {
+    using enum ResponseBacklog::Standing;
+    const bool may_queue = std::exchange(may_queue_, false);
+    const auto standing = has_backlog_ ? host_.backlog().catch_up(id_) : up_to_date;
+    if (!publication_ || standing == dropped) return client::kNotConnected;
+    if (standing == up_to_date && publication_->available_window() > 0) return 0;
+    if (standing == up_to_date && !publication_->is_connected()) return client::kNotConnected;
+    return may_queue || host_.stamp().unconfirmed != 0 ? 0 : client::kBackPressured;
+}
+
+bool ContainerSession::is_closing() const {
+    const HeldEffects* const held = host_.held_effects();
+    return is_closing_ || (held != nullptr && held->shows_closing(this));
 }
 
 bool ContainerSession::close() {

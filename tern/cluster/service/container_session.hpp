@@ -85,7 +85,7 @@ class ContainerSession final : public ClientSession {
     [[nodiscard]] std::string_view response_channel() const override { return response_channel_; }
     [[nodiscard]] ConstBytes encoded_principal() const override { return as_bytes(principal_); }
     void swap_principal(std::string& principal) noexcept override { principal_.swap(principal); }
-    [[nodiscard]] bool is_closing() const override { return is_closing_; }
+    [[nodiscard]] bool is_closing() const override;
     std::int64_t offer(ConstBytes message) override;
     std::int64_t offer(std::span<const ConstBytes> parts) override;
     bool close() override;
@@ -101,6 +101,8 @@ class ContainerSession final : public ClientSession {
 
   private:
     std::int64_t send(std::span<const ConstBytes> parts);
+    /// Returns the negative result that send() would have for a lack of room or of a client, or 0.
+    [[nodiscard]] std::int64_t obstacle();
 
     SessionHost& host_;
     std::int64_t id_;

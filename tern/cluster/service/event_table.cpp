@@ -107,14 +107,30 @@ void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t
     trim(!is_in_result_);
 }
 
-void EventTable::trim(bool may_overflow) {
+bool EventTable::must_drop(std::uint64_t sequence, std::uint64_t length, bool may_overflow) const {
     const bool drops = options().drops_when_full || planted(Fault::unread_events_dropped);
     // Before log format 2, every change of the table drops what has overflowed.
     const bool drops_overflow = may_overflow || !leaves_room_;
+    return length > max_bytes() &&
+           (drops || sequence < acknowledged_ || (drops_overflow && overflows(length)));
+}
+
+bool EventTable::is_full_after(std::span<const std::size_t> lengths) const {
+    std::uint64_t added = 0;
+    for (const std::size_t length : lengths) added += sizeof(EventHeader) + length;
+    const auto sequences = std::views::iota(oldest().sequence, newest().sequence);
+    const auto kept = std::ranges::partition_point(sequences, [&](std::uint64_t sequence) {
+        return must_drop(sequence, events_.bytes_after(sequence) + added, !is_in_result_);
+    });
+    if (kept != sequences.end()) return events_.bytes_after(*kept) + added > max_bytes();
+    for (std::size_t i = 0; must_drop(newest().sequence + i, added, !is_in_result_); ++i)
+        added -= sizeof(EventHeader) + lengths[i];
+    return added > max_bytes();
+}
+
+void EventTable::trim(bool may_overflow) {
     const auto must_drop_after = [&](std::uint64_t sequence) {
-        const std::uint64_t length = events_.bytes_after(sequence);
-        return length > max_bytes() &&
-               (drops || sequence < acknowledged_ || (drops_overflow && overflows(length)));
+        return must_drop(sequence, events_.bytes_after(sequence), may_overflow);
     };
     // The steps grow, because a lowered limit can drop millions of events.
     for (std::uint64_t step = 1; must_drop_after(oldest().sequence); step *= 2) {

@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <map>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -41,6 +42,8 @@ class EventTable {
     static void check_length(ConstBytes data);
     [[nodiscard]] std::size_t bytes() const noexcept { return events_.bytes(); }
     [[nodiscard]] bool is_full() const noexcept { return bytes() > options().max_bytes; }
+    /// What is_full() would return after events of these lengths had been appended.
+    [[nodiscard]] bool is_full_after(std::span<const std::size_t> lengths) const;
     /// From here on, a new consumer holds back at most half of the limit. It is a rule of log
     /// format 2.
     void leave_room_beside_new_consumers() noexcept { leaves_room_ = true; }
@@ -73,6 +76,9 @@ class EventTable {
     [[nodiscard]] EventCursor start_of_new_consumer() const;
     void on_consumers_changed();
     void trim(bool may_overflow = false);
+    /// Whether the event after this sequence must go, if the events from it on have this length.
+    [[nodiscard]] bool must_drop(std::uint64_t sequence, std::uint64_t length,
+                                 bool may_overflow) const;
     [[nodiscard]] bool overflows(std::uint64_t length) const { return length / 2 >= max_bytes(); }
 
     std::vector<EventOptions> options_;  // in the order of their versions

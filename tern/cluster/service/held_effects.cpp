@@ -6,7 +6,9 @@ namespace tern::cluster {
 
 void HeldEffects::add(Effect effect, std::span<const ConstBytes> parts) {
     for (const ConstBytes part : parts) effect.length += part.size();
-    if (bytes_.size() + (effects_.size() * sizeof effect) + effect.length > kMaxLength)
+    if (is_transparent_ && effect.kind == Kind::close) closing_.insert(effect.session);
+    if (!is_transparent_ &&
+        bytes_.size() + (effects_.size() * sizeof effect) + effect.length > kMaxLength)
         throw Error("one log entry cannot send more than 1 GiB");
     for (const ConstBytes part : parts) bytes_.insert(bytes_.end(), part.begin(), part.end());
     effects_.push_back(effect);
@@ -17,6 +19,7 @@ void HeldEffects::clear() noexcept {
     if (bytes_.size() + (effects_.size() * sizeof(Effect)) > kKeptLength) *this = {};
     effects_.clear();
     bytes_.clear();
+    if (!closing_.empty()) closing_.clear();
 }
 
 void HeldEffects::release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const {

@@ -4,6 +4,7 @@
 // Thread safety: none; the service's thread.
 
 #include <cstdint>
+#include <set>
 #include <span>
 #include <vector>
 
@@ -31,7 +32,17 @@ class HeldEffects {
     /// Carries them out in their order. The cluster must no longer hold them.
     void release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const;
 
+    /// Without a store, a service must not notice that its effects are held (ONC-15). There is then
+    /// no limit, and sessions report back pressure and closes as usual.
+    void make_transparent() noexcept { is_transparent_ = true; }
+    [[nodiscard]] bool is_transparent() const noexcept { return is_transparent_; }
+    [[nodiscard]] bool shows_closing(const ClientSession* session) const {
+        return closing_.contains(session);
+    }
+
   private:
+    bool is_transparent_ = false;
+    std::set<const ClientSession*> closing_;
     std::vector<Effect> effects_;
     std::vector<std::byte> bytes_;
 };

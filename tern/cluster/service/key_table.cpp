@@ -16,6 +16,7 @@ constexpr std::size_t kKeyResultOverhead = 64;
 constexpr std::uint32_t kKeyApplied = 0;
 constexpr std::uint32_t kKeyFailed = 1;
 constexpr std::uint32_t kKeyReplyLost = 2;
+constexpr std::uint32_t kKeyRefused = 3;
 /// In place of a name's length, it begins the record of the keys in the store.
 constexpr std::uint32_t kStoredKeysMark = UINT32_MAX;
 // These two shape a snapshot, so members with other values would report a difference.
@@ -132,17 +133,29 @@ KeyTable::Decision KeyTable::decide(std::string_view principal, const ExtendedCa
     const auto earlier = key.place_of(admitted_.index);
     if (earlier != key.results.end() && earlier->index == admitted_.index) {
         if (earlier->digest != admitted_.digest) return {CallRefusal::key_reused};
-        earlier_ = {earlier->digest, earlier->index, earlier->status == kKeyFailed,
-                    std::string(key.reply_of(*earlier)), earlier->status == kKeyReplyLost};
+        earlier_ = {earlier->digest,
+                    earlier->index,
+                    earlier->status == kKeyFailed,
+                    std::string(key.reply_of(*earlier)),
+                    earlier->status == kKeyReplyLost,
+                    earlier->status == kKeyRefused};
         return {.earlier = &earlier_};
     }
     return {was_full && is_full() ? CallRefusal::keys_full : CallRefusal::none};
 }
 
 [[gnu::noinline]] void KeyTable::store(bool has_failed, ConstBytes reply) {
-    const bool is_lost = is_shared_ && !reply.empty() && all_reply_bytes() >= max_bytes_;
+    const bool is_lost = !reply.empty() && loses_replies();
     const std::size_t before = bytes();
     is_lost ? insert(kKeyReplyLost, {}) : insert(has_failed ? kKeyFailed : kKeyApplied, reply);
+    add_debt(before);
+}
+
+[[gnu::noinline]] void KeyTable::store_refusal(ConstBytes payload) {
+    static constexpr auto kLost = static_cast<std::byte>(CallRefusal::by_service_reply_lost);
+    const std::size_t before = bytes();
+    insert(planted(Fault::refusal_not_remembered) ? kKeyApplied : kKeyRefused,
+           payload.size() > 1 && loses_replies() ? ConstBytes(&kLost, 1) : payload);
     add_debt(before);
 }
 
@@ -245,7 +258,7 @@ void KeyTable::add_state(std::string_view name, PackedReader& reader) {
         reader.require(results.empty() || results.back().index < admitted_.index,
                        "its results are out of order");
         const auto status = reader.value<std::uint32_t>();
-        insert(status > kKeyReplyLost ? kKeyFailed : status,
+        insert(status > kKeyRefused ? kKeyFailed : status,
                reader.bytes(reader.value<std::uint64_t>()));
     }
 }

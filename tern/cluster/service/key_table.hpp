@@ -25,6 +25,7 @@ class KeyTable {
         bool has_failed = false;
         std::string reply{};
         bool is_reply_lost = false;  ///< The table had no room for it.
+        bool is_refused = false;     ///< The reply then begins with a CallRefusal.
     };
     /// With neither a refusal nor an earlier result, the command is new.
     struct Decision {
@@ -67,6 +68,8 @@ class KeyTable {
                                   std::int64_t now_ns, std::int64_t forgotten_until_ns = -1);
     /// Stores the result of the command that decide() has just found to be new.
     void store(bool has_failed, ConstBytes reply);
+    /// The same for a command that the service has refused, with the payload of that response.
+    void store_refusal(ConstBytes payload);
 
     void use_store(SqlExecutor* store) noexcept { stored_.use_store(store); }
     /// Moves the least recently used keys there, so that few stay in memory.
@@ -105,6 +108,9 @@ class KeyTable {
 
     [[nodiscard]] std::size_t all_reply_bytes() const noexcept {
         return reply_bytes_ + stored_.totals().reply_bytes;
+    }
+    [[nodiscard]] bool loses_replies() const noexcept {
+        return is_shared_ && all_reply_bytes() >= max_bytes_;
     }
     static void append_state(std::string& record, const Key& key);
     void add_state(std::string_view name, PackedReader& reader);

@@ -284,7 +284,10 @@ class OfflineHost::Impl final : public Cluster {
         void swap_principal(std::string& principal) noexcept override {
             details_.encoded_principal.swap(principal);
         }
-        bool is_closing() const override { return is_closing_; }
+        bool is_closing() const override {
+            return is_closing_ ||
+                   (host_.held_effects_ != nullptr && host_.held_effects_->shows_closing(this));
+        }
         std::int64_t offer(ConstBytes bytes) override { return offer({&bytes, 1}); }
         std::int64_t offer(std::span<const ConstBytes> parts) override {
             if (host_.hold({HeldEffects::Kind::reply, this}, parts)) return kMockedOffer;

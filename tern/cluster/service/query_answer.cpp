@@ -6,6 +6,7 @@
 #include "tern/cluster/client/extended_call.hpp"
 #include "tern/cluster/client/read_messages.hpp"
 #include "tern/cluster/service/event_table.hpp"
+#include "tern/cluster/service/refusal.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -19,6 +20,10 @@ QueryResult ask_service(const ServiceInterfaces& service, const ServiceQuery& qu
     try {
         service.query(query.principal.value_or(""), query.request, buffer);
         return {.reply = as_bytes(buffer)};
+    } catch (const Refusal& refusal) {
+        buffer = refusal.reply();
+        return {
+            .status = QueryStatus::refused, .reply = as_bytes(buffer), .error = kRefusedQueryText};
     } catch (const AgentTermination&) {
         throw;
     } catch (const std::exception& error) {

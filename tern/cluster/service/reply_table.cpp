@@ -8,6 +8,7 @@
 
 #include "tern/base/error.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/client/call_options.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -34,6 +35,14 @@ void require_of_reply_table(bool condition, std::string_view what) {
 }
 
 }  // namespace
+
+std::array<std::byte, CallEnvelope::kLength + 1> refusal_without_reply(
+    const CallEnvelope& refused) noexcept {
+    std::array<std::byte, CallEnvelope::kLength + 1> response{};
+    refused.write(response);
+    response.back() = static_cast<std::byte>(CallRefusal::by_service_reply_lost);
+    return response;
+}
 
 ReplyTable::ReplyTable(const ExactlyOnceLimits& limits) : limits_(limits) {
     if (limits.client_timeout_ns < kNanosPerSecond || limits.max_clients == 0) {
@@ -172,6 +181,8 @@ void ReplyTable::store(ConstBytes response) {
     const CallEnvelope outcome = CallEnvelope::read(response).value_or(CallEnvelope{});
     if (outcome.kind == Kind::applied && response.size() > CallEnvelope::kLength)
         response = respond(outcome.response(Kind::reply_lost)).response;
+    const auto shortened = refusal_without_reply(outcome);
+    if (outcome.kind == Kind::refused && response.size() > shortened.size()) response = shortened;
     client.responses.push(response);
     stored_bytes_ += response.size();
 }

@@ -20,6 +20,10 @@ namespace tern::cluster {
 
 inline constexpr std::string_view kReplyTableMark = "\xF7TERN-REPLY-TABLE";
 
+/// The response that replaces a service's refusal whose reply is too long to send or to store.
+[[nodiscard]] std::array<std::byte, CallEnvelope::kLength + 1> refusal_without_reply(
+    const CallEnvelope& refused) noexcept;
+
 class ReplyTable {
   public:
     /// These two shape a snapshot, so they never change.

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "tern/cluster/service/call_dispatcher.hpp"
+#include "tern/cluster/service/refusable_effects.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/service/service_store.hpp"
 
@@ -46,6 +47,13 @@ void StateMachine::apply_atomically(FunctionRef<void()> entry) {
     store_->apply(entry, [this](ConstBytes event) { emit(event); });
 }
 
+void StateMachine::apply_refusably(ClientSession* sender, ConstBytes message) {
+    if (!refusable_ || (store_ && store_->held_effects() != nullptr))
+        return on_message(sender, message);
+    refusable_->apply([&] { on_message(sender, message); },
+                      [this](ConstBytes event) { emit(event); });
+}
+
 void StoredStateMachine::load(ConstBytes /*record*/) {
     throw Error(
         "the snapshot has state outside the store. Derive the service from StateMachine, call "
@@ -80,7 +88,7 @@ void StateMachine::emit(ConstBytes event) {
         throw Error("emit() is allowed only in the callbacks of log entries");
     cluster_->check_may_send();
     auto* const table = calls_->events();
-    if (table == nullptr) return;
+    if (table == nullptr || refusable_->hold_event(event)) return;
     if (HeldEffects* const held = store_ ? store_->held_effects() : nullptr) {
         EventTable::check_length(event);
         return held->add({HeldEffects::Kind::event}, {&event, 1});
@@ -89,10 +97,15 @@ void StateMachine::emit(ConstBytes event) {
     calls_->tables().outcomes().add_status(table->newest().checksum);
 }
 
-bool StateMachine::events_full() const { return calls_ && calls_->are_events_full(); }
+bool StateMachine::events_full() const {
+    if (!calls_) return false;
+    const auto held = refusable_->event_lengths();
+    return held.empty() ? calls_->are_events_full() : calls_->events()->is_full_after(held);
+}
 
 void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
     cluster_ = &cluster;
+    refusable_ = std::make_shared<RefusableEffects>(cluster);
     if (exactly_once_)
         calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, event_options_);
     if (!schema_.empty()) {
@@ -130,12 +143,16 @@ void StateMachine::on_session_message(ClientSession* session, std::int64_t /*tim
                                       ConstBytes message, const client::Header& /*header*/) {
     if (calls_) {
         const auto apply = [&](ConstBytes command) {
-            if (!store_) return on_message(session, command);
-            apply_atomically([&] { on_message(session, command); });
+            if (!store_) return apply_refusably(session, command);
+            apply_atomically([&] { apply_refusably(session, command); });
         };
         calls_->dispatch(session, message, apply, stops_on_exception());
-    } else {
-        on_message(session, message);
+        return;
+    }
+    try {
+        apply_refusably(session, message);
+    } catch (const Refusal& refusal) {
+        answer(session, refusal.reply());
     }
 }
 

@@ -26,6 +26,7 @@
 #include "tern/cluster/service/clustered_service.hpp"
 #include "tern/cluster/service/event_options.hpp"
 #include "tern/cluster/service/exactly_once_limits.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/service/service_metrics.hpp"
 #include "tern/cluster/service/snapshot_records.hpp"
 #include "tern/cluster/store/store.hpp"
@@ -33,18 +34,20 @@
 namespace tern::cluster {
 
 class CallDispatcher;
+class RefusableEffects;
 class ServiceStore;
 
 class StateMachine : public ClusteredService {
   public:
-    /// `sender` is null for messages that a service offered to the cluster.
+    /// `sender` is null for messages that a service offered to the cluster. It may throw Refusal.
     virtual void on_message(ClientSession* sender, ConstBytes message) = 0;
     /// Writes the whole state, as records of the service's own making.
     virtual void save(SnapshotWriter& snapshot) = 0;
     /// Takes back one record of save(), in order, before the first message.
     virtual void load(ConstBytes record) = 0;
     /// Answers a query on this member alone, between two log entries, so it must change nothing.
-    /// `caller` is the client's principal. An exception fails only this query.
+    /// `caller` is the client's principal. An exception fails only this query, and a Refusal
+    /// refuses it.
     virtual void on_query(std::string_view caller, ConstBytes request, std::string& reply) const;
 
     void on_start(Cluster& cluster, client::Image* snapshot) override;
@@ -101,8 +104,11 @@ class StateMachine : public ClusteredService {
 
   private:
     void apply_atomically(FunctionRef<void()> entry);
+    /// Calls on_message() so that a Refusal leaves no effects, whether or not a store holds them.
+    void apply_refusably(ClientSession* sender, ConstBytes message);
 
     Cluster* cluster_ = nullptr;
+    std::shared_ptr<RefusableEffects> refusable_;  // from on_start() on
     std::optional<ExactlyOnceLimits> exactly_once_;
     std::vector<EventOptions> event_options_;
     mutable ServiceMetrics metrics_;

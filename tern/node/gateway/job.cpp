@@ -67,9 +67,12 @@ std::uint32_t Job::advance() {
 void Job::finish(std::uint32_t index, Response response) {
     if (operation_.is_batch()) {
         if (finished_ == results_.size()) return;
-        const std::size_t length = response.body.size();
+        const bool is_refused = response.outcome == kRefusedOutcome;
+        // A refusal's reply takes a third more in base64.
+        const std::size_t length =
+            response.body.size() + (is_refused ? response.body.size() / 3 : 0);
         longest_reply_ = std::max(longest_reply_, length);
-        const bool is_long = response.status == 200 && length > kItemAllowance;
+        const bool is_long = (response.status == 200 || is_refused) && length > kItemAllowance;
         const bool is_full = is_long && result_bytes_ + length > kMaxBatchReplyBytes;
         if (is_full) {
             response = batch_full_response();

@@ -22,6 +22,8 @@ inline constexpr std::string_view kBatchType = "application/vnd.tern.batch";
 inline constexpr std::string_view kRecordsType = "application/vnd.tern.events";
 inline constexpr std::string_view kStreamType = "text/event-stream";
 inline constexpr std::string_view kEventsPath = "/v1/events";
+/// The Tern-Status of a response whose body is the reply of the service's refusal.
+inline constexpr std::string_view kRefusedOutcome = "refused";
 /// It follows the cursor in the last id of a stream that has ended with an error.
 inline constexpr char kFailedMark = '!';
 

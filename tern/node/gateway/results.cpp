@@ -61,6 +61,13 @@ Response other_cluster_response() {
                           describe_refusal(cluster::CallRefusal::other_cluster));
 }
 
+Response refused_response(ConstBytes reply) {
+    return {.status = 422,
+            .outcome = kRefusedOutcome,
+            .content_type = kBytesType,
+            .body = std::string(as_text(reply))};
+}
+
 Response unstamped_response(const Operation& operation, const cluster::CallResult& result) {
     const std::string_view text = result.error;
     switch (result.refusal) {
@@ -91,6 +98,10 @@ Response unstamped_response(const Operation& operation, const cluster::CallResul
             return error_response(409, "other_history", text);
         case already_acknowledged:
             return error_response(409, "already_acknowledged", text);
+        case by_service:
+            return refused_response(result.reply);
+        case by_service_reply_lost:
+            return error_response(422, "refused", text);
         case too_old:
             if (operation.stamp) return error_response(409, "too_old", text);
             return error_response(503, "unavailable", text, unsent_outcome(operation));
@@ -134,6 +145,8 @@ Response unstamped_response(const Operation& operation, const cluster::QueryResu
             return error_response(500, "reply_lost", text, "reply_lost");
         case other_history:
             return error_response(409, "other_history", text);
+        case refused:
+            return refused_response(result.reply);
         case trimmed:
             return error_response(
                 410, "trimmed", text, "not_applied",
@@ -192,6 +205,12 @@ Response status_response(const std::vector<cluster::MemberStatus>& statuses, con
 }
 
 std::string batch_result(const Response& response) {
+    // A result has no header that could distinguish a refusal's reply from an error's JSON.
+    if (response.outcome == kRefusedOutcome) {
+        return batch_result(error_response(
+            response.status, "refused", "the service has refused the request", "not_applied",
+            fmt::format(R"(,"reply_base64":"{}")", to_base64(as_bytes(response.body)))));
+    }
     std::string result(sizeof(std::uint32_t) + sizeof(std::uint16_t), '\0');
     auto* const head = reinterpret_cast<std::byte*>(result.data());
     store(head, static_cast<std::uint32_t>(response.body.size()));
