@@ -1,5 +1,6 @@
 // Connects a service's queries and events to its container (chapter 55).
 #include "tern/cluster/service/event_table.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
 #include "tern/cluster/store/database.hpp"
@@ -27,6 +28,8 @@ void ServiceContainer::Impl::run_query(FunctionRef<void()> query) {
     try {
         within(Callback::query, query);
     } catch (const AgentTermination&) {
+        throw;
+    } catch (const Refusal&) {
         throw;
     } catch (const std::exception& error) {
         report_callback_error({"on_query"}, error);
