@@ -45,6 +45,8 @@ class StoreScenario {
     [[nodiscard]] bool begin_damage(const MembersStage::Member& member, std::int64_t position);
     void rot(MembersStage::Member& member);
     void cut_power();
+    void interrupt_long_run();
+    [[nodiscard]] bool logs_changes() const { return run_.seed() % 5 != 0; }
     [[nodiscard]] std::int64_t check_restore(virtual_world::Host& host);
     void await_restore(virtual_world::Host& host, std::int64_t least_position);
     void shut_down();
@@ -68,6 +70,7 @@ class StoreScenario {
     /// By member: the log position at which its store was last damaged or lost.
     std::map<std::int32_t, std::int64_t> damage_positions_;
     std::int64_t rotten_position_ = 0;  // of the newest pages that may have been damaged
+    cluster::PageHash restored_root_;
     virtual_world::Host& backup_host_ = world_.add_host("backup");
     std::optional<BackupActor> backup_;
     std::deque<CallingActor> callers_;
@@ -127,6 +130,21 @@ void StoreScenario::cut_power() {
         nemesis_.crash(*std::exchange(doomed_host_, nullptr));
 }
 
+/// The leader dies or stalls while its changes are on their way into the log.
+void StoreScenario::interrupt_long_run() {
+    auto& prng = run_.prng();
+    if (!model_.take_long_run() || prng.between({0, 2}) != 0) return;
+    stage_.pass(prng.between({0, 2 * kNanosPerMilli}));
+    auto* const leader = stage_.leader();
+    if (leader == nullptr) return;
+    run_.tell(fmt::format("member {} is interrupted in a long transaction", leader->id));
+    if (prng.between({0, 1}) == 0) return leader->node->kill();
+    virtual_world::Process& process = *leader->node->process();
+    process.pause();
+    stage_.pass(prng.between({kNanosPerSecond / 2, 3 * kNanosPerSecond}));
+    process.resume();
+}
+
 MembersSpec StoreScenario::make_spec() {
     MembersSpec spec{
         .clients = 0,
@@ -137,6 +155,7 @@ MembersSpec StoreScenario::make_spec() {
                      {"tern.cluster.snapshot.on.follower", run_.seed() % 2 == 0 ? "true" : "false"},
                      {"tern.cluster.snapshot.background.length", run_.seed() % 4 == 3 ? "1" : "0"},
                      {"tern.cluster.retention.snapshots", run_.seed() % 4 == 1 ? "2" : "1"},
+                     {"tern.cluster.log.format", logs_changes() ? "5" : "4"},
                      {"aeron.archive.segment.file.length", "64k"}},
         .has_data_defaults = true,
         .expected_failure = ".working: Input/output error"};
@@ -160,20 +179,21 @@ void StoreScenario::call(cluster::ExactlyOnceClient& client) {
                     : sent_.back();
     try {
         const std::string key = std::to_string(transfer.id);
-        if (client.call(std::as_bytes(std::span(&transfer, 1)), {.key = key}) !=
-            bank_receipt(transfer.id))
-            run_.violation(fmt::format("transfer {} was told another reply", transfer.id));
-        model_.on_result(transfer.id, true);
+        model_.on_success(transfer.id, std::stoll(client.call(
+                                           std::as_bytes(std::span(&transfer, 1)), {.key = key})));
         if (is_repeated) read_events(client);
         const std::int64_t applied = model_.transfers();
         const auto state = client.read({});
-        if (std::stoll(state.reply) < applied) run_.violation("a query returned an old state");
-        if (!state.cursor || state.cursor->sequence != std::stoull(state.reply))
+        const std::int64_t transfers = model_.on_seen(std::stoll(state.reply));
+        if (transfers < applied) run_.violation("a query returned an old state");
+        if (!state.cursor || std::cmp_not_equal(state.cursor->sequence, transfers))
             run_.violation("the events do not match the transfers that succeeded");
     } catch (const cluster::QueryError& error) {
         if (error.status() != cluster::QueryStatus::unavailable) run_.violation(error.what());
     } catch (const cluster::CallError& error) {
-        if (error.status() == cluster::CallStatus::failed) model_.on_result(transfer.id, false);
+        if (error.status() == cluster::CallStatus::failed ||
+            error.refusal() == cluster::CallRefusal::by_service)
+            model_.on_failure(transfer.id);
     }
 }
 
@@ -295,10 +315,12 @@ std::int64_t StoreScenario::check_restore(virtual_world::Host& host) {
                                                   .cluster_directory = "/restored/cluster",
                                                   .is_read_only = true});
     database->pages().load(checkpoint.position, checkpoint.id);
-    if (bank_rows(*database) != model_.rows_at(checkpoint.position) ||
-        database->execute("SELECT count(*) FROM accounts WHERE length(hex(photo)) = 2000")
-                .value()
-                .integer() != kBankAccounts)
+    model_.check_rows(bank_token(*database), bank_rows(*database));
+    model_.on_snapshot(checkpoint.position, bank_token(*database));
+    restored_root_ = checkpoint.root;
+    if (database->execute("SELECT count(*) FROM accounts WHERE length(hex(photo)) = 2000")
+            .value()
+            .integer() != kBankAccounts)
         run_.violation(fmt::format("a restore from {} has the wrong rows", host.name()));
     return checkpoint.position;
 }
@@ -329,9 +351,10 @@ void StoreScenario::shut_down() {
                                     [](auto& member) { return member.node->is_running(); });
     });
     const std::int64_t position = check_restore(*stage_.members().front().host);
+    const cluster::PageHash root = restored_root_;
     for (auto& member : stage_.members()) {
         member.host->crash();
-        if (check_restore(*member.host) != position)
+        if (check_restore(*member.host) != position || (logs_changes() && restored_root_ != root))
             run_.violation(fmt::format("member {} has another final snapshot", member.id));
     }
     await("all members after the shutdown", [&] { return stage_.are_all_active(); });
@@ -348,6 +371,7 @@ void StoreScenario::play() {
         nemesis_.step();
         troubles_.step();
         cut_power();
+        interrupt_long_run();
         if (run_.now_ns() < next_ns) continue;
         if (next_ns != 0) disturb();
         next_ns = run_.now_ns() + run_.prng().between({0, 4 * kNanosPerSecond});

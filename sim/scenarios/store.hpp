@@ -1,6 +1,8 @@
 // A bank keeps its accounts in a store that is larger than its cache, while members fail, lose
-// their disks, purge their logs and find their working files damaged. Before each entry, every
-// member's rows must equal those of a model that does not use SQL.
+// their disks, purge their logs and find their working files damaged. Leaders also fail between
+// running an entry and committing its changes. Before each entry, the rows must equal those of a
+// model that does not use SQL. Every fifth seed holds the log at format 4, where all members run
+// it.
 #pragma once
 
 #include "sim/harness/run.hpp"

@@ -93,6 +93,8 @@ class ForeignService final : public cluster::StateMachine {
     }
 
   private:
+    [[nodiscard]] bool saves_state() const override { return table_.save != nullptr; }
+
     struct QueuedRequest {
         Request kind;
         std::int64_t id;

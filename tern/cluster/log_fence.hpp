@@ -20,7 +20,7 @@ inline constexpr std::int32_t kBatchesFormat = 3;
 inline constexpr std::int32_t kBoundedWorkFormat = 4;
 inline constexpr std::int32_t kChangesFormat = 5;
 /// The newest log format that this release reads.
-inline constexpr std::int32_t kLogFormat = kBoundedWorkFormat;
+inline constexpr std::int32_t kLogFormat = kChangesFormat;
 /// The previous release reads this format, so a cluster that is held at it can be rolled back.
 inline constexpr std::int32_t kPreviousLogFormat = kBatchesFormat;
 inline constexpr std::int32_t kFenceLeaderId = -2;

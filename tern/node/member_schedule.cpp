@@ -99,10 +99,11 @@ Scheduler::Options member_schedule(ClusteredNode& node, const platform::Clock& c
              {.work = std::move(tasks.guest), .has_descriptors = true}},
         // A synced leader sends an entry before it writes it, because the followers need longer.
         // Without a sync, the entry is recorded, committed and served in one pass.
-        .order = archive.file_sync_level > 0
-                     ? Order{kGuestTask, kDriverTask, kArchiveTask, kModuleTask, kServiceTask}
-                     : Order{kGuestTask, kDriverTask, kModuleTask, kArchiveTask, kModuleTask,
-                             kServiceTask},
+        // The module follows the service, so that a command and its changes share one write.
+        .order = archive.file_sync_level > 0 ? Order{kGuestTask, kDriverTask, kArchiveTask,
+                                                     kModuleTask, kServiceTask, kModuleTask}
+                                             : Order{kGuestTask, kDriverTask, kModuleTask,
+                                                     kArchiveTask, kModuleTask, kServiceTask},
         .spreading = spreading_of(context),
         .may_sleep = may_sleep(context),
         .idle_strategy = context.idle_strategy,

@@ -281,19 +281,22 @@ class ServiceReplay {
             void (*const volatile stop_here)() = tern_replay_break;
             stop_here();
         }
-        cluster::CallbackSite site{"on_take_snapshot"};
+        const bool is_saving = is_at_last_ && cluster::is_snapshot_action(entry, log_.member_id());
+        const auto locate = [&](const std::exception& error) {
+            return cluster::locate_error(
+                error, is_saving ? cluster::CallbackSite{"on_take_snapshot"} : host_.failed_site(),
+                entry.end);
+        };
         try {
-            if (is_at_last_ && cluster::is_snapshot_action(entry, log_.member_id())) {
-                static_cast<void>(host_.take_snapshot());
-            }
-            cluster::deliver_entry(host_, entry, recording, site);
+            if (is_saving) static_cast<void>(host_.take_snapshot());
+            cluster::deliver_entry(host_, entry, recording);
         } catch (const cluster::DamagedRecording&) {
             throw;
         } catch (const AgentTermination& error) {
-            throw cluster::locate_error(error, site, entry.end);
+            throw locate(error);
         } catch (const std::exception& error) {
-            if (stops_on_exception_) throw cluster::locate_error(error, site, entry.end);
-            report(cluster::locate_error(error, site, entry.end));
+            if (stops_on_exception_) throw locate(error);
+            report(locate(error));
         }
     }
 

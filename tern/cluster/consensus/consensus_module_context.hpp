@@ -172,7 +172,7 @@ struct ConsensusModuleContext {
     bool does_restart_need_admission = false;
     /// The newest log format that this member lets its cluster begin. With 3, the cluster can be
     /// rolled back to Tern 1.1.
-    std::int32_t log_format = 4;
+    std::int32_t log_format = 5;
 
     // Failover.
     /// A follower starts an election as soon as the leader's host reports its consensus port as

@@ -63,7 +63,7 @@ std::optional<std::int64_t> LogPublisher::append_message(std::int64_t session_id
                                         : publication_->offer(parts);
         if (result > 0) {
             if (session_id >= 0) ++command_count_;  // messages from services have negative ids
-            return result;
+            return end_of_commands_ = result;
         }
         check(result, *publication_);
     }
@@ -92,10 +92,16 @@ std::optional<std::int64_t> LogPublisher::append(Message message, std::int64_t r
 }
 
 std::optional<std::int64_t> LogPublisher::append_scratch(std::int64_t reserved_value) {
+    const auto position = append_bytes(scratch_, reserved_value);
+    end_of_commands_ = position.value_or(end_of_commands_);
+    return position;
+}
+
+std::optional<std::int64_t> LogPublisher::append_bytes(ConstBytes entry,
+                                                       std::int64_t reserved_value) {
     if (publication_ == nullptr) return std::nullopt;
     for (int attempt = 0; attempt < kAttempts; ++attempt) {
-        const auto result =
-            publication_->offer(ConstBytes(scratch_), [&](Bytes) { return reserved_value; });
+        const auto result = publication_->offer(entry, [&](Bytes) { return reserved_value; });
         if (result > 0) return result;
         check(result, *publication_);
     }
@@ -168,7 +174,9 @@ std::optional<std::int64_t> LogPublisher::append_new_leadership_term(
     msg::NewLeadershipTermEvent event) {
     term_ = event;
     fence_format_ = 0;
-    return append_with_position(event);
+    const auto position = append_with_position(event);
+    end_of_commands_ = position.value_or(end_of_commands_);
+    return position;
 }
 
 bool LogPublisher::ensure_fence(std::int64_t timestamp) {
@@ -183,6 +191,11 @@ bool LogPublisher::append_fence(std::int64_t timestamp, std::int32_t format) {
 
 std::optional<std::int64_t> LogPublisher::append_outcome_entry(const OutcomeEntry& entry) {
     return append(entry);
+}
+
+bool LogPublisher::append_changes(ConstBytes entry, std::int64_t timestamp) {
+    return (fence_format_ >= kChangesFormat || append_fence(timestamp, kChangesFormat)) &&
+           append_bytes(entry);
 }
 
 }  // namespace tern::cluster

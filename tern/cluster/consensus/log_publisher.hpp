@@ -42,6 +42,8 @@ class LogPublisher {
     [[nodiscard]] std::string describe_limit() const;
     /// Where the next message begins; only when connected.
     [[nodiscard]] std::int64_t position() const;
+    /// The end of the last entry that is neither an action, a fence nor a change entry.
+    [[nodiscard]] std::int64_t end_of_commands() const noexcept { return end_of_commands_; }
     /// The number of client messages appended so far. Messages from services are not counted.
     [[nodiscard]] std::int64_t command_count() const noexcept { return command_count_; }
 
@@ -78,11 +80,14 @@ class LogPublisher {
     [[nodiscard]] bool ensure_fence(std::int64_t timestamp);
     [[nodiscard]] bool append_fence(std::int64_t timestamp, std::int32_t format);
     std::optional<std::int64_t> append_outcome_entry(const OutcomeEntry& entry);
+    /// Appends an encoded ChangeEntry, after a fence if it needs one.
+    [[nodiscard]] bool append_changes(ConstBytes entry, std::int64_t timestamp);
 
   private:
     template <typename Message>
     std::optional<std::int64_t> append(Message message, std::int64_t reserved_value = 0);
     std::optional<std::int64_t> append_scratch(std::int64_t reserved_value = 0);
+    std::optional<std::int64_t> append_bytes(ConstBytes entry, std::int64_t reserved_value = 0);
     /// `message.log_position` is set to the position after its own frame, anew for each attempt.
     template <typename Message>
     std::optional<std::int64_t> append_with_position(Message message);
@@ -90,6 +95,7 @@ class LogPublisher {
     client::ExclusivePublication* publication_ = nullptr;
     std::vector<std::byte> scratch_;
     std::int64_t command_count_ = 0;
+    std::int64_t end_of_commands_ = 0;
     wire::cluster::NewLeadershipTermEvent term_;
     std::int32_t fence_format_ = 0;  // the highest since the last new term or cluster action
 };

@@ -27,6 +27,7 @@
 #include "tern/cluster/consensus/module_errors.hpp"
 #include "tern/cluster/consensus/module_events.hpp"
 #include "tern/cluster/consensus/module_files.hpp"
+#include "tern/cluster/consensus/outcomes/change_log.hpp"
 #include "tern/cluster/consensus/outcomes/outcome_reports.hpp"
 #include "tern/cluster/consensus/peers/term_history.hpp"
 #include "tern/cluster/consensus/pending_service_message_tracker.hpp"
@@ -91,6 +92,7 @@ class ReplicaState {
     SessionManager sessions;
     VersionState versions{ctx.app_version, ctx.service_count};
     OutcomeReports reports{ctx.service_count};
+    ChangeLog changes;
 
     [[nodiscard]] std::size_t own_index() const { return own_index_; }
     [[nodiscard]] ClusterMember& own_member() { return members[own_index_]; }

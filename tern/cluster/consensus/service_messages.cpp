@@ -83,6 +83,10 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
                 if (!core_.reports.on_report(m)) report_malformed(OutcomeReport::kId.id);
             });
             break;
+        case ChangeEntry::kId:
+            with.operator()<ChangeEntry>(
+                [&](const auto& m) { core_.changes.on_changes(m, message); });
+            break;
         case CanonicalSnapshotsNotice::kId:
             with.operator()<CanonicalSnapshotsNotice>(
                 [&](const auto& m) { core_.versions.declare_canonical(m.service_id); });

@@ -26,7 +26,8 @@ enum class Operation : std::uint8_t {
     abort,
     raise_version,
     move,
-    set_limit
+    set_limit,
+    try_version  ///< a dry run of the schema scripts up to a service version
 };
 
 [[nodiscard]] constexpr bool stops_cluster(Operation operation) {

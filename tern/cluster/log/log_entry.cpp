@@ -8,6 +8,7 @@
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/outcome_messages.hpp"
 #include "tern/cluster/session_message.hpp"
+#include "tern/cluster/store/change_entry.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
 namespace tern::cluster {
@@ -62,6 +63,11 @@ LogEntry outcome_entry(const OutcomeEntry& entry) {
             return action({{"action", "ELAPSED"}, {"ns", entry.value}});
         case OutcomeEntry::Kind::format:
             return action({{"action", "FORMAT"}, {"format", entry.value}});
+        case OutcomeEntry::Kind::schema_change:
+            return action({{"action", entry.detail == 0 ? "SCHEMA" : "TRY_SCHEMA"},
+                           {"version", entry.value}});
+        case OutcomeEntry::Kind::backfill:
+            return action({{"action", "BACKFILL"}});
         case OutcomeEntry::Kind::window_end:
             return action({{"action", "WINDOW_END"}});
         case OutcomeEntry::Kind::verdict: {
@@ -73,6 +79,15 @@ LogEntry outcome_entry(const OutcomeEntry& entry) {
         }
     }
     return action({{"action", "UNKNOWN"}});
+}
+
+LogEntry changes_entry(const ChangeEntry& changes) {
+    LogEntry entry{.type = LogEntryType::action,
+                   .term = changes.leadership_term_id,
+                   .details = {{"action", "CHANGES"}, {"bytes", std::ssize(changes.patches)}}};
+    if (changes.has(ChangeEntry::kEndsSeries))
+        entry.details.push_back({"covers", changes.covered_position});
+    return entry;
 }
 
 }  // namespace
@@ -124,6 +139,7 @@ LogEntry decode_log_entry(ConstBytes bytes) {
         return log_entry_of(LogEntryType::new_term, *term, {{"leader", term->leader_member_id}});
     }
     if (const auto entry = wire::decode<OutcomeEntry>(bytes)) return outcome_entry(*entry);
+    if (const auto entry = wire::decode<ChangeEntry>(bytes)) return changes_entry(*entry);
     return {.payload = bytes};
 }
 

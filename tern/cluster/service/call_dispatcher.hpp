@@ -67,6 +67,18 @@ class CallDispatcher {
     /// The handler's last answer to the caller is the reply. Any other is sent as a plain message.
     void answer(ClientSession& receiver, ConstBytes message);
 
+    /// What the handler has answered to the current call. It is empty outside a call.
+    [[nodiscard]] ConstBytes reply() const noexcept {
+        return caller_ == nullptr ? ConstBytes{}
+                                  : ConstBytes(response_).subspan(CallEnvelope::kLength);
+    }
+    /// Takes the place of the handler's answer.
+    void set_reply(ConstBytes reply) {
+        if (caller_ != nullptr) answer(*caller_, reply);
+    }
+    /// Sends a response, or a shorter one that says that the reply is too long for the client.
+    void send(ClientSession& receiver, ConstBytes response);
+
     /// The reply to the current call may differ between members, and is not compared.
     void exempt_reply() noexcept { is_reply_exempt_ = caller_ != nullptr; }
 
@@ -88,7 +100,6 @@ class CallDispatcher {
     std::nullopt_t settle(const CallEnvelope& request, CallRefusal refusal);
     void refuse(const CallEnvelope& request, std::string_view reply);
     void end_call(CallEnvelope outcome);
-    void send(ClientSession& receiver, ConstBytes response);
     void send(ClientSession& receiver, const CallEnvelope& response);
 
     Cluster& cluster_;

@@ -29,14 +29,15 @@ class CallbackWatch {
     /// Marks the time in which the container's thread runs the service. A nested one does nothing.
     class Scope {
       public:
-        /// `callback` is a string literal.
-        Scope(CallbackWatch& watch, const char* callback, std::int64_t log_position) noexcept
-            : watch_(watch.callback_.load(std::memory_order_relaxed) == nullptr ? &watch
-                                                                                : nullptr) {
+        /// `callback` is a string literal. The watch may be null.
+        Scope(CallbackWatch* watch, const char* callback, std::int64_t log_position) noexcept
+            : watch_(watch != nullptr && watch->callback_.load(std::memory_order_relaxed) == nullptr
+                         ? watch
+                         : nullptr) {
             if (watch_ == nullptr) return;
-            watch.note_progress();
-            watch.log_position_.store(log_position, std::memory_order_relaxed);
-            watch.callback_.store(callback, std::memory_order_release);
+            watch_->note_progress();
+            watch_->log_position_.store(log_position, std::memory_order_relaxed);
+            watch_->callback_.store(callback, std::memory_order_release);
         }
         ~Scope() {
             if (watch_ != nullptr) watch_->callback_.store(nullptr, std::memory_order_relaxed);

@@ -19,6 +19,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <span>
 #include <string>
@@ -73,6 +74,7 @@ class ClientSession {
 };
 
 class HeldEffects;
+struct ServiceInterfaces;
 
 /// The cluster as a service sees it.
 class Cluster {
@@ -126,15 +128,20 @@ class Cluster {
   private:
     friend class RefusableEffects;
     friend class ServiceStore;
+    friend class StateMachine;
 
+    /// During on_start(), it has the state of the instance that the new one replaces, if any.
+    [[nodiscard]] virtual const ServiceInterfaces* predecessor() const { return nullptr; }
     [[nodiscard]] virtual StorePlace store_place() const { return {}; }
     /// Until the next call with null, what the service sends or requests is only added to
     /// `effects`.
     virtual void hold_effects(HeldEffects* /*effects*/) noexcept {}
 };
 
+class CallDispatcher;
 class EventTable;
 class ServiceMetrics;
+class ServiceStore;
 class ServiceTables;
 
 /// What a service offers besides plain messages. StateMachine fills it in.
@@ -147,8 +154,10 @@ struct ServiceInterfaces {
     const ServiceMetrics* metrics = nullptr;
     /// Runs the callback of a log entry other than a message, as one transaction of the store.
     std::function<void(FunctionRef<void()> callback)> transact{};
-    /// Returns true while the store writes a checkpoint, and throws Error if one has failed.
-    std::function<bool()> poll_store{};
+    std::shared_ptr<CallDispatcher> calls{};  ///< for Tern's own use, like the next
+    std::shared_ptr<ServiceStore> store{};
+    bool is_state_in_store = false;  ///< The service has a store, and saves nothing else.
+    bool reads_only_store = false;   ///< It keeps nothing from one callback to the next either.
 
     void apply_entry(FunctionRef<void()> callback) const {
         transact ? transact(callback) : callback();

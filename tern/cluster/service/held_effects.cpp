@@ -8,7 +8,7 @@ void HeldEffects::add(Effect effect, std::span<const ConstBytes> parts) {
     for (const ConstBytes part : parts) effect.length += part.size();
     if (is_transparent_ && effect.kind == Kind::close) closing_.insert(effect.session);
     if (!is_transparent_ &&
-        bytes_.size() + (effects_.size() * sizeof effect) + effect.length > kMaxLength)
+        bytes_.size() + (effects_.size() * sizeof effect) + effect.length > max_length_)
         throw Error("one log entry cannot send more than 1 GiB");
     for (const ConstBytes part : parts) bytes_.insert(bytes_.end(), part.begin(), part.end());
     effects_.push_back(effect);
@@ -22,31 +22,40 @@ void HeldEffects::clear() noexcept {
     if (!closing_.empty()) closing_.clear();
 }
 
-void HeldEffects::release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const {
+void HeldEffects::for_each(FunctionRef<void(const Effect&, ConstBytes)> action) const {
     ConstBytes rest = bytes_;
     for (const Effect& effect : effects_) {
-        const ConstBytes bytes = rest.first(effect.length);
+        action(effect, rest.first(effect.length));
         rest = rest.subspan(effect.length);
-        switch (effect.kind) {
-            case Kind::reply:
-                answer(cluster, *effect.session, bytes);
-                break;
-            case Kind::close:
-                effect.session->close();
-                break;
-            case Kind::offer:
-                cluster.offer(bytes);
-                break;
-            case Kind::schedule_timer:
-                cluster.schedule_timer(effect.timer, effect.deadline);
-                break;
-            case Kind::cancel_timer:
-                cluster.cancel_timer(effect.timer);
-                break;
-            case Kind::event:
-                emit(bytes);
-                break;
-        }
+    }
+}
+
+void HeldEffects::release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const {
+    for_each([&](const Effect& effect, ConstBytes bytes) {
+        effect.kind == Kind::event ? emit(bytes) : carry_out(cluster, effect, bytes);
+    });
+}
+
+void HeldEffects::carry_out(Cluster& cluster, const Effect& effect, ConstBytes bytes) {
+    switch (effect.kind) {
+        case Kind::reply:
+            answer(cluster, *effect.session, bytes);
+            break;
+        case Kind::close:
+            effect.session->close();
+            break;
+        case Kind::offer:
+            cluster.offer(bytes);
+            break;
+        case Kind::schedule_timer:
+            cluster.schedule_timer(effect.timer, effect.deadline);
+            break;
+        case Kind::cancel_timer:
+            cluster.cancel_timer(effect.timer);
+            break;
+        case Kind::event:
+        case Kind::batch:
+            break;
     }
 }
 

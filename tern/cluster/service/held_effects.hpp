@@ -17,7 +17,17 @@ class HeldEffects {
   public:
     static constexpr std::size_t kMaxLength = std::size_t{1} << 30;
 
-    enum class Kind : std::uint8_t { reply, close, offer, schedule_timer, cancel_timer, event };
+    /// The values up to `event` are logged. From a `batch` on, the replies to its session may
+    /// travel together.
+    enum class Kind : std::uint8_t {
+        reply,
+        close,
+        offer,
+        schedule_timer,
+        cancel_timer,
+        event,
+        batch
+    };
     struct Effect {
         Kind kind;
         ClientSession* session = nullptr;
@@ -26,9 +36,15 @@ class HeldEffects {
         std::size_t length = 0;  ///< add() sets it
     };
 
-    /// Throws Error beyond kMaxLength.
+    HeldEffects() = default;
+    explicit HeldEffects(std::size_t max_length) : max_length_(max_length) {}
+
+    /// Throws Error beyond the maximum length.
     void add(Effect effect, std::span<const ConstBytes> parts = {});
     void clear() noexcept;
+    void for_each(FunctionRef<void(const Effect&, ConstBytes)> action) const;
+    /// It does nothing for an event or a batch.
+    static void carry_out(Cluster& cluster, const Effect& effect, ConstBytes bytes);
     /// Carries them out in their order. The cluster must no longer hold them.
     void release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const;
 
@@ -43,6 +59,7 @@ class HeldEffects {
   private:
     bool is_transparent_ = false;
     std::set<const ClientSession*> closing_;
+    std::size_t max_length_ = kMaxLength;
     std::vector<Effect> effects_;
     std::vector<std::byte> bytes_;
 };

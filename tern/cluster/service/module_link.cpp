@@ -132,9 +132,12 @@ bool ModuleLink::cancel_timer(std::int64_t id) {
 }
 
 bool ModuleLink::report(const OutcomeReport& report) {
-    const ConstBytes message = encode_into(report_, report);
+    return send_encoded(encode_into(report_, report));
+}
+
+bool ModuleLink::send_encoded(ConstBytes message) {
     std::int64_t result = publication_->offer(message);
-    // Commands wait for this report, and nothing would wake the service for another attempt.
+    // Commands wait for this message, and nothing would wake the service for another attempt.
     if (result == client::kAdminAction) result = publication_->offer(message);
     return require_usable(result) > 0;
 }

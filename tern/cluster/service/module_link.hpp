@@ -76,8 +76,13 @@ class ModuleLink {
     [[nodiscard]] bool schedule_timer(std::int64_t id, std::int64_t deadline);
     [[nodiscard]] bool cancel_timer(std::int64_t id);
     [[nodiscard]] bool report(const OutcomeReport& report);
+    [[nodiscard]] bool send_encoded(ConstBytes message);
     [[nodiscard]] bool close_session(std::int64_t cluster_session_id);
     [[nodiscard]] std::int64_t offer(std::int64_t leadership_term_id, ConstBytes message);
+
+    [[nodiscard]] std::int32_t max_message_length() const {
+        return publication_->max_message_length();
+    }
 
   private:
     template <typename Message>

@@ -8,11 +8,11 @@
 
 #include "tern/base/error.hpp"
 #include "tern/client/fragment_assembler.hpp"
-#include "tern/cluster/service/held_effects.hpp"
+#include "tern/cluster/service/applier.hpp"
 #include "tern/cluster/service/memory_stream.hpp"
 #include "tern/cluster/service/query_answer.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
-#include "tern/cluster/service/service_tables.hpp"
+#include "tern/cluster/service/service_store.hpp"
 #include "tern/wire/cluster_snapshot_messages.hpp"
 #include "tern/wire/sbe.hpp"
 
@@ -64,19 +64,18 @@ OfflineSnapshot read_container_records(const OfflineHost::MessageSource& next) {
 
 }  // namespace
 
-class OfflineHost::Impl final : public Cluster {
+class OfflineHost::Impl final : public Applier {
   public:
     Impl(std::shared_ptr<ClusteredService> service, OfflineHostOptions options)
-        : service_(std::move(service)), options_(std::move(options)) {
+        : Applier(options.service_id, nullptr),
+          service_(std::move(service)),
+          options_(std::move(options)) {
+        log_position_ = 0;
         if (!service_) throw Error("the service is null");
     }
 
     std::int32_t member_id() const override { return is_started_ ? options_.member_id : -1; }
     Role role() const override { return role_; }
-    std::int64_t log_position() const override { return point_.position; }
-    std::int64_t time() const override { return point_.time; }
-    TimeUnit time_unit() const override { return time_unit_; }
-    std::int32_t service_version() const override { return service_version_; }
     client::Aeron& aeron() override {
         throw Error("Cluster::aeron() is not available: the service runs without a media driver");
     }
@@ -93,19 +92,19 @@ class OfflineHost::Impl final : public Cluster {
         if (hold({.kind = HeldEffects::Kind::schedule_timer, .timer = id, .deadline = deadline}))
             return true;
         emit({.kind = ServiceOutput::Kind::schedule_timer, .id = id, .deadline = deadline});
-        if (tables_ != nullptr) tables_->outcomes().add_timer(id, deadline);
+        outcomes_->add_timer(id, deadline);
         return true;
     }
     bool cancel_timer(std::int64_t id) override {
         if (hold({.kind = HeldEffects::Kind::cancel_timer, .timer = id})) return true;
         emit({.kind = ServiceOutput::Kind::cancel_timer, .id = id});
-        if (tables_ != nullptr) tables_->outcomes().add_timer(id, std::nullopt);
+        outcomes_->add_timer(id, std::nullopt);
         return true;
     }
     std::int64_t offer(ConstBytes bytes) override {
         if (hold({HeldEffects::Kind::offer}, {&bytes, 1})) return kMockedOffer;
         emit({.kind = ServiceOutput::Kind::offer, .message = std::string(as_text(bytes))});
-        if (tables_ != nullptr) tables_->outcomes().add_detail(OutcomeLedger::Detail::offer, bytes);
+        outcomes_->add_detail(OutcomeLedger::Detail::offer, bytes);
         return kMockedOffer;
     }
     void check_may_send() const override {
@@ -127,20 +126,24 @@ class OfflineHost::Impl final : public Cluster {
         if (is_started_) throw Error("the service has already been started");
         const ScopedValue<std::string_view> scope(silent_callback_, "on_start");
         service_->on_start(*this, snapshot);
-        interfaces_ = service_->service_interfaces();
-        tables_ = interfaces_.tables;
-        if (tables_ != nullptr && options_.is_new_log) tables_->use_current_rules();
+        attach(*service_);
+        if (options_.is_new_log && interfaces_.tables != nullptr)
+            interfaces_.tables->use_current_rules();
+        if (options_.is_new_log && interfaces_.is_state_in_store)
+            interfaces_.store->begin_replicating();
         is_started_ = true;
     }
 
     /// Takes the service's messages from `next`, and everything else from `snapshot`.
     void load(const OfflineSnapshot& snapshot, const MessageSource& next) {
         if (is_started_) throw Error("the service has already been started");
-        point_ = snapshot.point;
+        log_position_ = snapshot.point.position;
+        cluster_time_ = snapshot.point.time;
         time_unit_ = snapshot.time_unit;
         if (snapshot.service_version != kNoServiceVersion)
-            set_version(snapshot.service_version, "snapshot");
-        for (const OfflineSession& open : snapshot.sessions) add_session(OfflineSession(open));
+            check_version(snapshot.service_version, "snapshot");
+        service_version_ = snapshot.service_version;
+        for (const OfflineSession& open : snapshot.sessions) insert_session(OfflineSession(open));
         MemoryStream stream(options_.snapshot_term_length, options_.snapshot_mtu_length);
         std::optional<ConstBytes> pending = next();
         std::int64_t read_position = 0;
@@ -161,9 +164,10 @@ class OfflineHost::Impl final : public Cluster {
     }
 
     OfflineSnapshot save() {
-        ClusteredService& service = enter(point_);
-        OfflineSnapshot snapshot{
-            .point = point_, .time_unit = time_unit_, .service_version = service_version_};
+        ClusteredService& service = enter();
+        OfflineSnapshot snapshot{.point = {log_position_, cluster_time_},
+                                 .time_unit = time_unit_,
+                                 .service_version = service_version_};
         for (const auto& [id, open] : sessions_) snapshot.sessions.push_back(open.details());
         // The stream is reused only after a success, and only while the end of its term is far
         // away: a small snapshot never has to retry an offer in a container either.
@@ -189,78 +193,32 @@ class OfflineHost::Impl final : public Cluster {
         return snapshot;
     }
 
-    /// Moves to an event's position and time, and returns the service for its callback.
-    ClusteredService& enter(LogPoint point) {
+    /// Returns the service for a callback.
+    ClusteredService& enter() {
         if (!is_started_) throw Error("the service has not been started");
-        point_ = point;
         fruitless_idles_ = 0;
         return *service_;
     }
 
-    /// Runs the callback of a log entry, whose exception is one of the entry's outcomes.
-    template <typename Action>
-    void call_logged(LogPoint point, const Action& action) {
-        ClusteredService& service = enter(point);
-        try {
-            action(service);
-        } catch (const std::exception&) {
-            if (tables_ != nullptr) tables_->outcomes().add_failure(point.position);
-            throw;
-        }
+    /// As in a container, an entry's further callbacks run after an exception, which follows them.
+    void deliver(FunctionRef<void()> entry) {
+        enter();
+        failure_ = nullptr;
+        failed_site_ = {"an entry"};
+        entry();
+        if (failure_) std::rethrow_exception(failure_);
     }
-
-    /// The same for an entry other than a message, which the service makes atomic by itself.
-    template <typename Action>
-    void call_for_entry(LogPoint point, const Action& action) {
-        call_logged(point,
-                    [&](auto& service) { interfaces_.apply_entry([&] { action(service); }); });
-    }
-
-    void apply_outcome_entry(std::int64_t position, ConstBytes entry) {
-        enter({position, point_.time});
-        try {
-            if (tables_ == nullptr) throw Error(std::string(kNeedsCallsText));
-            tables_->apply(entry, position, options_.service_id, service_version_);
-        } catch (const Error& error) {
-            throw AgentTermination(error.what(), false);
-        }
-    }
+    [[nodiscard]] const CallbackSite& failed_site() const noexcept { return failed_site_; }
 
     /// Runs a callback that is not part of the log, and therefore must not send.
     template <typename Action>
     auto call_silently(std::string_view callback, const Action& action) {
         const ScopedValue scope(silent_callback_, callback);
-        return action(enter(point_));
+        return action(enter());
     }
 
-    ClientSession& add_session(OfflineSession&& details) {
-        const std::int64_t id = details.id;
-        const auto [entry, is_new] = sessions_.try_emplace(id, *this, std::move(details));
-        if (!is_new) throw Error(fmt::format("session {} is already open", id));
-        return entry->second;
-    }
-
-    void close_session(LogPoint point, std::int64_t id, CloseReason reason) {
-        enter(point);
-        const auto closed = sessions_.extract(id);
-        if (closed.empty()) throw Error(fmt::format("session {} is not open", id));
-        call_for_entry(point, [&](auto& service) {
-            service.on_session_close(closed.mapped(), point.time, reason);
-        });
-    }
-
-    void set_time_unit(TimeUnit unit) { time_unit_ = unit; }
     ScopedValue<std::int64_t> advance_time(std::int64_t time) {
-        return {point_.time, std::max(point_.time, time)};
-    }
-
-    /// Returns the previous version.
-    std::int32_t set_version(std::int32_t version, std::string_view source) {
-        const auto versions = service_->implemented_versions().value_or(ServiceVersions{});
-        if (!versions.contains(version)) {
-            throw AgentTermination(versions.describe_refusal(version, source), false);
-        }
-        return std::exchange(service_version_, version);
+        return {cluster_time_, std::max(cluster_time_, time)};
     }
 
     void change_role(Role role) {
@@ -314,6 +272,46 @@ class OfflineHost::Impl final : public Cluster {
         bool is_closing_ = false;
     };
 
+    ClientSession& add_session(const wire::cluster::SessionOpenEvent& open) override {
+        return insert_session({open.cluster_session_id, open.response_stream_id,
+                               std::string(open.response_channel),
+                               std::string(as_text(open.encoded_principal))});
+    }
+
+    ClientSession& insert_session(OfflineSession&& details) {
+        const std::int64_t id = details.id;
+        const auto [entry, is_new] = sessions_.try_emplace(id, *this, std::move(details));
+        if (!is_new) throw Error(fmt::format("session {} is already open", id));
+        return entry->second;
+    }
+
+    std::shared_ptr<ClientSession> remove_session(
+        const wire::cluster::SessionCloseEvent& close) override {
+        const auto closed = std::make_shared<decltype(sessions_)::node_type>(
+            sessions_.extract(close.cluster_session_id));
+        if (closed->empty())
+            throw Error(fmt::format("session {} is not open", close.cluster_session_id));
+        return {closed, &closed->mapped()};
+    }
+
+    void require_version(std::int32_t app_version) override {
+        check_version(version_major(app_version), "log");
+    }
+
+    void check_version(std::int32_t version, std::string_view source) const {
+        const auto versions = service_->implemented_versions().value_or(ServiceVersions{});
+        if (!versions.contains(version))
+            throw AgentTermination(versions.describe_refusal(version, source), false);
+    }
+
+    void on_failure(const CallbackSite& site, const std::exception& /*error*/) override {
+        if (failure_) return;
+        failure_ = std::current_exception();
+        failed_site_ = site;
+    }
+    void on_termination(const CallbackSite& site) noexcept override { failed_site_ = site; }
+    void on_error(const std::exception& error) override { on_failure({"an entry"}, error); }
+
     /// Returns false if the request must be carried out at once.
     bool hold(const HeldEffects::Effect& effect, std::span<const ConstBytes> parts = {}) {
         if (held_effects_ != nullptr) held_effects_->add(effect, parts);
@@ -327,13 +325,10 @@ class OfflineHost::Impl final : public Cluster {
 
     std::shared_ptr<ClusteredService> service_;
     OfflineHostOptions options_;
-    ServiceInterfaces interfaces_;
     HeldEffects* held_effects_ = nullptr;
-    ServiceTables* tables_ = nullptr;  // the service's, if it has calls
     std::map<std::int64_t, Session> sessions_;
-    LogPoint point_;
-    TimeUnit time_unit_ = TimeUnit::milliseconds;
-    std::int32_t service_version_ = kNoServiceVersion;
+    std::exception_ptr failure_;  // the first of the current entry
+    CallbackSite failed_site_;
     Role role_ = Role::follower;
     bool is_started_ = false;
     std::string_view silent_callback_;
@@ -365,14 +360,23 @@ void OfflineHost::start_from_recording(const MessageSource& next, std::int64_t t
 }
 
 void OfflineHost::open_session(LogPoint point, OfflineSession session) {
-    impl_->enter(point);
-    ClientSession& opened = impl_->add_session(std::move(session));
-    impl_->call_for_entry(point,
-                          [&](auto& service) { service.on_session_open(opened, point.time); });
+    impl_->deliver([&] {
+        impl_->on_session_open({.cluster_session_id = session.id,
+                                .timestamp = point.time,
+                                .response_stream_id = session.response_stream_id,
+                                .response_channel = session.response_channel,
+                                .encoded_principal = as_bytes(session.encoded_principal)},
+                               point.position);
+    });
 }
 
 void OfflineHost::close_session(LogPoint point, std::int64_t session_id, CloseReason reason) {
-    impl_->close_session(point, session_id, reason);
+    impl_->deliver([&] {
+        impl_->on_session_close({.cluster_session_id = session_id,
+                                 .timestamp = point.time,
+                                 .close_reason = static_cast<wire::cluster::CloseReason>(reason)},
+                                point.position);
+    });
 }
 
 void OfflineHost::deliver_message(LogPoint point, std::int64_t session_id, ConstBytes bytes,
@@ -385,45 +389,41 @@ void OfflineHost::deliver_message(LogPoint point, std::int64_t session_id, Const
     frame.term_offset = logbuffer::term_offset_of(point.position, 1 << kOfflineHeaderShift);
     const client::Header made_up(reinterpret_cast<const std::byte*>(&frame), 0, kOfflineHeaderShift,
                                  nullptr);
-    impl_->call_logged(point, [&](auto& service) {
-        service.on_session_message(impl_->session(session_id), point.time, bytes,
-                                   header != nullptr ? *header : made_up);
+    impl_->deliver([&] {
+        impl_->on_message({.cluster_session_id = session_id, .timestamp = point.time}, bytes,
+                          header != nullptr ? *header : made_up, point.position);
     });
 }
 
 void OfflineHost::fire_timer(LogPoint point, std::int64_t timer_id) {
-    impl_->call_for_entry(point,
-                          [&](auto& service) { service.on_timer_event(timer_id, point.time); });
+    impl_->deliver([&] {
+        impl_->on_timer({.correlation_id = timer_id, .timestamp = point.time}, point.position);
+    });
 }
 
 void OfflineHost::begin_term(LogPoint point, const OfflineTerm& term) {
-    impl_->set_time_unit(term.time_unit);
-    impl_->enter(point);
-    const std::int32_t version = version_major(term.app_version);
-    const std::int32_t previous = impl_->set_version(version, "log");
-    // As in a container, the second callback also runs after an exception from the first.
-    std::exception_ptr failure;
-    try {
-        if (previous != kNoServiceVersion && previous != version) {
-            impl_->call_for_entry(
-                point, [&](auto& service) { service.on_service_version_change(previous); });
-        }
-    } catch (const AgentTermination&) {
-        throw;
-    } catch (const std::exception&) {
-        failure = std::current_exception();
-    }
-    impl_->call_for_entry(point, [&](auto& service) {
-        service.on_new_leadership_term_event(term.leadership_term_id, point.position, point.time,
-                                             term.term_base_log_position, term.leader_member_id,
-                                             term.log_session_id, term.time_unit, term.app_version);
+    impl_->deliver([&] {
+        impl_->on_new_term(
+            {.leadership_term_id = term.leadership_term_id,
+             .log_position = point.position,
+             .timestamp = point.time,
+             .term_base_log_position = term.term_base_log_position,
+             .leader_member_id = term.leader_member_id,
+             .log_session_id = term.log_session_id,
+             .time_unit = static_cast<wire::cluster::ClusterTimeUnit>(term.time_unit),
+             .app_version = term.app_version});
     });
-    if (failure) std::rethrow_exception(failure);
 }
 
 void OfflineHost::apply_outcome_entry(std::int64_t position, ConstBytes entry) {
-    impl_->apply_outcome_entry(position, entry);
+    impl_->deliver([&] { impl_->on_outcome_entry(entry, position); });
 }
+
+void OfflineHost::apply_entry(ConstBytes entry, const client::Header& header) {
+    impl_->deliver([&] { impl_->read(entry, header); });
+}
+
+const CallbackSite& OfflineHost::failed_site() const noexcept { return impl_->failed_site(); }
 
 void OfflineHost::change_role(Role role) { impl_->change_role(role); }
 

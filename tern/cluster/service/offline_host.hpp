@@ -80,11 +80,13 @@ struct OfflineHostOptions {
     std::int32_t snapshot_term_length = 64 * 1024 * 1024;
     std::int32_t snapshot_mtu_length = 1408;
     std::int32_t service_id = 0;  ///< among the services of the member whose log is replayed
-    /// No earlier release has applied these entries, so the service's tables need not behave as
-    /// one.
+    /// No earlier release has applied these entries, so the service's tables and its store need not
+    /// behave as one.
     bool is_new_log = false;
     StorePlace store{};  ///< By default, the service's store is in memory.
 };
+
+struct CallbackSite;
 
 class OfflineHost {
   public:
@@ -121,6 +123,11 @@ class OfflineHost {
     /// Applies an entry about limits, elapsed time or outcomes, as the log stores it. Throws
     /// AgentTermination if it is malformed, or if the service has no calls.
     void apply_outcome_entry(std::int64_t position, ConstBytes entry);
+    /// Applies any committed entry as the log stores it, instead of the functions above. From log
+    /// format 5 on, an entry takes effect with the changes that cover it, and no callback runs.
+    void apply_entry(ConstBytes entry, const client::Header& header);
+    /// The callback whose exception the last entry has passed on.
+    [[nodiscard]] const CallbackSite& failed_site() const noexcept;
     /// Does nothing if the service already has this role.
     void change_role(Role role);
     int do_background_work(std::int64_t now_ns);

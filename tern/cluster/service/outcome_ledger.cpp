@@ -16,8 +16,14 @@ std::int64_t OutcomeLedger::unconfirmed() const noexcept {
     return std::max(windows_.decided_end, windows_.pending_end) + 1;  // inside the open window
 }
 
+std::int64_t OutcomeLedger::unconfirmed_read() const noexcept {
+    const bool is_ahead =
+        uncommitted_end_ > committed_end_ && !planted(Fault::query_sees_uncommitted);
+    return std::max(unconfirmed(), is_ahead ? uncommitted_end_ : 0);
+}
+
 void OutcomeLedger::add_detail(Detail kind, ConstBytes bytes) noexcept {
-    if (!is_on()) return;
+    if (!is_on() || !is_hashing_) return;
     const std::uint64_t head = bytes.size() << 8 | std::to_underlying(kind);
     windows_.open.details = mix_bytes(mix_word(windows_.open.details, head), bytes);
 }
@@ -28,7 +34,7 @@ void OutcomeLedger::add_timer(std::int64_t id, std::optional<std::int64_t> deadl
 }
 
 void OutcomeLedger::add_failure(std::int64_t position) noexcept {
-    if (is_on() && windows_.open_failure == 0) windows_.open_failure = position;
+    if (is_on() && is_hashing_ && windows_.open_failure == 0) windows_.open_failure = position;
     add_status(static_cast<std::uint64_t>(position));
 }
 

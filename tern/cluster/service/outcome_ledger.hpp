@@ -5,6 +5,7 @@
 // Verdict entry. At most one window is pending.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 
@@ -64,6 +65,23 @@ class OutcomeLedger {
         return has_diverged() ? findings_.decisions.begin : windows_.decided_end;
     }
 
+    /// The same two for the answer to a query, which a leader computes ahead of the commit.
+    [[nodiscard]] std::int64_t unconfirmed_read() const noexcept;
+    [[nodiscard]] std::int64_t confirmed_read() const noexcept {
+        if (committed_end_ < 0) return confirmed();
+        return unconfirmed() == 0 ? committed_end_ : std::min(confirmed(), committed_end_);
+    }
+
+    // From log format 5 on, the log has the outcomes themselves (CHG-1).
+    void stop_hashing() noexcept { is_hashing_ = false; }
+    /// The entries up to this position have run, or have a committed outcome.
+    void set_uncommitted(std::int64_t position) noexcept { uncommitted_end_ = position; }
+    void set_committed(std::int64_t position) noexcept { committed_end_ = position; }
+    /// The changes between these positions have given other pages than the leader's.
+    void note_other_pages(std::int64_t begin, std::int64_t end) noexcept {
+        findings_.decisions = {begin, end, end};
+    }
+
     /// The operator accepts any difference in the windows that end by this position.
     void accept_until(std::int64_t position) noexcept { accepted_until_ = position; }
     /// From now on, every response waits for a verdict, and other details count as other decisions.
@@ -72,7 +90,8 @@ class OutcomeLedger {
 
     // These do nothing before log format 2.
     void add_status(std::uint64_t status) noexcept {
-        if (is_on()) windows_.open.decisions = mix_word(windows_.open.decisions, status);
+        if (is_on() && is_hashing_)
+            windows_.open.decisions = mix_word(windows_.open.decisions, status);
     }
     void add_detail(Detail kind, ConstBytes bytes) noexcept;
     /// A timer without a deadline is cancelled.
@@ -89,6 +108,9 @@ class OutcomeLedger {
     Findings findings_;
     std::int64_t accepted_until_ = 0;
     bool confirms_replies_ = false;
+    bool is_hashing_ = true;
+    std::int64_t uncommitted_end_ = -1;
+    std::int64_t committed_end_ = -1;
 };
 
 }  // namespace tern::cluster

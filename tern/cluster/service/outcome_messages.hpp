@@ -2,7 +2,9 @@
 // chapter 54 ONC-9 to ONC-11.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <utility>
 
 #include "tern/cluster/service/call_limits.hpp"
 #include "tern/cluster/service/outcome_ledger.hpp"
@@ -27,6 +29,10 @@ struct OutcomeEntry {
         /// OutcomeDigest.
         verdict,
         format,  ///< The rules of the log format `value` apply from here on.
+        /// The leader runs the schema scripts up to the service version `value`, and raises the
+        /// version if they succeed. With a `detail` of 1, it undoes them.
+        schema_change,
+        backfill,  ///< The leader runs one batch of a backfill.
     };
 
     std::int64_t leadership_term_id = -1;
@@ -36,6 +42,11 @@ struct OutcomeEntry {
     std::uint8_t detail = 0;
     ConstBytes data{};
 
+    [[nodiscard]] bool is_for_store() const noexcept {
+        return kind == std::to_underlying(Kind::schema_change) ||
+               kind == std::to_underlying(Kind::backfill);
+    }
+
     static constexpr void fields(auto& m, auto& visit) {
         visit("leadershipTermId", m.leadership_term_id);
         visit("timestamp", m.timestamp);
@@ -44,6 +55,20 @@ struct OutcomeEntry {
         visit("detail", m.detail);
         visit.data("data", m.data);
     }
+};
+
+/// What the consensus module must know about a store that replicates its changes.
+struct StoreProgress {
+    enum class Backfill : std::uint8_t { none, pending, failing };
+
+    std::int64_t schema_position = 0;  ///< of the last entry that has asked for a schema change
+    std::int32_t service_version = 0;
+    Backfill backfill = Backfill::none;
+    std::uint8_t queries_need_leader = 0;
+    /// Why that change has failed. It is empty after a success, and ends with a zero.
+    std::array<char, 250> schema_error{};
+
+    bool operator==(const StoreProgress&) const = default;
 };
 
 /// How far a service has got with those entries.
@@ -64,6 +89,7 @@ struct OutcomeProgress {
     // A container of Tern 1.1 ends its report here.
     std::int32_t format = 0;         ///< the value of the last entry of the kind `format`
     std::int32_t newest_format = 0;  ///< the newest whose rules this container implements
+    StoreProgress store{};           ///< It is set from format 5 on.
 
     bool operator==(const OutcomeProgress&) const = default;
 };

@@ -17,21 +17,22 @@ constexpr int kQueriesPerPoll = 4096;
 
 }  // namespace
 
-QueryServer::QueryServer(client::Aeron& aeron, platform::Clock& clock, ServiceInterfaces service,
-                         CallbackWatch& watch, const ReadStreamNotice& stream,
-                         memory::WrittenPublications* written)
-    : aeron_(aeron), clock_(clock), service_(std::move(service)), watch_(watch), written_(written) {
+QueryServer::QueryServer(client::Aeron& aeron, platform::Clock& clock,
+                         const ServiceInterfaces& service, CallbackWatch& watch,
+                         const ReadStreamNotice& stream, memory::WrittenPublications* written)
+    : aeron_(aeron), clock_(clock), service_(service), watch_(watch), written_(written) {
     subscription_.begin(aeron,
                         aeron.async_add_subscription(
                             fmt::format("{}|session-id={}", kReadStreamChannel, stream.session_id),
                             stream.stream_id));
 }
 
-int QueryServer::poll(std::int64_t applied_position, bool is_log_busy) {
+int QueryServer::poll(std::int64_t applied_position, bool is_log_busy, bool may_service_answer) {
     auto* const subscription = subscription_.poll();
     const std::int64_t begin_ns = now_ns_ = clock_.nano_time();
     if (subscription == nullptr || (is_log_busy && now_ns_ < next_turn_ns_)) return 0;
     applied_position_ = applied_position;
+    may_service_answer_ = may_service_answer;
     turn_end_ns_ = now_ns_ + kReadingTurnNs;
     int work = serve_waiting();
     turn_end_ns_ = now_ns_ + kReadingTurnNs;
@@ -99,9 +100,10 @@ bool QueryServer::has_room(Reader& reader) {
 std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes message,
                                                      std::int64_t arrival_ns) {
     const auto request = wire::decode<ReadRequest>(message);
-    if (!request) return nullptr;
+    if (!request || (!may_service_answer_ && request->query().kind == QueryKind::service))
+        return nullptr;
     const std::int64_t unconfirmed =
-        service_.tables != nullptr ? service_.tables->outcomes().unconfirmed() : 0;
+        service_.tables != nullptr ? service_.tables->outcomes().unconfirmed_read() : 0;
     if (!has_room(reader) || (unconfirmed != 0 && waiting_bytes_ > kMaxWaitingBytes / 2))
         return &reader.delayed;
     auto& publication = *reader.publication.get();
@@ -163,7 +165,7 @@ int QueryServer::send_confirmed(Reader& reader) {
     int work = 0;
     for (; !reader.answered.empty(); reader.answered.pop_front(), ++work) {
         const auto& [response, unconfirmed] = reader.answered.front();
-        if (unconfirmed > service_.tables->outcomes().confirmed() ||
+        if (unconfirmed > service_.tables->outcomes().confirmed_read() ||
             !send(reader, as_bytes(response)))
             break;
         reader.waiting_bytes -= sizeof(Answered) + response.size();

@@ -24,12 +24,13 @@ class QueryServer {
     /// Beyond this many bytes of waiting queries, the reader with the most is dropped.
     static constexpr std::size_t kMaxWaitingBytes = std::size_t{32} << 20;
 
-    QueryServer(client::Aeron& aeron, platform::Clock& clock, ServiceInterfaces service,
+    QueryServer(client::Aeron& aeron, platform::Clock& clock, const ServiceInterfaces& service,
                 CallbackWatch& watch, const ReadStreamNotice& stream,
                 memory::WrittenPublications* written);
 
     /// Call it between log entries. While the log is busy, queries get at most half of the time.
-    int poll(std::int64_t applied_position, bool is_log_busy);
+    /// Unless the service may answer, its queries are dropped, and their clients ask the leader.
+    int poll(std::int64_t applied_position, bool is_log_busy, bool may_service_answer);
     /// The leader's clock when it confirmed the current query, or later. It is 0 if that is
     /// unknown.
     [[nodiscard]] std::int64_t time() const noexcept { return time_; }
@@ -50,7 +51,7 @@ class QueryServer {
         client::AsyncResource<client::Publication> publication;
         std::deque<Waiting> delayed;    // until the client has room
         std::deque<Waiting> held;       // until there are events
-        std::deque<Answered> answered;  // until a quorum has confirmed an earlier exception
+        std::deque<Answered> answered;  // until what they have seen is confirmed
         std::size_t waiting_bytes = 0;
     };
 
@@ -68,7 +69,7 @@ class QueryServer {
 
     client::Aeron& aeron_;
     platform::Clock& clock_;
-    ServiceInterfaces service_;
+    const ServiceInterfaces& service_;
     CallbackWatch& watch_;
     memory::WrittenPublications* written_;  // may be null
     client::AsyncResource<client::Subscription> subscription_;
@@ -80,6 +81,7 @@ class QueryServer {
     std::size_t waiting_bytes_ = 0;
     EventCursor newest_event_;
     std::int64_t applied_position_ = 0;
+    bool may_service_answer_ = true;
     std::int64_t time_ = 0;
     std::int64_t now_ns_ = 0;
     std::int64_t turn_end_ns_ = 0;

@@ -5,6 +5,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
+#include "tern/cluster/service/service_store.hpp"
 #include "tern/cluster/session_message.hpp"
 #include "tern/logbuffer/position.hpp"
 
@@ -72,20 +73,22 @@ StorePlace ServiceContainer::Impl::store_place() const {
             .cache_length = context_.store_cache_length,
             .cluster_directory = context_.cluster_directory,
             .service_id = context_.service_id,
-            .clock = &platform_.clock};
+            .clock = &platform_.clock,
+            .time_limit_ns = context_.store_time_limit_ns,
+            .random = &platform_.random};
 }
 
 /// Clients wait for the syncs of a snapshot's recordings, which a large checkpoint would slow down.
 bool ServiceContainer::Impl::is_in_snapshot_pause() const {
     constexpr std::int64_t kLongestPauseNs = 300 * kNanosPerMilli;
     if (planted(Fault::checkpoint_during_snapshot)) return false;
-    return log_position_ == snapshot_position_ && !requests_.termination_position &&
+    return read_position() == snapshot_position_ && !requests_.termination_position &&
            platform_.clock.nano_time() - snapshot_started_ns_ < kLongestPauseNs;
 }
 
 bool ServiceContainer::Impl::is_store_busy() {
     try {
-        if (!interfaces_.poll_store || !(is_in_snapshot_pause() || interfaces_.poll_store()))
+        if (!interfaces_.store || !(is_in_snapshot_pause() || interfaces_.store->poll()))
             return false;
         platform_.clock.note_activity();  // Only a tick shows that its job has ended.
         return true;

@@ -23,7 +23,7 @@ constexpr std::int64_t kTerminationAckTimeoutNs = kNanosPerSecond;
 }  // namespace
 
 ServiceContainer::Impl::Impl(ServiceContainerContext context, platform::Platform platform)
-    : context_(std::move(context)), platform_(platform) {
+    : Applier(context.service_id, &watch_), context_(std::move(context)), platform_(platform) {
     context_.conclude();
     name_ = context_.name();
     idle_strategy_ = platform::make_idle_strategy(context_.idle_strategy);
@@ -230,13 +230,14 @@ int ServiceContainer::Impl::open_streams() {
     mark_file_->signal_ready(platform_.clock.epoch_ms());
     state_ = State::await_commit_position;
     watch_.attach(aeron_, *mark_file_);
-    if (context_.make_service) create_service();
+    if (!context_.service) create_service();
     return 1;
 }
 
 void ServiceContainer::Impl::create_service() {
     try {
-        const CallbackWatch::Scope watched(watch_, "its constructor", log_position_);
+        const CallbackWatch::Scope watched(&watch_, "its constructor", log_position_);
+        owns_service_ = true;
         context_.service = context_.make_service();
         if (!context_.service) throw Error("its factory returned null");
     } catch (const std::exception& error) {
@@ -411,13 +412,13 @@ int ServiceContainer::Impl::handle_requests() {
         }
     }
     const std::int64_t position =
-        log_image_ ? std::max(log_position_, std::min(log_image_->position(), max_log_position_))
-                   : log_position_;
+        log_image_ ? std::max(read_position(), std::min(log_image_->position(), max_log_position_))
+                   : read_position();
     if (requests_.termination_position && position >= *requests_.termination_position) {
         if ((is_saving && requests_.is_termination_ack_required) ||
             is_flushing_before_termination())
             return work;
-        log_position_ = position;  // past padding, as the module counts
+        pass_to(position);  // past padding, as the module counts
         begin_termination();
         return work + 1;
     }
@@ -428,7 +429,7 @@ int ServiceContainer::Impl::handle_requests() {
                                   position, *requests_.requested_ack_position),
                       kGenericError, Severity::warn));
         }
-        module_->queue_ack(log_position_, cluster_time_, kNullValue);
+        module_->queue_ack(read_position(), cluster_time_, kNullValue);
         requests_.requested_ack_position.reset();
         ++work;
     }
@@ -446,20 +447,21 @@ int ServiceContainer::Impl::do_active() {
     if (!queries_ || state_ != State::active) return sent + work;
     // The image's position also counts padding, as a read index does.
     return sent + work +
-           queries_->poll(log_image_ ? log_image_->position() : log_position_, work > 0);
+           queries_->poll(log_image_ ? log_image_->position() : read_position(), work > 0,
+                          may_answer_queries());
 }
 
 int ServiceContainer::Impl::take_snapshot() {
     const int work = taker_->do_work();
     if (!taker_->is_finished()) return work;
     if (!taker_->error().empty()) {
-        report(Error(fmt::format("service snapshot failed at log position {}: {}", log_position_,
+        report(Error(fmt::format("service snapshot failed at log position {}: {}", read_position(),
                                  taker_->error())));
     }
     const std::int64_t duration_ns = platform_.clock.nano_time() - snapshot_started_ns_;
     counters_.max_snapshot->propose_max(duration_ns);
     if (duration_ns > context_.snapshot_threshold_ns) counters_.slow_snapshots->increment();
-    module_->queue_ack(log_position_, cluster_time_, taker_->recording_id());
+    module_->queue_ack(read_position(), cluster_time_, taker_->recording_id());
     taker_.reset();
     watch_.note_snapshot(nullptr);
     state_ = State::active;
@@ -477,16 +479,16 @@ bool ServiceContainer::Impl::is_flushing_before_termination() {
 
 void ServiceContainer::Impl::begin_termination() {
     const std::int64_t position = *requests_.termination_position;
-    is_termination_expected_ = log_position_ <= position;
+    is_termination_expected_ = read_position() <= position;
     if (!is_termination_expected_) {
         report(Error(fmt::format("service terminate: logPosition={} > terminationPosition={}",
-                                 log_position_, position),
+                                 read_position(), position),
                      kGenericError, Severity::warn));
     }
     is_active_ = false;
     call_on_terminate();
     if (requests_.is_termination_ack_required) {
-        module_->queue_ack(log_position_, cluster_time_, kNullValue);
+        module_->queue_ack(read_position(), cluster_time_, kNullValue);
     }
     termination_deadline_ns_ = platform_.clock.nano_time() + kTerminationAckTimeoutNs;
     state_ = State::terminate;
@@ -544,11 +546,11 @@ void ServiceContainer::Impl::close() noexcept {
     if (std::exchange(is_active_, false)) call_on_terminate();
     quiesce();
     queries_.reset();
-    interfaces_ = {};
-    outcomes_ = &unused_outcomes_;
+    batched_replies_.reset();
+    detach();
     service_counters_.close();
-    if (context_.make_service) {
-        const CallbackWatch::Scope watched(watch_, "its destructor", log_position_);
+    if (owns_service_) {
+        const CallbackWatch::Scope watched(&watch_, "its destructor", log_position_);
         context_.service.reset();
     }
     watch_.detach();
@@ -557,7 +559,6 @@ void ServiceContainer::Impl::close() noexcept {
     log_subscription_.reset();
     if (aeron_) close_responses();
     opening_.reset();
-    last_speaker_ = nullptr;
     sessions_.clear();
     module_.reset();
     counters_ = {};
@@ -607,7 +608,7 @@ ServiceContainerStatus ServiceContainer::Impl::status() const {
             .is_taking_snapshot = taker_ != nullptr,
             .is_closed = state_ == State::closed,
             .role = role_,
-            .log_position = log_position_,
+            .log_position = read_position(),
             .error_count = error_count_,
             .session_count = sessions_.size()};
 }

@@ -57,6 +57,7 @@ ServiceContainerContext ServiceContainerContext::from_properties(const Propertie
         properties.get_int("tern.cluster.accept.outcomes.until", 0, 0, INT64_MAX);
     context.confirms_replies =
         properties.get_bool("tern.cluster.confirm.replies", context.confirms_replies);
+    duration("tern.cluster.store.time.limit", context.store_time_limit_ns);
     context.store_cache_length = properties.get_size(
         "tern.cluster.store.cache.size", context.store_cache_length, 64 << 10, INT64_MAX);
     text("aeron.cluster.idle.strategy", context.idle_strategy);

@@ -78,6 +78,7 @@ struct ServiceContainerContext {
     /// own and closes it. A given one must be driven by this container alone while it runs.
     std::shared_ptr<client::Aeron> aeron;
     /// With this, the service is created and destroyed on the thread that runs its callbacks.
+    /// A service with a store gets a new instance from it when its member begins to lead.
     std::function<std::shared_ptr<ClusteredService>()> make_service{};
     /// A node with one service shares this with its driver.
     std::shared_ptr<memory::WrittenPublications> written_publications{};
@@ -87,6 +88,8 @@ struct ServiceContainerContext {
     bool confirms_replies = false;
     /// The memory for the pages of the service's store, if it has one.
     std::int64_t store_cache_length = kDefaultStoreCacheLength;
+    /// How long the SQL of one log entry or query may take.
+    std::int64_t store_time_limit_ns = kDefaultStoreTimeLimitNs;
 
     /// Reads `aeron.cluster.*` and the settings shared with driver and archive.
     [[nodiscard]] static ServiceContainerContext from_properties(const Properties& properties);

@@ -9,8 +9,10 @@
 #include <optional>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/applier.hpp"
 #include "tern/cluster/service/callback_errors.hpp"
 #include "tern/cluster/service/callback_watch.hpp"
+#include "tern/cluster/service/change_flow.hpp"
 #include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/service/module_link.hpp"
 #include "tern/cluster/service/query_server.hpp"
@@ -29,7 +31,7 @@
 
 namespace tern::cluster {
 
-class ServiceContainer::Impl final : public Cluster, public SessionHost {
+class ServiceContainer::Impl final : public Applier, public SessionHost {
   public:
     Impl(ServiceContainerContext context, platform::Platform platform);
     ~Impl() override;
@@ -53,9 +55,6 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     // Cluster, for the service.
     [[nodiscard]] std::int32_t member_id() const override { return member_id_; }
     [[nodiscard]] Role role() const override { return role_; }
-    [[nodiscard]] std::int64_t log_position() const override { return log_position_; }
-    [[nodiscard]] std::int64_t time() const override { return cluster_time_; }
-    [[nodiscard]] TimeUnit time_unit() const override { return time_unit_; }
     [[nodiscard]] client::Aeron& aeron() override { return *aeron_; }
     [[nodiscard]] ClientSession* session(std::int64_t id) override;
     void for_each_session(const std::function<void(ClientSession&)>& action) override;
@@ -64,7 +63,9 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     std::int64_t offer(ConstBytes message) override;
     void idle(int work_count) override;
     bool wait_for(ClientSession& session) override;
-    [[nodiscard]] std::int32_t service_version() const override { return service_version_; }
+    [[nodiscard]] const ServiceInterfaces* predecessor() const override {
+        return interfaces_.store ? &interfaces_ : nullptr;
+    }
     [[nodiscard]] StorePlace store_place() const override;
     void hold_effects(HeldEffects* effects) noexcept override { held_effects_ = effects; }
 
@@ -172,6 +173,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
 
     // service_reads.cpp
     void declare_interfaces();
+    void attach_service();
     void run_query(FunctionRef<void()> query);
     void tick_reads();
 
@@ -179,14 +181,18 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void declare_outcomes();
     /// Returns false while the module has no room for the report.
     bool report_outcomes();
-    void on_outcome_entry(ConstBytes entry, std::int64_t position);
+    [[nodiscard]] OutcomeProgress progress();
+    void on_tables_changed() override { backlog_.confirm(outcomes_->confirmed()); }
+
+    // service_changes.cpp
+    /// Whether a new instance of the service can take over, or none is needed.
+    [[nodiscard]] bool can_replicate_changes() const;
+    [[nodiscard]] bool may_answer_queries() const;
+    int lead_changes(ChangeFlow& flow);
+    void renew_service();
+    void read_ahead(ChangeFlow& flow);
 
     // service_log.cpp
-    template <typename Action>
-    void call_service(const CallbackSite& site, const Action& action);
-    /// The same for an entry other than a message, which the service makes atomic by itself.
-    void call_for_entry(const CallbackSite& site, FunctionRef<void()> action);
-    void tick_if_overdue();
     void begin_join();
     int do_join();
     void attach_image();
@@ -195,18 +201,17 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     void set_role(Role role);
     int poll_log();
     void leave_log();
-    client::ControlledAction on_log_message(ConstBytes message, const client::Header& header);
-    /// All but the messages of sessions, and out of their way.
-    client::ControlledAction on_log_event(ConstBytes bytes, const client::Header& header);
-    void on_session_message(const wire::cluster::SessionMessageHeader& from, ConstBytes payload,
-                            const client::Header& header);
-    client::ControlledAction on_batch(ConstBytes entry, const client::Header& header);
-    ContainerSession* find_speaker(std::int64_t session_id);
-    client::ControlledAction on_session_open(ConstBytes message, std::int64_t position);
-    void on_session_close(ConstBytes message, std::int64_t position);
-    void on_timer(ConstBytes message, std::int64_t position);
-    client::ControlledAction on_action(ConstBytes message);
-    void on_new_term(ConstBytes message);
+    void note_latency();
+    bool prepare_session(const wire::cluster::SessionOpenEvent& open) override;
+    ClientSession& add_session(const wire::cluster::SessionOpenEvent& open) override;
+    std::shared_ptr<ClientSession> remove_session(
+        const wire::cluster::SessionCloseEvent& close) override;
+    void batch_replies(ClientSession* session) override;
+    void require_version(std::int32_t app_version) override;
+    bool on_action(const wire::cluster::ClusterActionRequest& action) override;
+    void on_failure(const CallbackSite& site, const std::exception& error) override;
+    void on_error(const std::exception& error) override { report(error); }
+    void on_slow_callback() override { tick(); }
     void close_responses() noexcept;
 
     /// Runs a callback under its restriction and puts back the one from before.
@@ -219,7 +224,7 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
         } restore{callback_, std::exchange(callback_, callback)};
         static constexpr std::array kNames{
             "", "on_start", "on_terminate", "on_role_change", "do_background_work", "on_query"};
-        const CallbackWatch::Scope watched(watch_, kNames[static_cast<std::size_t>(callback)],
+        const CallbackWatch::Scope watched(&watch_, kNames[static_cast<std::size_t>(callback)],
                                            log_position_);
         action();
     }
@@ -240,9 +245,9 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
     CallbackErrorBudget callback_errors_;
     ErrorHandler callback_error_handler_;
     CallbackWatch watch_{platform_.clock, context_.cluster_id, context_.service_id};
-    bool was_callback_slow_ = false;  // in the current poll of the log
-    int batched_calls_ = 0;           // The current poll has applied this many calls from batches.
-    CallBatch replies_;               // It collects the replies to the current batch.
+    CallBatch replies_;  // It collects the replies to the current batch.
+    std::optional<ContainerSession::BatchedReplies> batched_replies_;
+    bool owns_service_ = false;
 
     State state_ = State::open_streams;
     Callback callback_ = Callback::none;
@@ -277,45 +282,42 @@ class ServiceContainer::Impl final : public Cluster, public SessionHost {
         Impl* container;
         client::ControlledAction operator()(ConstBytes message,
                                             const client::Header& header) const {
-            return container->on_log_message(message, header);
+            return container->read(message, header);
         }
     };
     client::ImageControlledFragmentAssembler<LogHandler> log_assembler_{LogHandler{this}};
+    // A leader whose store replicates its changes also reads the entries that are not committed.
+    client::ImageControlledFragmentAssembler<> ahead_assembler_{
+        [this](ConstBytes entry, const client::Header& header) {
+            return changes()->read_ahead(entry, header) ? client::ControlledAction::continue_
+                                                        : client::ControlledAction::abort;
+        }};
+    std::int64_t ahead_position_ = 0;
+    std::int64_t joined_term_id_ = kNullValue;  // the last term before the log that is being read
     std::int64_t max_log_position_ = 0;
     std::int32_t snapshot_flag_mask_ = 0;
     std::unique_ptr<ContainerSession> opening_;  // its response publication is being added
 
     // Queries and events.
-    ServiceInterfaces interfaces_;
     std::optional<QueryServer> queries_;
     ServiceCounters service_counters_{context_.cluster_id, context_.service_id};
     std::int64_t service_counters_due_ns_ = INT64_MIN;
     CommandLatency latency_;
-    std::uint64_t commands_in_turn_ = 0;
-    std::int64_t first_timestamp_in_turn_ = 0;
 
-    // Outcomes. A service without calls has a ledger that is never turned on.
-    OutcomeLedger unused_outcomes_;
-    OutcomeLedger* outcomes_ = &unused_outcomes_;
+    // Outcomes.
     OutcomeProgress reported_;
     bool is_report_due_ = false;
 
     // Cluster state.
     SessionMap sessions_;
-    ContainerSession* last_speaker_ = nullptr;  // of these: messages come in runs
     ResponseBacklog backlog_{context_.slow_session_limit_ns,
                              [this](const std::exception& error) { report(error); },
                              [this](const client::Publication& written) { on_written(written); }};
     std::int32_t member_id_ = -1;
     Role role_ = Role::follower;
-    std::int64_t log_position_ = kNullPosition;
     // The log position at which this service last began a snapshot.
     std::optional<std::int64_t> snapshot_position_;
-    std::int64_t cluster_time_ = 0;
-    std::int64_t leadership_term_id_ = kNullValue;
-    TimeUnit time_unit_ = TimeUnit::milliseconds;
     ServiceVersions versions_;
-    std::int32_t service_version_ = kNoServiceVersion;
 };
 
 }  // namespace tern::cluster

@@ -8,12 +8,16 @@
 namespace tern::cluster {
 
 void ServiceContainer::Impl::declare_interfaces() {
-    interfaces_ = context_.service->service_interfaces();
+    attach_service();
     const bool has_reads = interfaces_.query || interfaces_.events;
     if (!interfaces_.has_calls && !has_reads) return;
     module_->queue_notice(InterfacesNotice{context_.service_id,
                                            static_cast<std::uint8_t>(interfaces_.has_calls),
                                            static_cast<std::uint8_t>(has_reads)});
+}
+
+void ServiceContainer::Impl::attach_service() {
+    attach(*context_.service);
     if (!interfaces_.query) return;
     interfaces_.query = [this, query = interfaces_.query](std::string_view caller,
                                                           ConstBytes request, std::string& reply) {

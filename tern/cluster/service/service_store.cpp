@@ -8,18 +8,21 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/store/store_pages.hpp"
 #include "tern/cluster/word_hash.hpp"
+#include "tern/platform/random.hpp"
 
 namespace tern::cluster {
 
 ServiceStore::ServiceStore(Cluster& cluster, std::vector<std::string> schema, SqlLimits limits,
-                           ServiceTables& tables)
+                           CallDispatcher& calls)
     : cluster_(cluster),
       schema_(std::move(schema)),
-      tables_(tables),
-      database_(make_database(cluster.store_place(), limits)) {
-    tables.use_store(database_->own_tables());
+      calls_(calls),
+      place_(cluster.store_place()),
+      database_(make_database(place_, limits)) {
+    calls.tables().use_store(database_->own_tables());
 }
 
 Store& ServiceStore::store() {
@@ -46,47 +49,164 @@ std::uint64_t ServiceStore::schema_hash(std::int32_t version) const {
 }
 
 Database::Moment ServiceStore::moment() const {
-    return {cluster_.log_position(),
-            cluster_.time() / (kNanosPerMilli / nanos_per(cluster_.time_unit()))};
+    const std::int64_t position = cluster_.log_position();
+    const bool is_random = is_replicating_ && place_.random != nullptr;
+    return {.log_position = position,
+            .epoch_ms = cluster_.time() / (kNanosPerMilli / nanos_per(cluster_.time_unit())),
+            .time_limit_ns = place_.time_limit_ns,
+            .random_seed =
+                is_random ? place_.random->next_u64() : static_cast<std::uint64_t>(position)};
 }
 
 void ServiceStore::apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)> emit) {
-    update_schema();
-    if (!exists_in(schema_version_)) return entry();
-    tables_.move_to_store();
-    std::uint64_t rows_hash = 0;
+    if (!is_replicating_) update_schema();
+    if (!exists() && !is_replicating_) return entry();
+    if (exists()) calls_.tables().move_to_store();
+    outcomes_.replayed != nullptr ? replay() : run(entry);
+    held_.release(cluster_, emit);
+}
+
+void ServiceStore::run(FunctionRef<void()> entry) {
     held_.clear();
     hold(!planted(Fault::failed_entry_keeps_effects));
+    const auto drop_effects = [this] {
+        hold(false);
+        held_.clear();
+    };
+    std::uint64_t rows_hash = 0;
     try {
         rows_hash = database_->transact(moment(), entry);
+    } catch (const Refusal& refusal) {
+        drop_effects();
+        record({EntryOutcome::Status::refused, as_bytes(refusal.reply())});
+        throw;
     } catch (...) {
-        hold(false);
+        drop_effects();
+        record({EntryOutcome::Status::failed});
         throw;
     }
     hold(false);
-    if (rows_hash != 0) tables_.outcomes().add_status(rows_hash);
-    held_.release(cluster_, emit);
+    record({EntryOutcome::Status::applied, calls_.reply()});
+    if (rows_hash != 0) calls_.tables().outcomes().add_status(rows_hash);
+}
+
+void ServiceStore::record(const EntryOutcome& outcome) {
+    if (outcomes_.recorded != nullptr) outcome.append(*outcomes_.recorded, held_);
+}
+
+EntryOutcome ServiceStore::read_outcome() try {
+    held_.clear();
+    return EntryOutcome::read(*outcomes_.replayed, held_,
+                              [this](std::int64_t id) { return cluster_.session(id); });
+} catch (const Error& error) {
+    throw AgentTermination(fmt::format("cannot apply the entry at log position {}: {}",
+                                       cluster_.log_position(), error.what()),
+                           false);
+}
+
+void ServiceStore::replay() {
+    const EntryOutcome outcome = read_outcome();
+    if (outcome.status == EntryOutcome::Status::refused) throw Refusal(outcome.reply);
+    if (outcome.status == EntryOutcome::Status::failed) throw LoggedFailure();
+    calls_.set_reply(outcome.reply);
 }
 
 void ServiceStore::hold(bool is_holding) {
     is_holding_ = is_holding;
-    cluster_.hold_effects(held_effects());
+    cluster_.hold_effects(is_holding ? &held_ : outcomes_.held);
 }
 
-/// The service cannot run without its schema, so a step that fails stops every member.
-void ServiceStore::update_schema() {
-    for (; schema_version_ < cluster_.service_version(); ++schema_version_) {
+void ServiceStore::begin_turn(Outcomes outcomes) noexcept {
+    outcomes_ = outcomes;
+    cluster_.hold_effects(outcomes.held);
+}
+
+bool ServiceStore::try_create(std::int32_t version) try {
+    run_deterministic_scripts(version);
+    return true;
+} catch (const SqlError&) {
+    return false;
+}
+
+void ServiceStore::begin_replicating() {
+    if (!std::exchange(is_replicating_, true)) database_->replicate_changes();
+}
+
+/// Returns the cause of a failure.
+std::string ServiceStore::run_scripts(std::int32_t version, bool is_dry_run) try {
+    std::string scripts;
+    for (const std::string& script :
+         schema_ | std::views::take(version + 1) | std::views::drop(schema_version_ + 1)) {
+        if (!script.empty()) scripts += (scripts.empty() ? "" : "\n;") + script;
+    }
+    if (!scripts.empty())
+        database_->migrate(
+            moment(), scripts, [] {}, is_dry_run);
+    return {};
+} catch (const SqlError& error) {
+    return planted(Fault::failed_script_raises_version) ? "" : error.what();
+}
+
+bool ServiceStore::change_schema(std::int32_t version, bool is_dry_run) {
+    schema_position_ = cluster_.log_position();
+    if (outcomes_.replayed != nullptr) {
+        schema_error_ = as_text(read_outcome().reply);
+    } else {
+        schema_error_ = run_scripts(version, is_dry_run);
+        held_.clear();
+        record(
+            {schema_error_.empty() ? EntryOutcome::Status::applied : EntryOutcome::Status::failed,
+             as_bytes(schema_error_)});
+    }
+    if (!schema_error_.empty() || is_dry_run) return false;
+    schema_version_ = std::max(schema_version_, version);
+    return true;
+}
+
+void ServiceStore::require_schema(std::int32_t version) {
+    if (!change_schema(version, false)) stop_at_script(version, schema_error_);
+}
+
+void ServiceStore::stop_at_script(std::int32_t version, std::string_view cause) const {
+    throw AgentTermination(
+        fmt::format("the schema step of service version {} has failed at log position {}: "
+                    "{}. Correct that step, and restart the members with the new build",
+                    version, cluster_.log_position(), cause),
+        false);
+}
+
+void ServiceStore::continue_backfill() {
+    if (outcomes_.replayed != nullptr) return;
+    is_backfill_failing_ = true;
+    if (database_->has_backfill()) database_->continue_backfill(moment());
+    is_backfill_failing_ = false;
+}
+
+WorkingFile& ServiceStore::file() { return database_->pages().file(); }
+
+StoreProgress ServiceStore::progress(bool is_leading) {
+    StoreProgress progress{.schema_position = schema_position_,
+                           .service_version = cluster_.service_version()};
+    if (is_leading && exists() && database_->has_backfill()) {
+        progress.backfill = is_backfill_failing_ ? StoreProgress::Backfill::failing
+                                                 : StoreProgress::Backfill::pending;
+    }
+    schema_error_.copy(progress.schema_error.data(), progress.schema_error.size() - 1);
+    return progress;
+}
+
+/// Under the deterministic rules, the version is in force already, so a failure stops every member.
+void ServiceStore::update_schema() try {
+    run_deterministic_scripts(cluster_.service_version());
+} catch (const SqlError& error) {
+    stop_at_script(schema_version_ + 1, error.what());
+}
+
+void ServiceStore::run_deterministic_scripts(std::int32_t version) {
+    for (; schema_version_ < version; ++schema_version_) {
         const auto step = static_cast<std::size_t>(std::int64_t{schema_version_} + 1);
         if (step >= schema_.size() || schema_[step].empty()) continue;
-        try {
-            tables_.outcomes().add_status(database_->migrate(moment(), schema_[step]));
-        } catch (const SqlError& error) {
-            throw AgentTermination(
-                fmt::format("the schema step of service version {} has failed at log position {}: "
-                            "{}. Correct that step, and restart the members with the new build",
-                            step, cluster_.log_position(), error.what()),
-                false);
-        }
+        calls_.tables().outcomes().add_status(database_->migrate(moment(), schema_[step]));
     }
 }
 

@@ -13,7 +13,6 @@ namespace tern::cluster {
 namespace {
 
 constexpr std::uint32_t kLoggedTablesVersion = 3;
-constexpr std::uint32_t kBoundedTablesVersion = 4;
 /// About 146 years. Sums of two such durations do not overflow.
 constexpr std::int64_t kLongestAgeNs = INT64_MAX / 2;
 
@@ -55,8 +54,12 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
             reader.require(entry.value >= 0, "the time is negative");
             return add_elapsed(entry.value);
         case format:
-            reader.require(entry.value == kBoundedWorkFormat, "its log format is unknown");
-            return bound_work();
+            reader.require(entry.value >= kBoundedWorkFormat && entry.value <= kLogFormat,
+                           "its log format is unknown");
+            return begin_format(static_cast<std::int32_t>(entry.value));
+        case schema_change:
+        case backfill:
+            break;
         case window_end:
             reader.require(outcomes_.windows().pending_end == 0, "another window is pending");
             return outcomes_.end_window(position);
@@ -114,8 +117,9 @@ void ServiceTables::add_elapsed(std::int64_t duration_ns) {
     keys_.sweep();
 }
 
-void ServiceTables::bound_work() {
-    format_ = kBoundedWorkFormat;
+void ServiceTables::begin_format(std::int32_t format) {
+    format_ = std::max(format_, format);
+    if (format_ >= kChangesFormat) outcomes_.stop_hashing();
     replies_.evict_gradually();
     keys_.set_due(logged_.forgotten_until_ns);
 }
@@ -143,7 +147,7 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
                 (keys_.is_full() ? full_table::kKeys : 0) |
                 (replies_.is_refusing() ? full_table::kClients : 0)),
             .format = format_,
-            .newest_format = kLogFormat};
+            .newest_format = kBoundedWorkFormat};
 }
 
 void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {
@@ -152,8 +156,8 @@ void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {
     reader.require(
         outcomes_.is_on() && logged_.elapsed_ns >= 0 && logged_.elapsed_ns <= kLongestAgeNs,
         "a position or a time is out of range");
-    if (version == kBoundedTablesVersion) {
-        bound_work();
+    if (version > kLoggedTablesVersion) {
+        begin_format(static_cast<std::int32_t>(version));
         keys_.restore_debt(reader.value<std::uint64_t>());
     }
     CallLimits limits = CallLimits::read(reader);
@@ -168,7 +172,8 @@ void ServiceTables::save(std::int32_t service_version,
     const bool has_events = events(service_version) != nullptr;
     if (has_events || keys_.size() > 0 || outcomes_.is_on()) {
         const bool is_bounded = format_ >= kBoundedWorkFormat;
-        const auto version = is_bounded ? kBoundedTablesVersion : kLoggedTablesVersion;
+        const auto version =
+            is_bounded ? static_cast<std::uint32_t>(format_) : kLoggedTablesVersion;
         std::string first(kReplyTableMark);
         append_packed(
             first, Contents{.version = outcomes_.is_on() ? version : Contents{}.version,
@@ -193,7 +198,7 @@ bool ServiceTables::load(std::int32_t service_version, ConstBytes record) {
         const ConstBytes rest = record.subspan(kReplyTableMark.size());
         const auto version =
             rest.size() < sizeof(Contents) ? 0 : tern::load<Contents>(rest.data()).version;
-        const bool is_logged = version == kLoggedTablesVersion || version == kBoundedTablesVersion;
+        const bool is_logged = version >= kLoggedTablesVersion && version <= kLogFormat;
         if (is_logged || (version == unread_.version && rest.size() == sizeof(Contents))) {
             unread_ = tern::load<Contents>(rest.data());
             unread_.version = Contents{}.version;

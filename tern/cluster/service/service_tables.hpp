@@ -47,6 +47,8 @@ class ServiceTables {
         events_.move_to_store(format_ >= kBoundedWorkFormat);
     }
 
+    /// The value of the last entry of the kind `format`, or 0.
+    [[nodiscard]] std::int32_t format() const noexcept { return format_; }
     /// What the program asks for. From log format 2 on, only the log's limits are in force.
     [[nodiscard]] const CallLimits& program_limits() const noexcept { return program_; }
     [[nodiscard]] const ExactlyOnceLimits& limits() const noexcept { return limits_; }
@@ -93,8 +95,8 @@ class ServiceTables {
   private:
     /// Follows the reply table's mark, so that an earlier release refuses the snapshot.
     struct Contents {
-        std::uint32_t version =
-            2;  ///< 3 if the state of log format 2 follows, 4 with that of format 4
+        /// It is 3 if the state of log format 2 follows. From format 4 on, it is the format.
+        std::uint32_t version = 2;
         std::uint16_t has_replies = 0;
         std::uint16_t has_events = 0;
         std::uint64_t key_count = 0;
@@ -115,7 +117,7 @@ class ServiceTables {
     void change_limit(std::size_t limit, std::int64_t value, std::int32_t service_version);
     void put_in_force(const ExactlyOnceLimits& limits);
     void add_elapsed(std::int64_t duration_ns);
-    void bound_work();
+    void begin_format(std::int32_t format);
     void load_logged(PackedReader reader, std::uint32_t version);
 
     CallLimits program_;

@@ -72,7 +72,10 @@ ServiceInterfaces StateMachine::service_interfaces() {
     if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };
     if (!store_) return interfaces;
     interfaces.transact = std::bind_front(&StateMachine::apply_atomically, this);
-    interfaces.poll_store = [this] { return store_->poll(); };
+    interfaces.calls = calls_;
+    interfaces.store = store_;
+    interfaces.is_state_in_store = !saves_state();
+    interfaces.reads_only_store = reads_only_store();
     if (has_queries_) {
         interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {
             store_->query([&] { on_query(caller, request, reply); });
@@ -106,6 +109,11 @@ bool StateMachine::events_full() const {
 void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
     cluster_ = &cluster;
     refusable_ = std::make_shared<RefusableEffects>(cluster);
+    if (const ServiceInterfaces* const predecessor = cluster.predecessor()) {
+        calls_ = predecessor->calls;
+        store_ = predecessor->store;
+        return;
+    }
     if (exactly_once_)
         calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, event_options_);
     if (!schema_.empty()) {
@@ -117,7 +125,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
                             "implements version {0}",
                             last_step));
         }
-        store_ = std::make_shared<ServiceStore>(cluster, schema_, sql_limits_, calls_->tables());
+        store_ = std::make_shared<ServiceStore>(cluster, schema_, sql_limits_, *calls_);
     }
     if (snapshot == nullptr) return;
     const std::int32_t version = cluster.service_version();
@@ -146,7 +154,8 @@ void StateMachine::on_session_message(ClientSession* session, std::int64_t /*tim
             if (!store_) return apply_refusably(session, command);
             apply_atomically([&] { apply_refusably(session, command); });
         };
-        calls_->dispatch(session, message, apply, stops_on_exception());
+        calls_->dispatch(session, message, apply,
+                         stops_on_exception() && !(store_ && store_->is_replicating()));
         return;
     }
     try {

@@ -57,7 +57,15 @@ class StateMachine : public ClusteredService {
 
     [[nodiscard]] ServiceInterfaces service_interfaces() override;
 
+    /// Return true if the service has a store, and its callbacks and queries use no cache in
+    /// memory. Every member then answers queries. Otherwise only the leader does, because the
+    /// others run no callback that would keep a cache current (docs/store.md).
+    [[nodiscard]] virtual bool reads_only_store() const { return false; }
+
   protected:
+    /// A service that has a store and returns false here is run only by the leader.
+    [[nodiscard]] virtual bool saves_state() const { return true; }
+
     /// Call it in the constructor to serve ExactlyOnceClient. on_message() then sees each of its
     /// commands once, and the last answer() to the sender is the reply. Plain clients keep working.
     void enable_exactly_once(const ExactlyOnceLimits& limits = {});
@@ -132,6 +140,9 @@ class StoredStateMachine : public StateMachine {
     void save(SnapshotWriter& /*snapshot*/) final {}
     void load(ConstBytes record) final;
     [[nodiscard]] bool canonical_snapshots() const override { return true; }
+
+  private:
+    [[nodiscard]] bool saves_state() const final { return false; }
 };
 
 }  // namespace tern::cluster

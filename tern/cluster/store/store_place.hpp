@@ -6,12 +6,14 @@
 
 namespace tern::platform {
 class Clock;
+class Random;
 class Storage;
 }  // namespace tern::platform
 
 namespace tern::cluster {
 
 inline constexpr std::int64_t kDefaultStoreCacheLength = std::int64_t{128} << 20;
+inline constexpr std::int64_t kDefaultStoreTimeLimitNs = 5'000'000'000;
 
 struct StorePlace {
     platform::Storage* storage = nullptr;  ///< Without it, the whole store stays in memory.
@@ -26,6 +28,9 @@ struct StorePlace {
     bool is_read_only = false;  ///< The host only loads a checkpoint from that directory.
     /// Without it, a query has no time limit, and the working file is never synced.
     const platform::Clock* clock = nullptr;
+    /// How long the SQL of one entry may take, once only the leader runs it.
+    std::int64_t time_limit_ns = kDefaultStoreTimeLimitNs;
+    platform::Random* random = nullptr;  ///< Without it, random numbers follow from the log.
 };
 
 }  // namespace tern::cluster

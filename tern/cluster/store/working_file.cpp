@@ -52,6 +52,7 @@ void WorkingFile::read(std::int64_t offset, Bytes into) const {
 
 void WorkingFile::write(std::int64_t offset, ConstBytes from) {
     for_each_page_part(offset, from, [&](std::uint32_t page, std::size_t skipped, ConstBytes part) {
+        if (before_write_) before_write_(page);
         std::memcpy(cache(page, part.size() < kPageLength).data() + skipped, part.data(),
                     part.size());
     });

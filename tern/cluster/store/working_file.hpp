@@ -42,6 +42,14 @@ class WorkingFile {
     /// Throws AgentTermination for a damaged page.
     void read(std::int64_t offset, Bytes into) const;
     void write(std::int64_t offset, ConstBytes from);
+    /// A page beyond the end is zero.
+    void read_page_or_zeros(std::uint32_t number, StorePage& into) const {
+        number* kPageLength < size_ ? read_page(number, into) : into.fill(std::byte{});
+    }
+    /// The observer gets the number of each page that is about to be written. It may be empty.
+    void before_write(std::function<void(std::uint32_t)> observer) noexcept {
+        before_write_ = std::move(observer);
+    }
     /// It only shortens the file, and must keep all that comes from the source.
     void truncate(std::int64_t size);
     void grow(std::int64_t size) noexcept { size_ = size; }
@@ -123,6 +131,7 @@ class WorkingFile {
 
     StorePlace place_;
     Source source_;
+    std::function<void(std::uint32_t)> before_write_;
     WriteBehind* write_behind_ = nullptr;
     std::int64_t size_ = 0;
     Pages own_;

@@ -130,16 +130,6 @@ std::optional<std::int64_t> NodeControls::service_version() const {
     return value(kServiceVersionTypeId);
 }
 
-std::optional<std::int64_t> NodeControls::requested_version() const {
-    return value(kRequestedVersionTypeId);
-}
-
-bool NodeControls::try_raise_version(std::int32_t version) {
-    const auto id = find(kRequestedVersionTypeId);
-    return id != memory::kNullCounterId &&
-           memory::Counter(cnc_.counters_values(), id).compare_and_set(-1, version);
-}
-
 std::string_view to_string(NodeControlToggle toggle) noexcept {
     switch (toggle) {
         case NodeControlToggle::inactive:

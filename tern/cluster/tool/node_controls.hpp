@@ -47,11 +47,8 @@ class NodeControls {
     /// False if another transfer is in progress, or the module has no such counter.
     [[nodiscard]] bool try_transfer(std::int32_t member_id);
 
-    /// The version of the services that is in force, and the one that is requested, or -1.
+    /// The version of the services that is in force, or -1.
     [[nodiscard]] std::optional<std::int64_t> service_version() const;
-    [[nodiscard]] std::optional<std::int64_t> requested_version() const;
-    /// False if another request is in progress, or the module has no such counter.
-    [[nodiscard]] bool try_raise_version(std::int32_t version);
 
   private:
     [[nodiscard]] std::int32_t find(std::int32_t type_id) const;

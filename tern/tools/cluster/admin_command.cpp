@@ -99,8 +99,7 @@ void add_admin_command(Command& tern) {
         options->arguments.resize(each.arguments.size());
         for (std::size_t i = 0; i < each.arguments.size(); ++i) {
             const char* description = "The member";
-            if (each.steps.front() == cluster::Operation::raise_version)
-                description = "The version";
+            if (std::string_view(each.arguments[i]) == "VERSION") description = "The version";
             if (each.steps.front() == cluster::Operation::set_limit)
                 description = i == 0 ? "The limit" : "Its new value";
             command.add_option(each.arguments[i], options->arguments[i], description).required();

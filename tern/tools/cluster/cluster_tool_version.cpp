@@ -60,21 +60,7 @@ int ClusterTool::apply_service_version(std::optional<std::int32_t> wanted) {
     }
     if (wanted && *wanted > in_force()) {
         json_["leader_member_id"] = members->leader_member_id;
-        if (members->leader_member_id != members->member_id) {
-            return ask_leader({cluster::Operation::raise_version, *wanted});
-        }
-        if (!controls.try_raise_version(*wanted)) {
-            return fail("Another request is in progress. Try again when it is over.");
-        }
-        (void)await(std::max(kRaiseTimeoutNs, timeout_ns_),
-                    [&] { return controls.requested_version() != *wanted; });
-        json_["service_version"] = in_force();
-        if (in_force() < *wanted) {
-            return fail(
-                fmt::format("Service version {} is not in force. For the cause, run: tern "
-                            "cluster-tool {} errors",
-                            *wanted, directory_.path()));
-        }
+        return ask_leader({cluster::Operation::raise_version, *wanted});
     }
     print(fmt::format("Service version {} is in force.", in_force()));
     return kExitSuccess;

@@ -67,7 +67,7 @@ cluster::ControlRequest parse_limit(const std::string& name, const std::string& 
 }  // namespace
 
 std::span<const ClusterOperation> cluster_operations() {
-    constexpr int kLongS = 600;  // A snapshot must be taken or copied.
+    constexpr int kLongS = 600;  // A snapshot must be taken or copied, or a script must run.
     static const std::vector<ClusterOperation> kOperations{
         {"snapshot",
          "Take a snapshot of everything committed so far",
@@ -82,7 +82,13 @@ std::span<const ClusterOperation> cluster_operations() {
         {"raise-service-version",
          "Put a newer service version in force, for good",
          {"VERSION"},
-         {Operation::raise_version}},
+         {Operation::raise_version},
+         kLongS},
+        {"try-service-version",
+         "Run a newer version's schema script on the live data, and undo it",
+         {"VERSION"},
+         {Operation::try_version},
+         kLongS},
         {"set-limit",
          "Change a limit of calls, keys or events that `tern status` shows",
          {"NAME", "VALUE"},
@@ -135,7 +141,7 @@ std::vector<cluster::ControlRequest> ClusterOperation::requests(
         } else if (step == Operation::promote && !result.empty()) {
             request.number = result.back().number;
         } else if (!given.empty()) {
-            request.number = step == Operation::raise_version
+            request.number = step == Operation::raise_version || step == Operation::try_version
                                  ? parse_version_argument(given.front())
                                  : node::parse_member_id(given.front());
         }
@@ -196,6 +202,10 @@ std::string describe_result(const cluster::ControlRequest& request, const std::s
                                    ? ""
                                    : ", because a lower limit would drop unacknowledged events");
         }
+        case Operation::try_version:
+            json["tried_version"] = request.number;
+            return fmt::format("The schema script of version {} succeeds. Nothing was changed.",
+                               request.number);
         case Operation::raise_version:
             break;
     }

@@ -1,7 +1,6 @@
 // tern store export: a service's store as a plain SQLite file.
 
-#include "tern/cluster/log/stored_store.hpp"
-#include "tern/cluster/store/checkpoint/page_pool.hpp"
+#include "tern/cluster/log/store_history.hpp"
 #include "tern/node/stored_member.hpp"
 #include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
@@ -21,74 +20,57 @@ struct StoreExportOptions {
     std::string file;
     std::string archive;
     std::int32_t service_id = 0;
+    std::int64_t until = INT64_MAX;
     bool json = false;
 };
 
-void copy_store(const cluster::StoredLog& log, const cluster::RecordingLogEntry& snapshot,
-                platform::File& file, platform::Clock& clock) {
-    const auto recording =
-        cluster::find_recording(log.storage(), log.directories().archive, snapshot.recording_id);
-    if (const auto gap = recording.first_checksum_gap())
-        throw Error(
-            fmt::format("{} is damaged at position {}", recording.segment_path(*gap), *gap));
+/// Returns the position of the store.
+std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions& options,
+                        platform::File& file, platform::Clock& clock) try {
     Progress bar(
         platform::posix::stderr_is_terminal() ? ProgressStyle::terminal : ProgressStyle::lines,
         clock, [](std::string_view text) { write_text(stderr, text); });
-    const auto show = [&](std::int64_t done) {
+    std::string_view current;
+    const auto show = [&](std::string_view step, std::int64_t done, std::int64_t all) {
         if (platform::posix::ShutdownSignal::of_process().is_raised()) throw Error("interrupted");
+        if (std::exchange(current, step) != step) {
+            bar.clear();
+            bar.begin(std::string(step), all, Progress::Unit::bytes);
+        }
         bar.set(done);
     };
-    bar.begin("Reading the snapshot", recording.end, Progress::Unit::bytes);
-    std::int64_t length = 0;
-    const auto append = [&](ConstBytes pages) {
-        file.write_at(std::exchange(length, length + std::ssize(pages)), pages);
-    };
-    cluster::StoredStore store(append);
-    cluster::StoredMessageReader reader(log.storage(), recording, 0);
-    while (const auto message = reader.next()) {
-        store.take(message->bytes);
-        show(reader.position());
+    const cluster::StoreHistory store(log, options.service_id, options.until,
+                                      options.file + ".working", show);
+    cluster::StorePage page;
+    for (std::int64_t offset = 0; offset < store.file().size(); offset += std::ssize(page)) {
+        store.file().read(offset, page);
+        file.write_at(offset, page);
+        show("Exporting", offset, store.file().size());
     }
     bar.clear();
-    if (!store.exists())
-        throw Error("the latest snapshot has no store. The service must declare a schema");
-    cluster::PagePool pool({log.storage(), log.directories().cluster, snapshot.service_id});
-    if (const auto checkpoint = store.checkpoint(pool.directory())) try {
-            cluster::CheckpointReader pages(pool, checkpoint->root);
-            bar.begin("Exporting", pages.length(), Progress::Unit::bytes);
-            cluster::StorePage page;
-            for (std::uint32_t number = 0; number < pages.page_count(); ++number) {
-                pages.read(number, page);
-                append(page);
-                show(length);
-            }
-            bar.clear();
-        } catch (const cluster::DamagedPage& damage) {
-            throw Error(
-                fmt::format("{}. The member may have deleted that snapshot meanwhile. Try "
-                            "again, or export from another member",
-                            damage.what()));
-        }
     file.sync(true);
+    return store.position();
+} catch (const cluster::DamagedPage& damage) {
+    throw Error(
+        fmt::format("{}. The member may have deleted that snapshot meanwhile. Try again, or export "
+                    "from another member",
+                    damage.what()));
+} catch (const Error& error) {
+    throw Error(fmt::format("cannot export from {}: {}", options.source, error.what()));
 }
 
 void export_store(const StoreExportOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
     auto& storage = platform.storage;
     const auto log = node::open_stored_log(storage, options.source, options.archive);
-    const auto snapshots = log.snapshots(options.service_id);
-    if (snapshots.empty()) {
-        throw Error(fmt::format(
-            "{} has no snapshot of service {}. Take one with `tern cluster-tool DIR snapshot`",
-            options.source, options.service_id));
-    }
     if (storage.exists(options.file))
         throw Error(
             fmt::format("{} exists already. Delete it, or choose another name", options.file));
     const std::string partial = options.file + ".partial";
     const auto file = storage.create(partial, {.visibility = platform::Visibility::owner_only});
+    std::int64_t position = 0;
     try {
-        copy_store(log, snapshots.front(), *file, platform.clock);
+        position = copy_store(log, options, *file, platform.clock);
         storage.rename(partial, options.file);
     } catch (...) {
         storage.remove(partial);
@@ -96,7 +78,6 @@ void export_store(const StoreExportOptions& options) {
     }
     const std::string path = storage.absolute(options.file);
     storage.sync_directory(path.substr(0, path.rfind('/') + 1));
-    const std::int64_t position = snapshots.front().log_position;
     if (options.json) {
         const nlohmann::ordered_json report{
             {"file", options.file}, {"position", position}, {"bytes", file->size()}};
@@ -126,12 +107,16 @@ void add_store_command(Command& tern) {
     command
         .add_option("--service-id", options->service_id, "The service, if the member has several")
         .in_range(0, 9);
+    command.add_option("--until", options->until, "Leave out the entries after this log position")
+        .value_name("POSITION");
     command.add_flag("--json", options->json, "Print the result as JSON");
     command.footer(
-        "It copies the store from the latest snapshot, and the member may keep running.\n\n"
+        "It writes the latest state that the source knows to be committed, and prints its log\n"
+        "position. The member may keep running. If the log does not carry the store's changes,\n"
+        "that is the state of the latest snapshot.\n\n"
         "Examples:\n"
-        "  tern cluster-tool data snapshot && tern store export data bank.db\n"
-        "  tern store export /mnt/backup bank.db\n\n"
+        "  tern store export data bank.db\n"
+        "  tern store export /mnt/backup bank.db --until 1048576\n\n"
         "Exit codes: 0 success, 1 failure, 2 usage error.");
     command.run([options, action] { export_store(*options); });
 }

@@ -736,6 +736,8 @@ constexpr SettingMeaning kService[] = {
      "Sets how long a client may leave its queued responses unread before its session is closed."},
     {"tern.cluster.store.cache.size",
      "Sets how much memory a member uses for the pages of its service's store."},
+    {"tern.cluster.store.time.limit",
+     "Sets how long the SQL of one call or query may take before it fails."},
     {"tern.cluster.accept.outcomes.until",
      "Lets the service go on although its outcomes up to this log position differ from those that "
      "callers were given."},

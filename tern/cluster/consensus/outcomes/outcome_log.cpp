@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
-#include "tern/cluster/log_fence.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -80,23 +79,41 @@ bool OutcomeLog::begin_format(std::int64_t timestamp) {
 
 /// Every member must have said that it is ready, because one that is down may still run the
 /// previous release.
-bool OutcomeLog::raise_format(std::int64_t timestamp) {
-    const OutcomeReports& reports = replica_.reports;
-    const auto is_ready = [](const Peer& peer) {
-        return (peer.status && peer.status->log_format >= kLogFormat) ||
-               planted(Fault::format_begun_early);
-    };
-    if (term_.has_raised_format || reports.first().format >= kLogFormat ||
-        std::min(replica_.ctx.log_format, reports.newest_format()) < kLogFormat ||
-        !std::ranges::all_of(standing_.peers().all(), is_ready))
-        return true;
-    term_.has_raised_format = replica_.log_publisher.append_fence(timestamp, kLogFormat) &&
-                              append(OutcomeEntry::Kind::format, {.value = kLogFormat}, timestamp);
-    if (term_.has_raised_format) {
-        replica_.notify(fmt::format(
-            "the log has format {} from here on, which earlier releases cannot read", kLogFormat));
+std::int32_t OutcomeLog::common_format() const {
+    std::int32_t common = std::min(replica_.ctx.log_format, replica_.reports.newest_format());
+    for (const Peer& peer : standing_.peers().all()) {
+        if (!planted(Fault::format_begun_early))
+            common = std::min(common, peer.status ? peer.status->log_format : 0);
     }
-    return term_.has_raised_format;
+    return common;
+}
+
+bool OutcomeLog::raise_format(std::int64_t timestamp) {
+    const std::int32_t next = common_format();
+    if (next < kBoundedWorkFormat || next <= format()) return true;
+    if (!replica_.log_publisher.append_fence(timestamp, next) ||
+        !append(OutcomeEntry::Kind::format, {.value = next}, timestamp))
+        return false;
+    term_.format = next;
+    term_.wants_snapshot = next == kChangesFormat && replica_.reports.is_logged();
+    replica_.notify(fmt::format(
+        "the log has format {} from here on, which earlier releases cannot read", next));
+    return true;
+}
+
+/// One batch is in flight at a time, so calls get their turn in between.
+bool OutcomeLog::continue_backfill() {
+    constexpr std::int64_t kRetryNs = 10 * kNanosPerSecond;
+    const StoreProgress::Backfill backfill = replica_.reports.first().store.backfill;
+    if (backfill == StoreProgress::Backfill::none ||
+        term_.backfill_position > replica_.changes.covered_position() ||
+        (backfill == StoreProgress::Backfill::failing &&
+         replica_.now_ns() - term_.backfill_ns < kRetryNs))
+        return false;
+    const auto position = append(OutcomeEntry::Kind::backfill);
+    term_.backfill_position = position.value_or(0);
+    term_.backfill_ns = replica_.now_ns();
+    return position.has_value();
 }
 
 bool OutcomeLog::log_program_limits(std::int64_t timestamp) {
@@ -130,9 +147,12 @@ int OutcomeLog::poll(bool is_stopping) {
         on_vote(own);
     }
     if (!std::exchange(has_news_, false) || !reports.are_complete()) return 0;
-    // Plain messages and timers can emit events before any call arrives.
+    // Plain messages and timers can emit events and run SQL before any call arrives.
+    const bool wants_changes =
+        !logs_changes() && common_format() >= kChangesFormat && replica_.may_append();
+    if (wants_changes && is_logged()) return raise_format(replica_.cluster_time()) ? 1 : 0;
     if (!is_logged())
-        return reports.has_events() && find_obstacle().empty() &&
+        return (reports.has_events() || wants_changes) && find_obstacle().empty() &&
                        begin_format(replica_.cluster_time())
                    ? 1
                    : 0;
@@ -168,9 +188,10 @@ std::int64_t OutcomeLog::pending_end() const {
 }
 
 bool OutcomeLog::is_settled() const {
-    return !is_logged() || (replica_.reports.is_logged() && pending_end() == 0 &&
-                            replica_.reports.vote().has_open_outcomes == 0 &&
-                            replica_.log_publisher.position() == term_.settled_position);
+    return !is_logged() ||
+           (replica_.reports.is_logged() && pending_end() == 0 &&
+            replica_.reports.vote().has_open_outcomes == 0 &&
+            (logs_changes() || replica_.log_publisher.position() == term_.settled_position));
 }
 
 bool OutcomeLog::end_window(bool is_stopping) {
@@ -230,8 +251,10 @@ bool OutcomeLog::judge(std::int64_t window_end) {
     return true;
 }
 
-/// A member whose fault persists asks again after each repair, so the delay grows.
 bool OutcomeLog::take_snapshot_request() {
+    // After this snapshot, no restart has to run the service's earlier entries again.
+    if (std::exchange(term_.wants_snapshot, false)) return true;
+    // A member whose fault persists asks again after each repair, so the delay grows.
     const std::int64_t now_ns = replica_.now_ns();
     const auto wants_one = [&](const auto& each) {
         const Vote& vote = each.second;

@@ -4,6 +4,7 @@
 // Thread safety: the module's thread.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <optional>
 
@@ -12,6 +13,7 @@
 #include "tern/cluster/consensus/peers/member_standing.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
 #include "tern/cluster/control/request.hpp"
+#include "tern/cluster/log_fence.hpp"
 
 namespace tern::cluster {
 
@@ -29,6 +31,19 @@ class OutcomeLog {
     [[nodiscard]] bool is_logged() const noexcept {
         return term_.has_begun_format || replica_.reports.is_logged();
     }
+    /// Whether format 5 is in force at the end of the log.
+    [[nodiscard]] bool logs_changes() const noexcept { return format() >= kChangesFormat; }
+    /// Whether every entry has its changes in the log, if it needs any.
+    [[nodiscard]] bool is_covered() const noexcept {
+        return !logs_changes() || replica_.changes.covers(replica_.log_publisher);
+    }
+    /// Asks the service to run its schema scripts, and returns the position of that entry.
+    [[nodiscard]] std::optional<std::int64_t> change_schema(std::int64_t version, bool is_dry_run) {
+        return append(OutcomeEntry::Kind::schema_change,
+                      {.value = version, .detail = static_cast<std::uint8_t>(is_dry_run)});
+    }
+    /// Call it while commands are appended. Returns whether it has asked for another batch.
+    bool continue_backfill();
     /// Call it before a client's message is appended. Returns false under back pressure.
     [[nodiscard]] bool prepare_for(ConstBytes message, std::int64_t now_ns,
                                    std::int64_t timestamp) {
@@ -45,7 +60,8 @@ class OutcomeLog {
     [[nodiscard]] bool is_settled() const;
     /// The end of the window that awaits its verdict, or 0.
     [[nodiscard]] std::int64_t pending_end() const;
-    /// Returns true when it is time to take a snapshot for a member that repairs itself.
+    /// Returns true when it is time to take a snapshot for format 5, or for a member that repairs
+    /// itself.
     [[nodiscard]] bool take_snapshot_request();
     [[nodiscard]] ChangeAnswer set_limit(const ControlRequest& request);
 
@@ -57,7 +73,10 @@ class OutcomeLog {
     };
     struct Term {
         bool has_begun_format = false;
-        bool has_raised_format = false;
+        std::int32_t format = 0;  // the latest that this term has begun
+        bool wants_snapshot = false;
+        std::int64_t backfill_position = 0;
+        std::int64_t backfill_ns = 0;
         bool has_logged_program_limits = false;
         std::int64_t elapsed_at_ns = 0;  // the time up to which the log has the elapsed time
         std::int64_t next_elapsed_ns = INT64_MIN;
@@ -73,6 +92,11 @@ class OutcomeLog {
         std::int64_t next_snapshot_ns = INT64_MIN;
     };
 
+    [[nodiscard]] std::int32_t format() const noexcept {
+        return std::max(term_.format, replica_.reports.first().format);
+    }
+    /// The newest format that every member lets the leader begin.
+    [[nodiscard]] std::int32_t common_format() const;
     [[nodiscard]] bool log_elapsed(ConstBytes message, std::int64_t now_ns, std::int64_t timestamp);
     [[nodiscard]] bool append_elapsed(std::int64_t now_ns, std::int64_t timestamp);
     /// Says why format 2 cannot begin. It is empty if it can.

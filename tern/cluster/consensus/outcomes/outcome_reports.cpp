@@ -110,7 +110,8 @@ std::uint8_t OutcomeReports::full_tables() const {
 }
 
 std::int32_t OutcomeReports::newest_format() const {
-    std::int32_t newest = kLogFormat;
+    // Changes cover all services or none.
+    std::int32_t newest = services_.size() == 1 ? kLogFormat : kBoundedWorkFormat;
     for (const Service& service : services_)
         newest = std::min(newest, service.progress.newest_format);
     return std::max(newest, kPreviousLogFormat);

@@ -90,6 +90,14 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     }
     if (waiting_.total_length() >= kMaxWaitingBytes) return false;
     reader->second.was_active = true;
+    if (replica_.reports.first().store.queries_need_leader != 0 &&
+        replica_.role() != Role::leader) {
+        const auto decoded = wire::decode<ReadRequest>(request);
+        if (decoded && decoded->query().kind == QueryKind::service) {
+            close(id, "only the leader answers this service's queries");
+            return true;
+        }
+    }
     if (rights_.restricts_reading()) {
         const auto decoded = wire::decode<ReadRequest>(request);
         if (decoded && !is_allowed(reader->second, decoded->query())) {

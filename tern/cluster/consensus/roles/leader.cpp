@@ -24,10 +24,15 @@ constexpr std::int64_t kMaxAwaitedWriteLength = std::int64_t{16} * 1024;
 
 int Leader::work() {
     if (is_log_lost()) return on_log_lost();
-    int work = 0;
+    int work = may_log_outcomes() ? core_.changes.poll(core_.log_publisher, core_.term().value(),
+                                                       core_.cluster_time())
+                                  : 0;
+    if (is_draining_ && core_.outcomes.is_covered() && !transfer_.is_handing_over() &&
+        !core_.is_resigning())
+        work += check_control_toggle();
     if (core_.state() == ModuleState::active && !is_aborting_ && !is_stopping_ &&
         !transfer_.is_handing_over() && !changes_.is_pausing())
-        work = append();
+        work += append();
     if (may_log_outcomes())
         work += core_.outcomes.poll(settling_since_ns_ || transfer_.is_handing_over());
     if (core_.state() == ModuleState::terminating && dispatcher_.may_exit(core_.now_ns()))
@@ -49,8 +54,18 @@ bool Leader::may_log_outcomes() const {
 bool Leader::settle_outcomes() {
     if (!settling_since_ns_) settling_since_ns_ = core_.now_ns();
     core_.outcomes.tick();
-    return !may_log_outcomes() || core_.outcomes.is_settled() ||
+    return !may_log_outcomes() || (core_.outcomes.is_settled() && are_changes_committed()) ||
            core_.now_ns() - *settling_since_ns_ >= kSettleTimeoutNs;
+}
+
+bool Leader::are_changes_committed() const {
+    return !core_.outcomes.logs_changes() ||
+           (core_.outcomes.is_covered() && core_.commit_position() >= core_.published_position());
+}
+
+bool Leader::awaits_service() const {
+    return is_draining_ ||
+           (core_.outcomes.logs_changes() && core_.changes.is_behind(core_.log_publisher));
 }
 
 bool Leader::prepare_to_stop() {
@@ -69,7 +84,8 @@ int Leader::append() {
         ingress_.poll_connect();
         return ingress_.is_refusing() ? ingress_.poll() : 0;
     }
-    int work = 0;
+    if (awaits_service()) return 0;
+    int work = core_.outcomes.continue_backfill() ? 1 : 0;
     const auto timestamp = core_.cluster_time();
     work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
         // A timer that was loaded from a snapshot or restored was requested before this term.
@@ -169,7 +185,9 @@ int Leader::slow_tick(const ClusterNow& now) {
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_space(now.monotonic_ns);
-    if (core_.state() == ModuleState::active && core_.has_quorum()) {
+    // The ingress is not read meanwhile, so no client's silence counts.
+    if (awaits_service()) core_.sessions.refresh_activity(now.monotonic_ns);
+    if (core_.state() == ModuleState::active && core_.has_quorum() && !is_draining_) {
         // After this much silence a successor may have been elected, and clients ask every member.
         const auto silence_ns = core_.ctx.suspicion_timeout_ns;
         const bool may_accept = silence_ns == 0 || core_.is_single_member() ||
@@ -283,6 +301,10 @@ void Leader::check_space(std::int64_t now_ns) {
 }
 
 bool Leader::append_action(msg::ClusterAction action, std::int32_t flags) {
+    // A snapshot cannot hold entries that have no outcome yet.
+    is_draining_ = action == msg::ClusterAction::snapshot && !core_.outcomes.is_covered() &&
+                   !planted(Fault::snapshot_before_changes);
+    if (is_draining_) return false;
     const auto position = core_.log_publisher.append_cluster_action(
         action, flags, core_.term().value(), core_.term_base_position(), core_.cluster_time());
     if (!position) return false;
@@ -311,6 +333,7 @@ ChangeAnswer Leader::change_membership(const ControlRequest& request) {
 }
 
 int Leader::check_control_toggle() {
+    is_draining_ = false;
     const auto value = core_.counters.at(ModuleCounter::control_toggle).get();
     const auto toggle = parse_control_toggle(value);
     if (!toggle) {

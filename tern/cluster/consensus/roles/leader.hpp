@@ -59,6 +59,9 @@ class Leader final : private LeaderControls {
 
     [[nodiscard]] bool may_log_outcomes() const;
     [[nodiscard]] bool settle_outcomes();
+    [[nodiscard]] bool are_changes_committed() const;
+    /// Whether commands wait until the service's changes have caught up.
+    [[nodiscard]] bool awaits_service() const;
     int append();
     [[nodiscard]] bool awaits_own_write() const;
     void await_next_timer(std::int64_t timestamp) const;
@@ -85,6 +88,7 @@ class Leader final : private LeaderControls {
     VersionRaise raise_{core_, transfer_, dispatcher_};
     MembershipChanges changes_{core_};
     bool is_aborting_ = false;  // no commands are appended while the log is being committed
+    bool is_draining_ = false;  // A snapshot waits until every entry has its changes.
     bool is_ingress_drained_ = false;
     bool is_stopping_ = false;
     std::optional<std::int64_t> settling_since_ns_;

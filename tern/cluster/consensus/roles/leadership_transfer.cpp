@@ -32,7 +32,7 @@ void LeadershipTransfer::poll() {
     // Only this leader knows what it has acknowledged, so it should draw the last verdict.
     const bool is_settled =
         core_.outcomes.is_settled() || elapsed_ns >= core_.ctx.election_timeout_ns / 4;
-    if (is_settled && can_close_log(*target)) {
+    if (is_settled && core_.outcomes.is_covered() && can_close_log(*target)) {
         core_.elections.on_successor(target_id_, core_.now_ns());
         const auto reason =
             target_id_ == core_.ctx.member_id

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "tern/base/planted_fault.hpp"
 
 namespace tern::cluster {
@@ -11,7 +13,11 @@ void VersionRaise::poll() {
         if (!core_.versions.has_uncommitted()) reset();
         return;
     }
+    if (step_ == Step::await_script) return check_script();
     if (step_ == Step::idle) {
+        // An earlier leader may have failed between the script and its new term.
+        version_ = core_.reports.first().store.service_version;
+        if (version_ > std::max(core_.versions.in_force(), 0)) return begin_term();
         version_ = core_.counters.at(ModuleCounter::requested_version).get();
         if (version_ == kNoServiceVersion) return;
         if (!std::exchange(is_request_logged_, false))
@@ -26,6 +32,9 @@ void VersionRaise::poll() {
 ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
     if (step_ == Step::idle) {
         const auto in_force = core_.versions.in_force();
+        const bool is_dry_run = request.operation == Operation::try_version;
+        if (request.number == in_force && is_dry_run)
+            return {ChangeState::refused, "that version is in force, so its script has run"};
         if (request.number == in_force) return {ChangeState::done};
         if (request.number < in_force) {
             return {
@@ -33,14 +42,21 @@ ChangeAnswer VersionRaise::on_request(const ControlRequest& request) {
                 fmt::format("version {} is in force, and a version cannot be lowered", in_force)};
         }
         if (request.id == request_id_ && !refusal_.empty()) return {ChangeState::refused, refusal_};
+        if (request.id == request_id_ && has_dry_run_passed_) return {ChangeState::done};
+        if (is_dry_run && !core_.outcomes.logs_changes())
+            return {ChangeState::refused, "a dry run needs a store whose changes the log carries"};
         if (core_.counters.at(ModuleCounter::requested_version)
                 .compare_and_set(kNoServiceVersion, request.number)) {
             request_id_ = request.id;
             is_request_logged_ = true;
+            is_dry_run_ = is_dry_run;
+            has_dry_run_passed_ = false;
             refusal_.clear();
         }
     }
-    return {ChangeState::waiting, "the leader is asking the members for their versions"};
+    return {ChangeState::waiting, step_ == Step::await_script
+                                      ? "the leader is running the schema script"
+                                      : "the leader is asking the members for their versions"};
 }
 
 /// Only a reply to a query that was sent after the request counts, because a member may have been
@@ -61,7 +77,7 @@ void VersionRaise::check_members() {
     if (core_.reports.is_logged() && !core_.reports.has_program_limits())
         obstacle = "the voters' programs have different limits or event options";
     for (const Peer& peer : core_.standing.peers().all()) {
-        if (planted(Fault::version_raised_unasked)) break;
+        if (is_dry_run_ || planted(Fault::version_raised_unasked)) break;
         if (peer.status && peer.status->asked_ns >= begin_ns_ && peer.status->versions) {
             if (is_refused_by(peer.id, *peer.status->versions)) return;
         } else {
@@ -71,24 +87,45 @@ void VersionRaise::check_members() {
                 peer.id);
         }
     }
-    if (obstacle.empty()) {
-        core_.versions.prepare_raise(static_cast<std::int32_t>(version_));
-        transfer_.begin_new_term();
-        step_ = Step::await_outcome;
+    if (obstacle.empty() && core_.outcomes.logs_changes()) {
+        script_position_ = core_.outcomes.change_schema(version_, is_dry_run_).value_or(0);
+        if (script_position_ != 0) step_ = Step::await_script;
+    } else if (obstacle.empty()) {
+        begin_term();
     } else if (core_.now_ns() - begin_ns_ >= core_.ctx.leader_heartbeat_timeout_ns) {
         refuse(obstacle);
     }
 }
 
+void VersionRaise::check_script() {
+    const StoreProgress& store = core_.reports.first().store;
+    if (store.schema_position < script_position_) return;
+    const std::string_view error(store.schema_error.data(),
+                                 std::ranges::find(store.schema_error, '\0'));
+    if (!error.empty()) return refuse(fmt::format("its schema script has failed: {}", error));
+    if (!is_dry_run_) return begin_term();
+    has_dry_run_passed_ = true;
+    reset();
+}
+
+void VersionRaise::begin_term() {
+    if (core_.state() != ModuleState::active || !transfer_.is_idle()) return;
+    core_.versions.prepare_raise(static_cast<std::int32_t>(version_));
+    transfer_.begin_new_term();
+    step_ = Step::await_outcome;
+}
+
 void VersionRaise::refuse(const std::string& reason) {
     refusal_ = reason;
-    core_.errors.event(
-        fmt::format("the service version was not raised to {}, because {}", version_, reason));
+    if (!is_dry_run_)
+        core_.errors.event(
+            fmt::format("the service version was not raised to {}, because {}", version_, reason));
     reset();
 }
 
 void VersionRaise::reset() {
     step_ = Step::idle;
+    is_dry_run_ = false;
     core_.versions.cancel_raise();
     core_.counters.set(ModuleCounter::requested_version, kNoServiceVersion);
 }

@@ -1,6 +1,7 @@
 #pragma once
 // A leader's part in raising the service version (CON-27). It asks every member what it implements,
 // and then hands the leadership over to itself, so that the next term records the new version.
+// If the log carries a store's changes, the service's schema script must succeed before that.
 //
 // The request is the value of a counter, which is reset when the outcome is known.
 // Thread safety: the module's thread.
@@ -23,9 +24,11 @@ class VersionRaise {
     [[nodiscard]] ChangeAnswer on_request(const ControlRequest& request);
 
   private:
-    enum class Step : std::uint8_t { await_outcome, idle, await_members };
+    enum class Step : std::uint8_t { await_outcome, idle, await_members, await_script };
 
     void check_members();
+    void check_script();
+    void begin_term();
     void refuse(const std::string& reason);
     void reset();
 
@@ -36,6 +39,9 @@ class VersionRaise {
     Step step_ = Step::await_outcome;  // This term may be the result of a request.
     std::int64_t version_ = kNoServiceVersion;
     std::int64_t begin_ns_ = 0;
+    std::int64_t script_position_ = 0;
+    bool is_dry_run_ = false;
+    bool has_dry_run_passed_ = false;
     std::int64_t request_id_ = -1;  // the latest that was started
     std::string refusal_;           // why that one failed
 };
