@@ -34,12 +34,14 @@ class CallCounter final : public cluster::StateMachine {
         names_[session.id()] = as_text(session.encoded_principal());
     }
     void on_message(cluster::ClientSession* sender, ConstBytes /*command*/) override {
+        if (as_text(sender->encoded_principal()) == "mallory") throw cluster::Refusal("not you");
         highest_count_ = std::max(highest_count_, ++count_);
         const auto name = names_.try_emplace(sender->id(), as_text(sender->encoded_principal()));
         answer(sender, fmt::format("{}:{}", name.first->second, count_));
     }
     void on_query(std::string_view caller, ConstBytes /*query*/,
                   std::string& reply) const override {
+        if (caller == "mallory") throw cluster::Refusal("not you");
         reply = fmt::format("{}:{}", caller, count_);
     }
     void save(cluster::SnapshotWriter& snapshot) override {
@@ -251,6 +253,19 @@ void retry_at_another_gateway(Run& run) {
 
 TEST(Gateway, ARetryIsAppliedOnceAfterItsGatewayAndTheLeaderAreKilled) {
     expect_to_depend_on(Fault::key_forgotten, retry_at_another_gateway);
+}
+
+TEST(Gateway, ARefusalIsA422WithTheServicesReply) {
+    expect_to_work([](sim::Run& run) {
+        CountingCluster members(run, 1, kUsers);
+        members.start();
+        SimulatedGateway gateway(members, "gateway", "edge:s1");
+        for (const auto route : {kCall, kQuery}) {
+            for (const char* part : {"HTTP/1.1 422", "Tern-Status: refused\r",
+                                     "Content-Length: 7\r", "\r\n\r\nnot you"})
+                gateway.as("mallory").expect(route, "order-1", part);
+        }
+    });
 }
 
 void expect_no_forwarding(SimulatedGateway& gateway) {

@@ -116,6 +116,7 @@ bool EventTable::must_drop(std::uint64_t sequence, std::uint64_t length, bool ma
 }
 
 bool EventTable::is_full_after(std::span<const std::size_t> lengths) const {
+    if (lengths.empty()) return is_full();
     std::uint64_t added = 0;
     for (const std::size_t length : lengths) added += sizeof(EventHeader) + length;
     const auto sequences = std::views::iota(oldest().sequence, newest().sequence);
