@@ -218,11 +218,7 @@ class Client final : public HandleObject {
     cluster::CallOptions make_call_options(const tern_client_options& options) {
         cluster::CallOptions calls;
         calls.on_result = [this](const cluster::CallResult& result) {
-            const bool is_ok = result.status == cluster::CallStatus::ok;
-            add({TERN_EVENT_RESULT,
-                 result.id,
-                 {std::string(is_ok ? as_text(result.reply) : result.error), result.status,
-                  result.refusal}});
+            add({TERN_EVENT_RESULT, result.id, Response::of(result)});
             last_finished_ = result.id;
         };
         calls.on_query_result = [this](const cluster::QueryResult& result) {

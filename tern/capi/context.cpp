@@ -107,3 +107,12 @@ std::int32_t tern_reply(tern_context context, const void* reply, std::size_t len
             tern::as_text(input_bytes(reply, length, "reply"));
     });
 }
+
+std::int32_t tern_refuse(tern_context context, const void* reply, std::size_t length) {
+    return guarded([&] {
+        const Callback& callback = callback_of(context);
+        if (callback.name != "on_message" && callback.name != "on_query")
+            throw StatusError(TERN_ERROR_STATE, "only `on_message` and `on_query` can refuse");
+        callback.service->refuse(input_bytes(reply, length, "reply"));
+    });
+}

@@ -112,6 +112,7 @@ std::int32_t ForeignService::invoke(const Site& site,
                                     FunctionRef<std::int32_t(tern_context)> call) {
     check_not_failed();
     subject_ = site.session;
+    refusal_.reset();
     requests_.clear();
     queued_bytes_.clear();
     session_ids_.clear();
@@ -132,6 +133,7 @@ template <typename Function, typename... Arguments>
 void ForeignService::notify(const Site& site, Function* function, Arguments... arguments) {
     if (function == nullptr) return check_not_failed();
     invoke(site, [&](tern_context context) { return function(instance_, context, arguments...); });
+    if (refusal_) throw cluster::Refusal(*refusal_);
     try {
         carry_out_requests(nullptr);
     } catch (const AgentTermination&) {
@@ -282,10 +284,11 @@ void ForeignService::load(ConstBytes record) {
 void ForeignService::on_query(std::string_view caller, ConstBytes request,
                               std::string& reply) const {
     check_not_failed();
-    // The context of a query changes only these two caches.
+    // The context of a query changes only these two caches and its refusal.
     auto& self = const_cast<ForeignService&>(*this);
     self.subject_ = nullptr;
     self.session_ids_.clear();
+    self.refusal_.reset();
     const Callback callback{.name = "on_query",
                             .kind = Callback::Kind::query,
                             .owner = owner_,
@@ -296,6 +299,7 @@ void ForeignService::on_query(std::string_view caller, ConstBytes request,
                                output_bytes(as_text(request)).data, request.size());
     });
     if (status != TERN_OK) throw Error(describe_callback_failure(status));
+    if (refusal_) throw cluster::Refusal(*refusal_);
 }
 
 void ForeignService::on_timer_event(std::int64_t id, std::int64_t /*timestamp*/) {

@@ -63,6 +63,8 @@ class ForeignService final : public cluster::StateMachine {
     void queue(Request kind, std::int64_t id, ConstBytes bytes = {}, std::int64_t deadline_ns = 0);
     /// It is not queued, so that events_full() and a failed entry behave as in C++.
     void emit_now(ConstBytes event);
+    /// The refusal is thrown when the callback has returned.
+    void refuse(ConstBytes reply) { refusal_.emplace(as_text(reply)); }
     using StateMachine::events_full;
     using StateMachine::set_metric;
     using StateMachine::store;
@@ -121,6 +123,7 @@ class ForeignService final : public cluster::StateMachine {
     bool is_started_ = false;
     bool is_queueing_ = false;  // It stays set if an allocation for a request fails.
     std::string failure_;
+    std::optional<std::string> refusal_;  // the reply, if the last callback has refused
 
     cluster::ClientSession* subject_ = nullptr;  // the session that the last callback was about
     std::vector<QueuedRequest> requests_;

@@ -100,9 +100,11 @@ class Harness final : public HandleObject {
             auto [reply, cursor] = running_kit().read(query);
             return {.bytes = std::move(reply), .content = query.kind, .cursor = cursor};
         } catch (const cluster::QueryError& error) {
-            return Response::of(
-                {.status = error.status(), .error = error.what(), .cursor = error.cursor()},
-                query.kind);
+            return Response::of({.status = error.status(),
+                                 .reply = as_bytes(error.reply()),
+                                 .error = error.what(),
+                                 .cursor = error.cursor()},
+                                query.kind);
         } catch (const testkit::DivergenceError& error) {
             throw StatusError(TERN_ERROR_DIVERGED, error.what());
         }
@@ -115,7 +117,10 @@ class Harness final : public HandleObject {
                 return {running_kit().call(command, request.attributes.value())};
             return {running_kit().call(session, command, request.attributes.value())};
         } catch (const cluster::CallError& error) {
-            return {error.what(), error.status(), error.refusal()};
+            return Response::of({.status = error.status(),
+                                 .reply = as_bytes(error.reply()),
+                                 .error = error.what(),
+                                 .refusal = error.refusal()});
         }
     }
 

@@ -8,6 +8,8 @@ namespace {
 static_assert(static_cast<int>(cluster::CallRefusal::too_old) == TERN_REFUSAL_TOO_OLD);
 static_assert(static_cast<int>(cluster::CallRefusal::already_acknowledged) ==
               TERN_REFUSAL_ALREADY_ACKNOWLEDGED);
+static_assert(static_cast<int>(cluster::CallRefusal::by_service_reply_lost) ==
+              TERN_REFUSAL_BY_SERVICE_REPLY_LOST);
 static_assert(static_cast<int>(cluster::CallOperation::acknowledge) == TERN_REQUEST_ACKNOWLEDGE);
 static_assert(static_cast<int>(cluster::QueryKind::event_status) + TERN_REQUEST_QUERY ==
               TERN_REQUEST_EVENT_STATUS);
@@ -38,6 +40,8 @@ cluster::CallRefusal refusal_of(cluster::QueryStatus status) {
             return cluster::CallRefusal::trimmed;
         case cluster::QueryStatus::other_history:
             return cluster::CallRefusal::other_history;
+        case cluster::QueryStatus::refused:
+            return cluster::CallRefusal::by_service;
         default:
             return cluster::CallRefusal::none;
     }
@@ -82,12 +86,20 @@ ClientRequest checked_request(const tern_request* given) {
     return {.query = query};
 }
 
+Response Response::of(const cluster::CallResult& result) {
+    const bool has_reply = result.status == cluster::CallStatus::ok ||
+                           result.refusal == cluster::CallRefusal::by_service;
+    return {std::string(has_reply ? as_text(result.reply) : result.error), result.status,
+            result.refusal};
+}
+
 Response Response::of(const cluster::QueryResult& result, cluster::QueryKind kind) {
     if (result.status == cluster::QueryStatus::ok)
         return {
             .bytes = std::string(as_text(result.reply)), .content = kind, .cursor = result.cursor};
     const bool has_failed = result.status == cluster::QueryStatus::failed;
-    return {.bytes = std::string(result.error),
+    const bool has_reply = result.status == cluster::QueryStatus::refused;
+    return {.bytes = std::string(has_reply ? as_text(result.reply) : result.error),
             .status = has_failed ? cluster::CallStatus::failed : cluster::CallStatus::not_applied,
             .refusal = refusal_of(result.status),
             .cursor = result.cursor};
@@ -133,6 +145,9 @@ const tern_response& KeptResponse::keep(Response response) {
 }
 
 void KeptResponse::check() const {
+    if (view_.refusal == TERN_REFUSAL_BY_SERVICE)
+        throw Error(
+            cluster::error_with_reply("the service has refused the request", as_bytes(bytes_)));
     if (view_.status != TERN_CALL_OK) throw Error(bytes_);
 }
 

@@ -27,6 +27,7 @@ struct Response {
     cluster::QueryKind content = cluster::QueryKind::service;
     std::optional<cluster::EventCursor> cursor{};
 
+    [[nodiscard]] static Response of(const cluster::CallResult& result);
     [[nodiscard]] static Response of(const cluster::QueryResult& result, cluster::QueryKind kind);
 };
 

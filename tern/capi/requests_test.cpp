@@ -60,6 +60,31 @@ TEST_F(CRequests, AQueryFailsAloneAndMayChangeNothing) {
                 FailsWith(TERN_ERROR_DIVERGED, "changes the state"));
 }
 
+TEST_F(CRequests, ARefusalDropsWhatItsCallbackDidAndStopsNothing) {
+    service_.on_message = [](tern_context context, std::int64_t, std::string_view message) {
+        tern_emit(context, "event", 5);
+        tern_schedule_timer(context, 1, 0);
+        return message == "ok" ? TERN_OK : tern_refuse(context, message.data(), message.size());
+    };
+    service_.table.on_timer = [](void*, tern_context context, std::int64_t) {
+        EXPECT_THAT(tern_refuse(context, "", 0), FailsWith(TERN_ERROR_STATE, "can refuse"));
+        return tern_emit(context, "timer", 5);
+    };
+    service_.table.on_query = [](void*, tern_context context, const char*, std::size_t,
+                                 const char* data,
+                                 std::size_t length) { return tern_refuse(context, data, length); };
+    ASSERT_EQ(open(), TERN_OK);
+    for (const std::int32_t kind : {TERN_REQUEST_COMMAND, TERN_REQUEST_QUERY}) {
+        EXPECT_THAT(ask(kind, "no"), FailsWith(TERN_ERROR_FAILED, "refused the request: no"));
+        EXPECT_EQ(response_.status, TERN_CALL_NOT_APPLIED);
+        EXPECT_EQ(response_.refusal, TERN_REFUSAL_BY_SERVICE);
+        EXPECT_EQ(text_of(response_.bytes), "no");
+    }
+    ASSERT_EQ(ask(TERN_REQUEST_COMMAND, "ok"), TERN_OK);
+    ASSERT_EQ(ask(TERN_REQUEST_EVENTS), TERN_OK);
+    EXPECT_EQ(response_.event_count, 2U);
+}
+
 TEST_F(CRequests, OptionsAreCopiedAndAnEventOutlivesItsFailedEntry) {
     std::string name = "audit";
     const char* const names = name.c_str();

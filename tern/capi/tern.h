@@ -233,6 +233,10 @@ int32_t tern_events_full(tern_context context, int32_t* is_full);
 int32_t tern_set_metric(tern_context context, const char* name, size_t length, int64_t value);
 /// Sets the reply to a query. It is allowed only in `on_query`.
 int32_t tern_reply(tern_context context, const void* reply, size_t length);
+/// Refuses the command or the query once the callback returns TERN_OK, and gives its caller this
+/// reply. That undoes the command's rows, events and queued requests, but not changes to the
+/// instance. It is allowed only in `on_message` and `on_query`.
+int32_t tern_refuse(tern_context context, const void* reply, size_t length);
 
 /// Adds a record to the snapshot. It is allowed only in `save`.
 int32_t tern_write_record(tern_context context, const void* record, size_t length);
@@ -426,7 +430,9 @@ enum tern_refusal {
     TERN_REFUSAL_TRIMMED = 10,        ///< events after the cursor have been dropped
     TERN_REFUSAL_OTHER_HISTORY = 11,  ///< the cursor does not belong to this stream
     TERN_REFUSAL_TOO_OLD = 12,        ///< the call has waited until its key may have been forgotten
-    TERN_REFUSAL_ALREADY_ACKNOWLEDGED = 14  ///< the command's consumer is at or beyond its cursor
+    TERN_REFUSAL_ALREADY_ACKNOWLEDGED = 14,  ///< the command's consumer is at or beyond its cursor
+    TERN_REFUSAL_BY_SERVICE = 15,  ///< the service has refused it, and the bytes are its reply
+    TERN_REFUSAL_BY_SERVICE_REPLY_LOST = 16  ///< the same, but the reply was too long
 };
 
 typedef struct tern_service_event {

@@ -242,6 +242,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "TERN_1.1",
         "TERN_1.2",
         "TERN_1.3",
+        "TERN_1.4",
     }
     added = {
         "tern_client_reconnects": "TERN_1.1",
@@ -261,6 +262,7 @@ def use_c_library(prefix: pathlib.Path, scratch: pathlib.Path) -> None:
         "tern_harness_verify_outcomes": "TERN_1.3",
         "tern_member_start_main": "TERN_1.3",
         "tern_set_metric": "TERN_1.3",
+        "tern_refuse": "TERN_1.4",
     }
     assert exported == {f"{name}@@{added.get(name, 'TERN_1')}" for name in declared + for_debuggers}
     needed = set(re.findall(r"NEEDED +(lib\w+)", run("objdump", "-p", library)))

@@ -29,7 +29,7 @@ static int32_t on_message(void* count, tern_context context, int64_t session, co
                           size_t length) {
     char text[MAX_TEXT_LENGTH];
     tern_bytes author;
-    if (length > MAX_NOTE_LENGTH) return tern_answer(context, session, "too long", 8);
+    if (length > MAX_NOTE_LENGTH) return tern_refuse(context, "too long", 8);
     REQUIRE(tern_get_principal(context, session, &author) == TERN_OK);
     snprintf(text, sizeof text, "%.*s:%.*s", (int)author.length, author.data, (int)length, note);
     REQUIRE(tern_emit(context, text, strlen(text)) == TERN_OK);

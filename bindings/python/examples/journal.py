@@ -22,8 +22,7 @@ class Journal(tern.StateMachine):
 
     def on_message(self, sender: int | None, note: bytes) -> None:
         if sender is None or len(note) > MAX_NOTE_LENGTH:
-            self.answer(sender, "too long")
-            return
+            raise tern.RefusedError("too long")
         self.emit(b"%b:%b" % (self.cluster.principal(sender) or b"", note))
         self.count += 1
         self.answer(sender, str(self.count))

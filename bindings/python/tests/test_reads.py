@@ -58,6 +58,42 @@ def test_the_limits_of_keys_and_events_apply():
         harness.verify_events()
 
 
+def test_a_refusal_undoes_effects_and_reaches_its_caller():
+    def on_message(self, _, note):
+        self.emit(note)
+        self.count += 1
+        raise tern.RefusedError(note)
+
+    def on_query(_self, _, request):
+        raise tern.RefusedError(request)
+
+    service = journal_with(on_message=on_message, on_query=on_query)
+    with tern.Harness(service) as harness:
+        for ask, kind in [(harness.call, tern.NotAppliedError), (harness.query, tern.QueryError)]:
+            with refused(kind, tern.Refusal.BY_SERVICE) as caught:
+                ask(b"no\0\xff")
+            assert caught.value.reply == b"no\0\xff"
+        assert harness.send(harness.connect(), "no") == [b"no"]
+        assert (harness.read_events(), harness.service.count) == ([], 2)
+    tern.simulate(service, lambda _: "a", query=lambda _: "b", seeds=1, seconds=1)
+
+
+def test_a_refusal_does_not_hide_a_lack_of_memory():
+    def on_message(*_):
+        raise tern.RefusedError("no") from MemoryError()
+
+    with tern.Harness(journal_with(on_message=on_message)) as harness:
+        with pytest.raises(tern.Error):
+            harness.call("")
+        with pytest.raises(tern.Error, match="failed in on_message"):
+            harness.query("count")
+
+
+def test_a_client_raises_a_members_refusal(endpoints):
+    with tern.Client(endpoints) as client, pytest.raises(tern.RefusedError, match=r"^too long$"):
+        client.call(bytes(journal.MAX_NOTE_LENGTH + 1))
+
+
 def test_a_metric_can_be_set_in_a_query_but_needs_a_valid_name():
     def on_query(self, _, name):
         self.cluster.set_metric(name.decode(), -1)

@@ -16,7 +16,7 @@ impl tern::StateMachine for Journal {
     }
     fn on_message(&mut self, cx: &mut tern::Context, note: &[u8]) {
         if note.len() > 1000 {
-            return cx.answer("too long");
+            return cx.refuse("too long");
         }
         let author = cx.sender().and_then(|sender| cx.principal(sender)).unwrap_or_default();
         cx.emit([&author[..], b":", note].concat());

@@ -90,6 +90,17 @@ impl Context {
         store::execute(self.raw, sql, arguments)
     }
 
+    /// Refuses the command or the query when the callback returns, and gives its caller this reply.
+    /// That undoes the command's rows, events and requests, but not changes to the service's
+    /// fields. It panics outside `on_message` and `on_query`.
+    #[track_caller]
+    pub fn refuse(&self, reply: impl AsRef<[u8]>) {
+        let bytes = reply.as_ref();
+        // SAFETY: The library validates the context and copies the bytes.
+        let status = unsafe { sys::tern_refuse(self.raw, bytes.as_ptr().cast(), bytes.len()) };
+        ffi::check(status).expect("cannot refuse");
+    }
+
     /// Makes the current entry fail when its callback returns, as a panic would.
     pub fn fail(&mut self, reason: impl Display) {
         self.refused.get_or_insert_with(|| Error::new(ErrorKind::Service, reason.to_string()));

@@ -67,6 +67,10 @@ pub enum Refusal {
     TooOld,
     /// The command's consumer has acknowledged its cursor before, so it was not applied again.
     AlreadyAcknowledged,
+    /// The service has called [`Context::refuse`](crate::Context::refuse). See [`Error::reply`].
+    ByService,
+    /// The same, but its reply was too long to send or to store.
+    ByServiceReplyLost,
 }
 
 /// A failure, with a message for people.
@@ -76,11 +80,12 @@ pub struct Error {
     message: String,
     pub(crate) refusal: Option<Refusal>,
     pub(crate) oldest: Option<Cursor>,
+    pub(crate) reply: Option<Vec<u8>>,
 }
 
 impl Error {
     pub(crate) fn new(kind: ErrorKind, message: impl Into<String>) -> Self {
-        Self { kind, message: message.into(), refusal: None, oldest: None }
+        Self { kind, message: message.into(), refusal: None, oldest: None, reply: None }
     }
 
     pub(crate) fn invalid(message: impl Into<String>) -> Self {
@@ -95,6 +100,11 @@ impl Error {
     /// Returns why the request was refused, if it was.
     pub fn refusal(&self) -> Option<Refusal> {
         self.refusal
+    }
+
+    /// Returns the service's reply, after [`Refusal::ByService`].
+    pub fn reply(&self) -> Option<&[u8]> {
+        self.reply.as_deref()
     }
 
     /// Returns the oldest cursor that works, after a read has failed with [`Refusal::Trimmed`].

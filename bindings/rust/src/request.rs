@@ -178,6 +178,7 @@ pub(crate) fn outcome<'a>(
     };
     let mut error = Error::new(kind, String::from_utf8_lossy(bytes));
     error.refusal = refusal_of(raw);
+    error.reply = (error.refusal == Some(Refusal::ByService)).then(|| bytes.to_vec());
     error.oldest = cursor_of(raw).filter(|_| error.refusal == Some(Refusal::Trimmed));
     Err(error)
 }
@@ -197,6 +198,8 @@ fn refusal_of(raw: &sys::tern_response) -> Option<Refusal> {
         sys::TERN_REFUSAL_OTHER_HISTORY => Refusal::OtherHistory,
         sys::TERN_REFUSAL_TOO_OLD => Refusal::TooOld,
         sys::TERN_REFUSAL_ALREADY_ACKNOWLEDGED => Refusal::AlreadyAcknowledged,
+        sys::TERN_REFUSAL_BY_SERVICE => Refusal::ByService,
+        sys::TERN_REFUSAL_BY_SERVICE_REPLY_LOST => Refusal::ByServiceReplyLost,
         _ => return None,
     })
 }

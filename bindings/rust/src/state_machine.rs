@@ -16,7 +16,7 @@ pub type QueryResult = Result<Vec<u8>, Box<dyn std::error::Error>>;
 ///
 /// A panic in any method, or an error from `load`, ends the member and discards what that call has
 /// queued on its [`Context`]. A restart applies the same entry again, and the other members fail on
-/// it too. Therefore answer an invalid command with an error message, and never panic on it.
+/// it too. Therefore call [`Context::refuse`] for an invalid command, and never panic on it.
 #[allow(unused_variables)]
 pub trait StateMachine: 'static {
     /// The versions of its behaviour that the service implements (`docs/service-versions.md`).

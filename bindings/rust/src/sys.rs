@@ -256,6 +256,13 @@ extern "C" {
     ) -> i32;
 }
 extern "C" {
+    pub fn tern_refuse(
+        context: tern_context,
+        reply: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
     pub fn tern_write_record(
         context: tern_context,
         record: *const ::std::os::raw::c_void,
@@ -454,6 +461,8 @@ pub const TERN_REFUSAL_TRIMMED: tern_refusal = 10;
 pub const TERN_REFUSAL_OTHER_HISTORY: tern_refusal = 11;
 pub const TERN_REFUSAL_TOO_OLD: tern_refusal = 12;
 pub const TERN_REFUSAL_ALREADY_ACKNOWLEDGED: tern_refusal = 14;
+pub const TERN_REFUSAL_BY_SERVICE: tern_refusal = 15;
+pub const TERN_REFUSAL_BY_SERVICE_REPLY_LOST: tern_refusal = 16;
 pub type tern_refusal = ::std::os::raw::c_uint;
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -7,8 +7,9 @@ import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from ._abi import CData, Data, check, running, to_bytes, to_c_string, to_integer, to_positive_nanos
-from ._failures import callback, query_callback, void_callback
+from ._failures import callback, is_local, query_callback, void_callback
 from ._native import ffi, lib
+from .errors import RefusedError
 from .events import EventOptions
 from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine
 
@@ -203,6 +204,8 @@ def py_on_message(instance: CData, context: int, session: int, data: CData, leng
         _from_handle(instance).machine.on_message(
             None if session == _NO_SESSION else session, _unpack(data, length)
         )
+    except RefusedError as refusal:
+        _refuse(refusal)
     finally:
         running.context = outer
     return _OK
@@ -289,5 +292,16 @@ def py_on_query(
 
 
 def _reply(machine: StateMachine, caller: bytes, request: bytes) -> None:
-    reply = to_bytes(machine.on_query(caller, request), "the result of on_query()")
-    check(lib.tern_reply(running.context, reply, len(reply)))
+    try:
+        reply = to_bytes(machine.on_query(caller, request), "the result of on_query()")
+    except RefusedError as refusal:
+        _refuse(refusal)
+    else:
+        check(lib.tern_reply(running.context, reply, len(reply)))
+
+
+def _refuse(refusal: RefusedError) -> None:
+    """A refusal that a lack of memory has caused may happen on this member alone, so it fails."""
+    if is_local(refusal, set()):
+        raise refusal
+    check(lib.tern_refuse(running.context, refusal.reply, len(refusal.reply)))

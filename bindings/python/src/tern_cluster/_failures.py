@@ -63,10 +63,10 @@ def collecting(*, includes_queries: bool = False) -> Iterator[list[BaseException
 
 def _failure_status(kind: object, error: BaseException, frames: TracebackType | None) -> int:
     _on_exception(kind, error, frames)
-    return int(lib.TERN_ERROR_FAILED if _is_local(error, set()) else lib.TERN_ERROR_CALLBACK)
+    return int(lib.TERN_ERROR_FAILED if is_local(error, set()) else lib.TERN_ERROR_CALLBACK)
 
 
-def _is_local(error: BaseException | None, seen: set[int]) -> bool:
+def is_local(error: BaseException | None, seen: set[int]) -> bool:
     """Whether the exception, or one that led to it, may happen on this member alone."""
     if error is None or id(error) in seen:
         return False
@@ -75,8 +75,8 @@ def _is_local(error: BaseException | None, seen: set[int]) -> bool:
         isinstance(error, MemoryError)
         or (isinstance(error, OSError) and error.errno in _RESOURCE_ERRORS)
         or not isinstance(error, Exception)
-        or _is_local(error.__cause__, seen)
-        or _is_local(error.__context__, seen)
+        or is_local(error.__cause__, seen)
+        or is_local(error.__context__, seen)
     )
 
 

@@ -112,6 +112,8 @@ def _copy_status(raw: CData) -> EventStatus:
 
 
 def _copy_error(raw: CData, is_query: bool) -> errors.Error:
+    if raw.refusal == lib.TERN_REFUSAL_BY_SERVICE:
+        return errors.RefusedError(copy_bytes(raw.bytes))
     text = decode(copy_bytes(raw.bytes))
     error: errors.CallError | errors.QueryError
     if not is_query:

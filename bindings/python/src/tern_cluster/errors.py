@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 class Refusal(enum.Enum):
-    """Why a call or a query was refused. These are the error codes of the HTTP API."""
+    """Why a call or a query was refused. Most of these are error codes of the HTTP API."""
 
     UNSUPPORTED = lib.TERN_REFUSAL_UNSUPPORTED
     INVALID = lib.TERN_REFUSAL_INVALID
@@ -25,6 +25,8 @@ class Refusal(enum.Enum):
     OTHER_HISTORY = lib.TERN_REFUSAL_OTHER_HISTORY
     TOO_OLD = lib.TERN_REFUSAL_TOO_OLD
     ALREADY_ACKNOWLEDGED = lib.TERN_REFUSAL_ALREADY_ACKNOWLEDGED
+    BY_SERVICE = lib.TERN_REFUSAL_BY_SERVICE
+    BY_SERVICE_REPLY_LOST = lib.TERN_REFUSAL_BY_SERVICE_REPLY_LOST
 
 
 class Error(Exception):
@@ -100,6 +102,22 @@ class QueryError(Error):
 
 class QueryFailedError(QueryError):
     """The service raised an exception in this query."""
+
+
+class RefusedError(NotAppliedError, QueryError):
+    """A service raises it in on_message() or on_query() to refuse, and its caller then gets it.
+
+    It undoes the command's rows and effects, but not changes to the service's attributes.
+    """
+
+    refusal = Refusal.BY_SERVICE
+
+    def __init__(self, reply: str | bytes | bytearray | memoryview) -> None:
+        self.reply = reply.encode() if isinstance(reply, str) else bytes(memoryview(reply))
+        super().__init__(self.reply)
+
+    def __str__(self) -> str:
+        return self.reply.decode(errors="backslashreplace")
 
 
 class DivergenceError(Error, AssertionError):

@@ -25,7 +25,11 @@ impl tern::StateMachine for Diary {
         EventOptions { max_bytes: 50, consumers: &["audit"], ..EventOptions::DEFAULT },
         EventOptions { max_bytes: 500, since_version: 1, ..EventOptions::DEFAULT },
     ];
-    fn on_message(&mut self, cx: &mut Context, _message: &[u8]) {
+    fn on_message(&mut self, cx: &mut Context, message: &[u8]) {
+        if message == b"refuse" {
+            cx.emit("undone");
+            return cx.refuse(b"no\xff");
+        }
         *self.count.get_mut() += 1;
         cx.emit([self.unsaved.get()]);
         cx.answer(self.count.get().to_string());
@@ -33,6 +37,7 @@ impl tern::StateMachine for Diary {
     fn on_query(&self, cx: &Context, caller: &[u8], request: &[u8]) -> tern::QueryResult {
         match request {
             b"panic" => panic!("no such page"),
+            b"refuse" => cx.refuse(b"no\xff"),
             b"change" => self.count.set(99),
             b"hide" => self.unsaved.set(1),
             _ => {}
@@ -50,6 +55,18 @@ impl tern::StateMachine for Diary {
 
 fn refusal<T>(result: Result<T>) -> Option<Refusal> {
     result.err()?.refusal()
+}
+
+#[test]
+fn a_refusal_undoes_events_and_carries_its_reply() -> Result<()> {
+    let mut harness = Harness::at_version(Diary::default, 0)?;
+    for error in [harness.call("refuse").unwrap_err(), harness.query("refuse").unwrap_err()] {
+        assert_eq!(error.refusal(), Some(Refusal::ByService));
+        assert_eq!(error.reply(), Some(&b"no\xff"[..]));
+    }
+    assert!(harness.request(Request::events(None))?.events.is_empty());
+    assert_eq!(harness.call("a")?, b"1");
+    Ok(())
 }
 
 #[test]
