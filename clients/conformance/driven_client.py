@@ -5,6 +5,7 @@ prints a line with its `id`, and a `value` or the fields of an error. Bytes are 
 times in seconds. An unknown operation does nothing.
 """
 
+import base64
 import itertools
 import json
 import os
@@ -36,6 +37,10 @@ class Operation:
 
     def error(self):
         return self.result().get("error"), self.result().get("status")
+
+    def refusal(self):
+        assert self.error() == ("refused", "not_applied"), self.result()
+        return base64.b64decode(self.result()["reply_base64"])
 
 
 class Driver:

@@ -81,6 +81,21 @@ class Conformance(Fixture):
             a, thrower, b = self.start_together(self.client(through), through, three)
             self.assertEqual((a.reply(), thrower.error(), b.reply()), ("a", ("failed",) * 2, "b"))
 
+    def test_a_refusal_carries_any_reply_alone_and_in_a_batch(self):
+        replies = [b"", bytes(range(256)), proxy.error_body(*NOT_APPLIED)]
+        for op in ["call", "query"]:
+            through = self.proxy()
+            client = self.client(through)
+            batch = [Operation(op, b"refuse " + reply) for reply in replies] + [Operation(op, "a")]
+            *refused, served = self.start_together(client, through, batch)
+            self.assertEqual(([it.refusal() for it in refused], served.reply()), (replies, "a"))
+            for reply in replies:
+                self.assertEqual(getattr(client, op)(b"refuse " + reply).refusal(), reply)
+
+    def test_the_services_refusal_is_certain_after_a_lost_response(self):
+        client = self.client(self.proxy(lose_response), self.proxy(member=1))
+        self.assertEqual(client.call("refuse no").refusal(), b"no")
+
     def test_a_key_holds_across_clients_and_members(self):
         key = f"order {next(ids)}"
         clients = [self.client(self.entry(member)) for member in range(3)]

@@ -116,6 +116,9 @@ func (c *Client) exchange(ctx context.Context, member string, b *batch, requests
 }
 
 func decodeResponse(response *http.Response, body []byte, b *batch, requests []*request, l *lane) (_ []result, err error) {
+	if response.Header.Get("Tern-Status") == "refused" && len(requests) == 1 {
+		return failAll(requests, refused(body)), nil
+	}
 	if response.StatusCode/100 != 2 || response.Header.Get("Tern-Status") != "ok" {
 		failure, err := decodeError(body)
 		return failAll(requests, failure), err

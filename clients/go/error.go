@@ -24,6 +24,8 @@ type Error struct {
 	Message string `json:"message"`
 	// Oldest is the oldest cursor that works, if the code is "trimmed".
 	Oldest Cursor `json:"oldest"`
+	// Reply is the service's reply, if the code is "refused". It is nil if the reply was too long.
+	Reply []byte `json:"reply_base64"`
 
 	cause       error
 	isFromProxy bool
@@ -36,7 +38,13 @@ func (e *Error) Error() string {
 // Unwrap returns context.Canceled or context.DeadlineExceeded if that ended the request.
 func (e *Error) Unwrap() error { return e.cause }
 
-func (e *Error) isRefusal() bool { return e != nil && e.Status == NotApplied }
+// isRefusal is false for the service's own refusal, because every attempt gets it, like a reply.
+func (e *Error) isRefusal() bool { return e != nil && e.Status == NotApplied && e.Code != "refused" }
+
+func refused(reply []byte) *Error {
+	message := fmt.Sprintf("the service has refused the request: %.2048s", reply)
+	return &Error{Code: "refused", Status: NotApplied, Message: message, Reply: reply}
+}
 
 func (e *Error) needsRetry() bool {
 	return e != nil && (e.isFromProxy || e.Code == "unavailable" || e.Code == "other_cluster" || e.Code == "too_old")

@@ -49,6 +49,9 @@ func appendItem(batch, item []byte) []byte {
 func decodeError(body []byte) (*Error, error) {
 	var e Error
 	if json.Unmarshal(body, &e) == nil && e.Code != "" {
+		if e.Reply != nil {
+			return refused(e.Reply), nil
+		}
 		switch e.Status {
 		case NotApplied, OutcomeUnknown, Failed, ReplyLost:
 			return &e, nil

@@ -90,6 +90,8 @@ async function respond(op: Op): Promise<void> {
       ...it,
       error: it instanceof TernError ? it.code : "usage",
       message: it.message,
+      reply_base64:
+        it instanceof TernError && it.reply ? btoa(String.fromCharCode(...it.reply)) : undefined,
     }),
   );
   data.fill(0); // A caller may reuse its buffer.

@@ -1,6 +1,7 @@
 """Runs the suite's operations on the Python client. ../driven_client.py describes the protocol."""
 
 import asyncio
+import base64
 import concurrent.futures
 import dataclasses
 import http.client
@@ -156,6 +157,8 @@ def respond(op):
         result = {"value": perform(op)}
     except tern_http.Error as error:
         result = {**vars(error), "error": error.code}
+        if (reply := result.pop("reply")) is not None:
+            result["reply_base64"] = base64.b64encode(reply).decode()
     except ValueError as error:
         result = {"error": "usage", "message": str(error)}
     with output:

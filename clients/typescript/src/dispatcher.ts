@@ -103,7 +103,9 @@ class Queue {
 
 const refusal = (code: string, message: string) => new TernError(code, "not_applied", message);
 const closed = () => refusal("closed", "the client is closed");
-const isRefusal = (it: unknown) => it instanceof TernError && it.status === "not_applied";
+/** The service's own refusal does not count, because every attempt gets it, like a reply. */
+const isRefusal = (it: unknown) =>
+  it instanceof TernError && it.status === "not_applied" && it.code !== "refused";
 const needsRetry = (it: unknown): it is TernError =>
   it instanceof ProxyRefusal || (it instanceof TernError && RETRIED_CODES.includes(it.code));
 const after = (ms: number, action: () => void) =>
@@ -111,6 +113,9 @@ const after = (ms: number, action: () => void) =>
 
 function decode(response: Response, batch: Pending[], member: string): unknown[] {
   try {
+    if (response.header("tern-status") === "refused" && batch.length === 1) {
+      return [wire.refusedError(response.body)];
+    }
     if (response.status >= 300 || response.header("tern-status") !== "ok") {
       const error = wire.decodeError(response.body);
       return batch.map(() => error);
@@ -158,7 +163,7 @@ export class Dispatcher {
         if (!(result instanceof TernError)) return resolve(result as T);
         const isUnknown = isRefusal(result) && request.writes && pending.inDoubt;
         const status = isUnknown ? "outcome_unknown" : result.status;
-        reject(new TernError(result.code, status, result.message, result.oldest));
+        reject(new TernError(result.code, status, result.message, result.oldest, result.reply));
       };
       const pending: Pending = { ...request, inDoubt: false, position: 0, finish };
       const cancel = () => finish(refusal("cancelled", "the request was cancelled"));

@@ -18,6 +18,8 @@ export class TernError extends Error {
     message: string,
     /** The oldest cursor that works, if the code is "trimmed". */
     readonly oldest?: string,
+    /** The service's reply, if the code is "refused" and the reply was not too long. */
+    readonly reply?: Uint8Array,
   ) {
     super(message);
   }

@@ -53,8 +53,16 @@ function* records(body: Uint8Array, headerSize: number, lengthOffset: number) {
   }
 }
 
+export function refusedError(reply: Uint8Array): TernError {
+  const message = `the service has refused the request: ${text(reply.subarray(0, 2048))}`;
+  return new TernError("refused", "not_applied", message, undefined, reply);
+}
+
 export function decodeError(body: Uint8Array): TernError {
   const it = JSON.parse(text(body)) as Record<string, string | undefined>;
+  if (it.reply_base64 !== undefined) {
+    return refusedError(Uint8Array.from(atob(it.reply_base64), (byte) => byte.charCodeAt(0)));
+  }
   const status = STATUSES.find((each) => each === it.status);
   expect(typeof it.error === "string" && status !== undefined);
   return new TernError(it.error, status, String(it.message), it.oldest);

@@ -44,6 +44,7 @@ class TallyMachine final : public cluster::StateMachine {
     void on_query(std::string_view caller, ConstBytes request, std::string& reply) const override {
         const std::string_view query = as_text(request);
         if (query == "throw") throw Error("the caller asked for an exception");
+        if (query.starts_with("refuse ")) throw cluster::Refusal(query.substr(7));
         if (query.starts_with("get ")) {
             const auto found = counts_.find(std::string(query.substr(4)));
             reply = line(query.substr(4), found == counts_.end() ? 0 : found->second);

@@ -59,9 +59,9 @@ class Request(Generic[T]):
             return
         if isinstance(result, Error):
             status = result.status
-            if status is Status.NOT_APPLIED and self.writes and self.in_doubt:
+            if _is_refusal(result) and self.writes and self.in_doubt:
                 status = Status.OUTCOME_UNKNOWN
-            result = Error(result.code, status, result.message, result.oldest)
+            result = Error(result.code, status, result.message, result.oldest, result.reply)
         self.result, self.is_done = result, True
         self.on_done()
 
@@ -107,7 +107,12 @@ CLOSED = Error("closed", Status.NOT_APPLIED, "the client is closed")
 
 
 def _is_refusal(result: Any) -> bool:
-    return isinstance(result, Error) and result.status is Status.NOT_APPLIED
+    """The service's own refusal does not count, because every attempt gets it, like a reply."""
+    return (
+        isinstance(result, Error)
+        and result.status is Status.NOT_APPLIED
+        and result.code != "refused"
+    )
 
 
 def _needs_retry(result: Any) -> bool:
@@ -302,6 +307,8 @@ def _foreign_error(status: int, name: str) -> Error:
 
 
 def _decode(response: HttpResponse, batch: list[Request[Any]]) -> list[Any]:
+    if response.headers.get("tern-status") == "refused" and len(batch) == 1:
+        return [_wire.refused_error(response.body)]
     if response.status not in (200, 204) or response.headers.get("tern-status") != "ok":
         return [_wire.decode_error(response.body)] * len(batch)
     if len(batch) > 1:

@@ -1,5 +1,6 @@
 """The formats of docs/protocol/56-http.md. Decoders raise one of MALFORMED."""
 
+import base64
 import enum
 import json
 import re
@@ -41,11 +42,20 @@ class Status(enum.StrEnum):
 class Error(Exception):
     """A request has no reply. `code` says why, and `status` says whether it was applied.
 
-    With the code "trimmed", `oldest` is the oldest cursor that works.
+    With the code "trimmed", `oldest` is the oldest cursor that works. With the code "refused",
+    the service has refused the request, and `reply` is its reply unless that was too long.
     """
 
-    def __init__(self, code: str, status: Status, message: str, oldest: str | None = None) -> None:
-        super().__init__(code, status, message, oldest)
+    def __init__(
+        self,
+        code: str,
+        status: Status,
+        message: str,
+        oldest: str | None = None,
+        reply: bytes | None = None,
+    ) -> None:
+        super().__init__(code, status, message, oldest, reply)
+        self.reply = reply
         self.code = code
         self.status = status
         self.message = message
@@ -102,8 +112,15 @@ def encode_batch(items: Iterable[bytes]) -> bytes:
     return b"".join(ITEM_HEADER.pack(len(item)) + item for item in items)
 
 
+def refused_error(reply: bytes) -> Error:
+    message = f"the service has refused the request: {reply[:2048].decode(errors='replace')}"
+    return Error("refused", Status.NOT_APPLIED, message, reply=reply)
+
+
 def decode_error(body: bytes) -> Error:
     it = json.loads(body)
+    if "reply_base64" in it:
+        return refused_error(base64.b64decode(it["reply_base64"], validate=True))
     return Error(str(it["error"]), Status(it["status"]), str(it["message"]), it.get("oldest"))
 
 
