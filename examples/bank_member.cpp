@@ -18,6 +18,8 @@
 
 namespace {
 
+using tern::cluster::Refusal;
+
 constexpr const char* kSchema = R"(
     CREATE TABLE accounts(name TEXT PRIMARY KEY, balance INTEGER NOT NULL CHECK (balance >= 0)) STRICT;
     CREATE TABLE holds(id INTEGER PRIMARY KEY, account TEXT REFERENCES accounts, amount INTEGER,
@@ -59,27 +61,27 @@ class Bank final : public tern::cluster::StoredStateMachine {
         if (verb == "pay" && words >> number) return pay(number);
         if (verb == "paid" && words >> number)
             return advance(number, "paying", "paid").empty() ? "no such payout" : "ok";
-        return "invalid command";
+        throw Refusal("invalid command");
     }
 
     std::string open(const std::string& name, std::int64_t amount) {
         if (store().execute("INSERT OR IGNORE INTO accounts VALUES (?, 0)", name).changes == 0)
-            return "the account exists";
+            throw Refusal("the account exists");
         book(name, amount, "opened");
         return "ok";
     }
 
     std::string transfer(const std::string& source, const std::string& target,
                          std::int64_t amount) {
-        if (balance(target) < 0) return "no such account";
-        if (balance(source) < amount) return "insufficient funds";
+        if (balance(target) < 0) throw Refusal("no such account");
+        if (balance(source) < amount) throw Refusal("insufficient funds");
         book(source, -amount, "to " + target);
         book(target, amount, "from " + source);  // If this throws, the line above is undone too.
         return "ok";
     }
 
     std::string hold(const std::string& name, std::int64_t amount, std::int64_t seconds) {
-        if (balance(name) < amount) return "insufficient funds";
+        if (balance(name) < amount) throw Refusal("insufficient funds");
         const std::int64_t id =
             store()
                 .execute("INSERT INTO holds(account, amount) VALUES (?, ?) RETURNING id", name,
@@ -94,7 +96,7 @@ class Bank final : public tern::cluster::StoredStateMachine {
 
     std::string pay(std::int64_t id) {
         const auto held = advance(id, "held", "paying");
-        if (held.empty()) return "no such hold";
+        if (held.empty()) throw Refusal("no such hold");
         cluster().cancel_timer(id);
         emit(fmt::format("{} {} {}", id, held.row()[0].text(), held.row()[1].integer()));
         return "ok";
@@ -108,7 +110,8 @@ class Bank final : public tern::cluster::StoredStateMachine {
     void on_query(std::string_view /*caller*/, tern::ConstBytes name,
                   std::string& reply) const override {
         const std::int64_t amount = balance(tern::as_text(name));
-        reply = amount < 0 ? "no such account" : std::to_string(amount);
+        if (amount < 0) throw Refusal("no such account");
+        reply = std::to_string(amount);
     }
 
     /// Returns -1 if there is no such account.
