@@ -28,6 +28,7 @@ class HeldEffects {
 
     /// Throws Error beyond kMaxLength.
     void add(Effect effect, std::span<const ConstBytes> parts = {});
+    [[nodiscard]] bool is_empty() const noexcept { return effects_.empty(); }
     void clear() noexcept;
     /// Carries them out in their order. The cluster must no longer hold them.
     void release(Cluster& cluster, FunctionRef<void(ConstBytes)> emit) const;

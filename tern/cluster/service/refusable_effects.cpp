@@ -7,7 +7,7 @@
 namespace tern::cluster {
 
 void RefusableEffects::apply(FunctionRef<void()> command, FunctionRef<void(ConstBytes)> emit) {
-    held_.clear();
+    if (!held_.is_empty()) held_.clear();
     held_.make_transparent();
     is_holding_ = true;
     cluster_.hold_effects(&held_);
@@ -26,6 +26,7 @@ void RefusableEffects::apply(FunctionRef<void()> command, FunctionRef<void(Const
 void RefusableEffects::finish(bool keeps_effects, FunctionRef<void(ConstBytes)> emit) {
     cluster_.hold_effects(nullptr);
     is_holding_ = false;
+    if (held_.is_empty()) return;  // Most calls have nothing but their reply.
     event_lengths_.clear();
     if (keeps_effects) held_.release(cluster_, emit);
 }
