@@ -41,6 +41,7 @@ class HeldEffects {
 
     /// Throws Error beyond the maximum length.
     void add(Effect effect, std::span<const ConstBytes> parts = {});
+    [[nodiscard]] bool is_empty() const noexcept { return effects_.empty(); }
     void clear() noexcept;
     void for_each(FunctionRef<void(const Effect&, ConstBytes)> action) const;
     /// It does nothing for an event or a batch.
