@@ -237,6 +237,8 @@ void ForeignService::create_and_configure() {
 }
 
 void ForeignService::on_start(cluster::Cluster& cluster, client::Image* snapshot) {
+    // Only an instance may know that it saves nothing, which the test kit must learn too.
+    if (!is_created_ && !table_.schema_steps.empty()) create_and_configure();
     if (!is_created_) create();
     if (table_.exactly_once != 0 || !table_.event_options.empty())
         enable_exactly_once(limits_of(table_));

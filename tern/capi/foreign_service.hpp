@@ -93,6 +93,7 @@ class ForeignService final : public cluster::StateMachine {
     [[nodiscard]] bool canonical_snapshots() const override {
         return table_.canonical_snapshots != 0 || table_.save == nullptr;
     }
+    [[nodiscard]] bool reads_only_store() const override { return table_.reads_only_store != 0; }
 
   private:
     [[nodiscard]] bool saves_state() const override { return table_.save != nullptr; }

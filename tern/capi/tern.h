@@ -166,7 +166,8 @@ typedef struct tern_service {
     int64_t canonical_snapshots;
 
     /// Optional, for a member whose options are known only to an instance. It is called after
-    /// `create` with a copy of this table, in which it may change the versions and what follows.
+    /// `create` with a copy of this table, in which it may change the versions and what follows,
+    /// or remove `save`.
     int32_t (*configure)(void* instance, struct tern_service* service);
 
     /// Not 0: if the callback of a log entry returns tern_fail(), only that entry fails, and its
@@ -191,6 +192,9 @@ typedef struct tern_service {
     /// events. `configure` sees null here, and may set scripts that outlive its call.
     const char* const* schema;
     size_t schema_count;
+    /// With a schema and without `save`, only the leader runs the callbacks and answers queries.
+    /// Not 0: the service keeps no cache in memory, so every member answers queries.
+    int64_t reads_only_store;
 } tern_service;
 
 typedef struct tern_cluster_info {

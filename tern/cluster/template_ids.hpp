@@ -29,6 +29,7 @@ inline constexpr std::uint16_t kOutcomeReport = 30031;
 inline constexpr std::uint16_t kOutcomeVote = 30032;
 inline constexpr std::uint16_t kCallBatch = 30033;
 inline constexpr std::uint16_t kChangeEntry = 30034;
+inline constexpr std::uint16_t kSuspectNotice = 30035;
 inline constexpr std::uint16_t kCallerNotice = 30040;
 inline constexpr std::uint16_t kLogRangeRequest = 30050;
 inline constexpr std::uint16_t kLogRangeReply = 30051;

@@ -391,7 +391,8 @@ void ClusteredNode::start_watcher() {
                                                             if (scheduler_)
                                                                 scheduler_->check_progress();
                                                         },
-                                                    .on_progress = context_.on_service_progress});
+                                                    .on_progress = context_.on_service_progress,
+                                                    .on_hang = context_.on_hang});
 }
 
 void ClusteredNode::start_cluster() {

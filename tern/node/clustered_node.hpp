@@ -86,6 +86,8 @@ struct NodeContext {
     ErrorHandler callback_error_handler{};
     /// Called from another thread, repeatedly, while a callback of the service blocks close().
     std::function<void(const std::string& failure)> on_blocked_close{};
+    /// The same for a leader whose service has hung. It must end the process.
+    std::function<void(const std::string& failure)> on_hang{};
     /// Called from another thread, every few seconds, while the service loads or saves a snapshot.
     std::function<void(std::string_view)> on_service_progress{};
     /// LendingRunner::visit() of an agent that may run on the node's thread.

@@ -17,11 +17,13 @@ cluster::OfflineSession details_of(const cluster::ClientSession& session) {
 class MemberService final : public cluster::ClusteredService {
   public:
     MemberService(const SimulationOptions& options, std::int32_t member_id,
-                  const platform::sim::Process& process, sim::Run& run, ObservedLog& log)
+                  const platform::sim::Process& process, sim::Run& run, ObservedLog& log,
+                  LeaderRuns& runs)
         : member_id_(member_id),
           process_(process),
           run_(run),
           log_(log),
+          runs_(runs),
           replica_(options, member_id) {
         if (const auto service = options.service()) versions_ = service->implemented_versions();
     }
@@ -31,10 +33,12 @@ class MemberService final : public cluster::ClusteredService {
     }
 
     [[nodiscard]] cluster::ServiceInterfaces service_interfaces() override {
+        if (runs_.is_needed()) return {.has_calls = true};
         if (replica_.service() == nullptr) return {};
         cluster::ServiceInterfaces interfaces = replica_.service()->service_interfaces();
         interfaces.tables = nullptr;  // Only the replica's own host may change its state.
         interfaces.transact = nullptr;
+        interfaces.store = nullptr;
         if (!interfaces.query) return interfaces;
         // The replica's own host must know of the query, in order to refuse what it sends.
         interfaces.query = [this](std::string_view caller, ConstBytes request, std::string& reply) {
@@ -54,12 +58,12 @@ class MemberService final : public cluster::ClusteredService {
         if (!is_observed()) return;
         const cluster::OfflineSnapshot* loaded = image != nullptr ? &snapshot : nullptr;
         log_.started(member_id_, loaded);
-        log_.stepped(member_id_, replica_.start(loaded));
+        if (!runs_.is_needed()) log_.stepped(member_id_, replica_.start(loaded));
     }
 
     void on_take_snapshot(client::ExclusivePublication& publication) override {
         cluster::OfflineSnapshot snapshot = container_state();
-        snapshot.sessions = replica_.snapshot().sessions;
+        if (!runs_.is_needed()) snapshot.sessions = replica_.snapshot().sessions;
         snapshot.messages = replica_.snapshot().messages;
         if (is_observed()) log_.saved(snapshot);
         cluster::SnapshotWriter writer(*cluster_, publication);
@@ -68,7 +72,8 @@ class MemberService final : public cluster::ClusteredService {
     }
 
     void on_role_change(cluster::Role role) override {
-        if (is_observed()) log_.stepped(member_id_, replica_.change_role(role));
+        if (is_observed() && !runs_.is_needed())
+            log_.stepped(member_id_, replica_.change_role(role));
     }
 
     void on_session_open(cluster::ClientSession& session, std::int64_t /*timestamp*/) override {
@@ -120,7 +125,7 @@ class MemberService final : public cluster::ClusteredService {
     void apply(LogEntry entry) {
         if (!is_observed()) return;
         entry.point = {cluster_->log_position(), cluster_->time()};
-        const Outcome outcome = replica_.apply(entry);
+        const Outcome outcome = runs_.is_needed() ? runs_.apply(entry) : replica_.apply(entry);
         log_.applied(member_id_, cluster_->role(), entry, outcome);
         if (cluster_->role() == cluster::Role::leader) {
             run_.tell(fmt::format("log position {}: {}", entry.point.position, describe(entry)));
@@ -147,6 +152,7 @@ class MemberService final : public cluster::ClusteredService {
     const platform::sim::Process& process_;
     sim::Run& run_;
     ObservedLog& log_;
+    LeaderRuns& runs_;
     Replica replica_;
     std::optional<cluster::ServiceVersions> versions_;
     cluster::Cluster* cluster_ = nullptr;
@@ -156,8 +162,8 @@ class MemberService final : public cluster::ClusteredService {
 
 std::shared_ptr<cluster::ClusteredService> make_member_service(
     const SimulationOptions& options, std::int32_t member_id, const platform::sim::Process& process,
-    sim::Run& run, ObservedLog& log) {
-    return std::make_shared<MemberService>(options, member_id, process, run, log);
+    sim::Run& run, ObservedLog& log, LeaderRuns& runs) {
+    return std::make_shared<MemberService>(options, member_id, process, run, log, runs);
 }
 
 }  // namespace tern::testkit

@@ -7,6 +7,7 @@
 #include <memory>
 
 #include "sim/harness/run.hpp"
+#include "tern/testing/leader_runs.hpp"
 #include "tern/testing/observed_log.hpp"
 
 namespace tern::testkit {
@@ -14,6 +15,6 @@ namespace tern::testkit {
 /// All arguments must outlive the service.
 [[nodiscard]] std::shared_ptr<cluster::ClusteredService> make_member_service(
     const SimulationOptions& options, std::int32_t member_id, const platform::sim::Process& process,
-    sim::Run& run, ObservedLog& log);
+    sim::Run& run, ObservedLog& log, LeaderRuns& runs);
 
 }  // namespace tern::testkit

@@ -124,7 +124,13 @@ class Replay {
     [[nodiscard]] const std::vector<AnsweredQuery>& queries() const { return queries_; }
 
   private:
+    /// Only a leader runs such a service, so it need not be deterministic.
+    [[nodiscard]] bool runs_once() const {
+        return service() != nullptr && service()->service_interfaces().is_state_in_store;
+    }
+
     [[nodiscard]] bool is_needed(const Variation& variation) const {
+        if (runs_once()) return false;
         if (!variation.reverses_rows) return variation.answers_queries || !queries_.empty();
         return service() != nullptr && service()->service_interfaces().transact;
     }
@@ -167,7 +173,7 @@ class Replay {
         const Outcome reply = answer(reference_, queries_[index]);
         if (Outcome after = reference_.save(); after != expected_)
             return Divergence{index, &kUnqueried, false, std::move(after), expected_};
-        if (Outcome again = answer(reference_, repeat); again != reply)
+        if (Outcome again = answer(reference_, repeat); again != reply && !runs_once())
             return Divergence{index, &kQueriedTwice, false, reply, std::move(again)};
         for (std::size_t i = 0; i < kVariations.size(); ++i) {
             if (!kVariations[i].answers_queries || !is_needed(kVariations[i])) continue;
@@ -180,7 +186,7 @@ class Replay {
 
     std::optional<Divergence> disturb(std::size_t index) {
         for (std::size_t i = 0; i < kVariations.size(); ++i) {
-            if (kVariations[i].disturb == nullptr) continue;
+            if (kVariations[i].disturb == nullptr || runs_once()) continue;
             Outcome actual = kVariations[i].disturb(variants_[i], static_cast<std::int64_t>(index));
             if (actual == expected_) continue;
             return Divergence{index, &kVariations[i], true, expected_, std::move(actual), true};

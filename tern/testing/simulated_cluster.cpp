@@ -32,10 +32,11 @@ constexpr std::int64_t kCommandsAfterRecovery = 20;
 class SimulatedCluster {
   public:
     SimulatedCluster(sim::Run& run, const SimulationOptions& options, History& history,
-                     ObservedLog& log)
+                     ObservedLog& log, LeaderRuns& runs)
         : run_(run),
           world_(run.make_world(sim::FaultSet::all().without(kOmittedFaults))),
-          log_(log) {
+          log_(log),
+          runs_(runs) {
         std::vector<platform::sim::Host*> hosts;
         std::vector<std::string> ips;
         std::string ingress;
@@ -92,7 +93,7 @@ class SimulatedCluster {
                               {"aeron.cluster.session.timeout", "5s"}});
         node.make_service = [this, &options,
                              id = static_cast<std::int32_t>(members_.size())](const auto& process) {
-            return make_member_service(options, id, process, run_, log_);
+            return make_member_service(options, id, process, run_, log_, runs_);
         };
         // A member may exit in order to recover, and a supervisor then restarts it.
         node.is_expected = [](std::string_view failure) {
@@ -170,6 +171,7 @@ class SimulatedCluster {
     sim::Run& run_;
     platform::sim::World& world_;
     ObservedLog& log_;
+    LeaderRuns& runs_;
     sim::Nemesis nemesis_{run_};
     std::deque<sim::NodeActor> members_;
     std::optional<sim::DriverActor> driver_;
@@ -179,12 +181,13 @@ class SimulatedCluster {
 
 }  // namespace
 
-void run_simulated_cluster(const SimulationOptions& options, History& history, ObservedLog& log) {
+void run_simulated_cluster(const SimulationOptions& options, History& history, ObservedLog& log,
+                           LeaderRuns& runs) {
     sim::Run run({.seed = history.seed,
                   .duration_ns = std::chrono::nanoseconds(options.duration).count(),
                   .trace = options.trace});
     try {
-        SimulatedCluster(run, options, history, log).play();
+        SimulatedCluster(run, options, history, log, runs).play();
     } catch (const sim::RunEnded&) {
         // The log or the run has the reason.
     } catch (const Error& error) {

@@ -38,7 +38,8 @@ void validate(const SimulationOptions& options) {
 /// service may have done to the cluster, for which Tern would otherwise be blamed.
 std::optional<Failure> check_seed(const SimulationOptions& options, History& history) {
     ObservedLog log(history);
-    run_simulated_cluster(options, history, log);
+    const auto runs = std::make_shared<LeaderRuns>(options);
+    run_simulated_cluster(options, history, log, *runs);
     const auto& observed = log.failure();
     // If members applied different entries, the log itself cannot be trusted.
     if (observed && observed->culprit == Failure::Culprit::tern && observed->log_position >= 0)
@@ -47,8 +48,10 @@ std::optional<Failure> check_seed(const SimulationOptions& options, History& his
     history.queries = std::move(replay.queries);
     if (replay.failure && (!observed || replay.failure->culprit == Failure::Culprit::service))
         return replay.failure;
-    if (!observed) history.final_service = std::move(replay.final_service);
-    return observed;
+    if (observed) return observed;
+    history.final_service = std::move(replay.final_service);
+    if (runs->is_needed()) history.final_service = {runs, runs->service()};
+    return std::nullopt;
 }
 
 }  // namespace

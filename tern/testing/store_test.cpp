@@ -151,5 +151,40 @@ TEST(StoredService, PassesASimulationUnlessItDependsOnTheOrderOfRows) {
                 HasSubstr("Add ORDER BY"));
 }
 
+/// No two runs of a command give the same ticket.
+class Tickets final : public cluster::StoredStateMachine {
+  public:
+    explicit Tickets(std::int64_t& runs)
+        : StoredStateMachine({"CREATE VIRTUAL TABLE tickets USING fts5(text)"}), runs_(runs) {}
+    void on_message(cluster::ClientSession* sender, ConstBytes /*message*/) override {
+        const std::string ticket = std::to_string(++runs_);
+        store().execute("INSERT INTO tickets VALUES (?)", "ticket " + ticket);
+        answer(sender, ticket);
+    }
+    [[nodiscard]] bool has(const std::string& ticket) const {
+        return !store().execute("SELECT 1 FROM tickets WHERE text MATCH ?", ticket).empty();
+    }
+
+  private:
+    std::int64_t& runs_;
+};
+
+TEST(StoredService, NeedNotBeDeterministicIfItSavesNothingElse) {
+    std::int64_t runs = 0;
+    const auto tickets = [&] { return std::make_shared<Tickets>(runs); };
+    EXPECT_EQ(ServiceHarness(tickets).call("next"), "1");
+    const auto result = simulate_notes(tickets);
+    ASSERT_TRUE(result.passed()) << result.report();
+    const History& history = result.histories.front();
+    int replies = 0;
+    for (const AppliedEntry& applied : history.log) {
+        for (const cluster::ServiceOutput& reply : applied.outputs) {
+            EXPECT_TRUE(dynamic_cast<Tickets&>(*history.final_service).has(reply.message));
+            ++replies;
+        }
+    }
+    EXPECT_GT(replies, 20);
+}
+
 }  // namespace
 }  // namespace tern::testkit

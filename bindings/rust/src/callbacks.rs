@@ -125,6 +125,32 @@ impl<S> Drop for Instance<S> {
     }
 }
 
+thread_local! {
+    /// Rust cannot ask whether a trait's default method has been replaced, so that method says so.
+    pub static USED_DEFAULT_SAVE: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}
+
+/// Removes `save` from the table of a service that has none, so that only its leader runs it.
+unsafe extern "C" fn configure<S: StateMachine>(
+    instance: *mut c_void,
+    table: *mut sys::tern_service,
+) -> i32 {
+    guard(
+        || "save".into(),
+        || {
+            // SAFETY: The library passes the instance from `create`, and its own copy of the table.
+            let (instance, table) = unsafe { (&mut *instance.cast::<Instance<S>>(), &mut *table) };
+            USED_DEFAULT_SAVE.set(false);
+            // SAFETY: Nothing else borrows the service.
+            drop(unsafe { instance.service()?.as_ref() }.save(*S::VERSIONS.start()));
+            if USED_DEFAULT_SAVE.get() {
+                table.save = None;
+            }
+            Ok(sys::TERN_OK)
+        },
+    )
+}
+
 fn table<S: StateMachine>() -> Result<sys::tern_service> {
     let mut table = sys::tern_service {
         size: size_of::<sys::tern_service>(),
@@ -143,6 +169,8 @@ fn table<S: StateMachine>() -> Result<sys::tern_service> {
         oldest_version: (*S::VERSIONS.start()).into(),
         newest_version: (*S::VERSIONS.end()).into(),
         canonical_snapshots: S::CANONICAL_SNAPSHOTS.into(),
+        reads_only_store: S::READS_ONLY_STORE.into(),
+        configure: (!S::SCHEMA.is_empty()).then_some(configure::<S>),
         continues_after_failure: (!S::STOPS_ON_PANIC).into(),
         ..Zeroed::zeroed()
     };

@@ -44,6 +44,10 @@ pub trait StateMachine: 'static {
     /// requests, and fails only that entry, whatever `STOPS_ON_PANIC` says.
     const SCHEMA: &'static [&'static str] = &[];
 
+    /// With a `SCHEMA` and without `save`, only the leader runs the callbacks and answers queries.
+    /// Set this if the service keeps no cache in memory, and every member answers queries.
+    const READS_ONLY_STORE: bool = false;
+
     /// Whether equal states always give byte-identical snapshots. A member whose snapshot differs
     /// from a quorum's then restarts from theirs. Saving must then not change the state.
     const CANONICAL_SNAPSHOTS: bool = false;
@@ -60,6 +64,7 @@ pub trait StateMachine: 'static {
     /// state without copying all of it. Only a service with a `SCHEMA` may omit `save` and `load`.
     fn save(&self, version: u8) -> impl IntoIterator<Item = Vec<u8>> {
         const { assert!(!Self::SCHEMA.is_empty(), "a service without a SCHEMA needs `save`") };
+        crate::callbacks::USED_DEFAULT_SAVE.set(true);
         []
     }
 

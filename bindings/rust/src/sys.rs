@@ -179,6 +179,7 @@ pub struct tern_service {
     pub max_key_bytes: u64,
     pub schema: *const *const ::std::os::raw::c_char,
     pub schema_count: usize,
+    pub reads_only_store: i64,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -21,6 +21,8 @@ bool ServiceProxy::join_log(const msg::JoinLog& message) { return send(message);
 
 bool ServiceProxy::read_stream(const ReadStreamNotice& notice) { return send(notice); }
 
+bool ServiceProxy::suspect(const Suspect& suspect) { return send(suspect); }
+
 void ServiceProxy::change_reply(const ChangeReply& reply) { (void)send(reply); }
 
 bool ServiceProxy::termination_position(std::int64_t log_position, bool is_ack_required) {

@@ -13,6 +13,7 @@
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/service/read_stream.hpp"
+#include "tern/cluster/service/suspect.hpp"
 #include "tern/wire/cluster_control_messages.hpp"
 
 namespace tern::cluster {
@@ -31,6 +32,7 @@ class ServiceProxy {
 
     bool join_log(const wire::cluster::JoinLog& message);
     bool read_stream(const ReadStreamNotice& notice);
+    [[nodiscard]] bool suspect(const Suspect& suspect);
     /// Where services are to end. Without an ack nobody waits for them.
     bool termination_position(std::int64_t log_position, bool is_ack_required = true);
     bool members_response(std::int64_t correlation_id, std::int32_t leader_member_id,

@@ -17,6 +17,16 @@ void CallDispatcher::expire(std::int64_t now_ns) {
     tables_.keys().expire(now_ns);
 }
 
+/// A call with a key may come again through another client.
+std::optional<std::uint64_t> CallDispatcher::identity() const noexcept {
+    if (caller_ == nullptr) return std::nullopt;
+    if (!has_key_) return mix_word(mix_word(0, client_), sequence_);
+    const CallAttributes& attributes = call_.attributes;
+    const std::uint64_t place =
+        mix_word(mix_word(0, attributes.key_sequence), attributes.key_index);
+    return mix_bytes(mix_bytes(place, as_bytes(attributes.key)), call_.command);
+}
+
 bool CallDispatcher::are_events_full() {
     const EventTable* const table = events();
     return table != nullptr && table->is_full();
@@ -31,6 +41,8 @@ bool CallDispatcher::are_events_full() {
     const auto decision = tables_.replies().decide(request, sender.id(), age_clock_ns, time_ns);
     if (decision.is_new_command) {
         caller_ = &sender;
+        client_ = request.client;
+        sequence_ = request.sequence;
         has_reply_ = false;
         response_.resize(CallEnvelope::kLength);
         if (request.kind == CallEnvelope::Kind::extended) return begin_extended(request, payload);

@@ -72,6 +72,8 @@ class CallDispatcher {
         return caller_ == nullptr ? ConstBytes{}
                                   : ConstBytes(response_).subspan(CallEnvelope::kLength);
     }
+    /// A hash of the current call that is the same when its client sends it again.
+    [[nodiscard]] std::optional<std::uint64_t> identity() const noexcept;
     /// Takes the place of the handler's answer.
     void set_reply(ConstBytes reply) {
         if (caller_ != nullptr) answer(*caller_, reply);
@@ -105,6 +107,8 @@ class CallDispatcher {
     Cluster& cluster_;
     ServiceTables tables_;
     ClientSession* caller_ = nullptr;  // while the handler applies a command
+    std::uint64_t client_ = 0;
+    std::uint64_t sequence_ = 0;
     bool has_reply_ = false;
     bool is_reply_exempt_ = false;
     bool has_result_ = false;  // The call acknowledges events.

@@ -77,16 +77,25 @@ SlowCallback CallbackWatch::check(std::int64_t interrupt_ns) {
         aeron->keep_alive();
     }
     if (remind_ != nullptr && seen_progress_ == progress) (*remind_)();
-    if (std::exchange(seen_progress_, progress) != progress) seen_ns_ = now_ns;
+    ++checks_without_progress_;
+    if (std::exchange(seen_progress_, progress) != progress) {
+        seen_ns_ = now_ns;
+        checks_without_progress_ = 0;
+    }
     if (now_ns - seen_ns_ < kCallbackTimeoutNs)
         return {.text = {}, .progress = describe_snapshot(now_ns)};
 
+    // It counts checks, because a process that was paused as a whole has not hung.
+    const std::int64_t limit_ns = limit_ns_.load(std::memory_order_relaxed);
+    const bool is_hung = limit_ns > 0 && std::string_view(callback).starts_with("on_") &&
+                         checks_without_progress_ * kServiceWatchIntervalNs / 3 >= limit_ns;
     SlowCallback slow{
         .text = fmt::format("service {} has been in {}{} for more than {} s", service_id_, callback,
                             position < 0 ? "" : fmt::format(" at log position {}", position),
                             kCallbackTimeoutNs / kNanosPerSecond),
         .is_new = !report_id_,
-        .blocks_close = now_ns - kCallbackTimeoutNs >= interrupt_ns};
+        .blocks_close = now_ns - kCallbackTimeoutNs >= interrupt_ns,
+        .is_hung = is_hung};
     if (report_id_) return slow;
     try {
         report_id_ = aeron->async_add_counter(

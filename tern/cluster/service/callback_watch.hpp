@@ -84,6 +84,10 @@ class CallbackWatch {
         snapshot_bytes_.store(bytes, std::memory_order_relaxed);
         snapshot_verb_.store(verb, std::memory_order_relaxed);
     }
+    /// A service's callback for an entry that takes three times as long counts as hung. 0 is none.
+    void limit_callbacks(std::int64_t limit_ns) noexcept {
+        limit_ns_.store(limit_ns, std::memory_order_relaxed);
+    }
     /// The container is about to process the driver's events.
     void note_tick() noexcept { checks_since_tick_.store(0, std::memory_order_relaxed); }
     /// Events may be waiting, so the container should tick before it reads on.
@@ -106,6 +110,7 @@ class CallbackWatch {
     std::atomic<std::int64_t> log_position_{0};
     std::atomic<std::uint64_t> progress_{0};
     std::atomic<std::int64_t> checks_since_tick_{0};
+    std::atomic<std::int64_t> limit_ns_{0};
     std::atomic<const char*> snapshot_verb_{nullptr};
     std::atomic<std::int64_t> snapshot_bytes_{0};
 
@@ -116,6 +121,7 @@ class CallbackWatch {
     const std::function<void()>* remind_ = nullptr;
     std::uint64_t seen_progress_ = 0;
     std::int64_t seen_ns_ = 0;
+    std::int64_t checks_without_progress_ = 0;
     std::optional<std::int64_t> snapshot_since_ns_;
     std::int64_t next_progress_ns_ = 0;
     std::optional<std::int64_t> report_id_;  // the counter's registration

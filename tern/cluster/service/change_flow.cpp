@@ -53,6 +53,8 @@ ChangeFlow::ChangeFlow(Applier& applier, Stage stage)
       changed_(store_.file()),
       series_(store_.place()) {
     store_.begin_replicating();
+    if (FatalEntries* const fatal = store_.fatal_entries())
+        fatal->on_term(kNullValue, applier_.leadership_term_id_);
     applier_.outcomes_->set_committed(read_position_);
 }
 
@@ -91,7 +93,8 @@ void ChangeFlow::on_new_term(std::int64_t term_id, std::int64_t previous_end) {
     // What a leader has read ahead may never have been committed.
     while (!waiting_.empty() && waiting_.back().end > previous_end) waiting_.pop_back();
     waiting_end_ = std::min(waiting_end_, previous_end);
-    applier_.leadership_term_id_ = term_id;
+    const std::int64_t previous_id = std::exchange(applier_.leadership_term_id_, term_id);
+    if (FatalEntries* const fatal = store_.fatal_entries()) fatal->on_term(previous_id, term_id);
     if (planted(Fault::deposed_leader_keeps_changes)) runs_.clear();
     if (runs_.empty()) return;
     throw AgentTermination::curable(
@@ -179,7 +182,11 @@ void ChangeFlow::lead(const platform::Clock& clock) {
 
 bool ChangeFlow::read_ahead(ConstBytes entry, const client::Header& header) {
     const std::uint16_t id = template_of(entry);
-    if (id == wire::cluster::ClusterActionRequest::kId.id) return false;
+    // The next leader would append a lost timer or offer again, and not know it for a fatal one.
+    if (id == wire::cluster::ClusterActionRequest::kId.id ||
+        id == wire::cluster::TimerEvent::kId.id ||
+        (is_session_message(entry) && session_header_of(entry).cluster_session_id < 0))
+        return false;
     if (id != template_id::kChangeEntry && id != wire::cluster::NewLeadershipTermEvent::kId.id)
         add_waiting(entry, header);  // Such an event can only be a fence here.
     return true;
@@ -203,7 +210,10 @@ bool ChangeFlow::run() {
         changed_.begin(/*can_undo=*/false);
         if (store_.exists() && !std::exchange(is_library_checked_, true))
             applier_.call_service({"rebuilding indexes"}, [&] { store_.adapt_to_library(); });
+        if (applier_.watch_ != nullptr)
+            applier_.watch_->limit_callbacks(store_.place().time_limit_ns);
         apply_waiting();
+        if (applier_.watch_ != nullptr) applier_.watch_->limit_callbacks(0);
         // A session may still be connecting.
         if (applier_.log_position() == run_began_at_ && changed_.copy_count() == 0)
             return changed_.undo();

@@ -88,6 +88,9 @@ void ModuleLink::on_message(ConstBytes bytes, ModuleRequests& requests) {
                 stream.service_id == context_.service_id)
                 requests.read_stream = stream;
             break;
+        case Suspect::kId:
+            requests.suspect = decode_module_message<Suspect>(bytes);
+            break;
         case message::RequestServiceAck::kId:
             requests.requested_ack_position =
                 decode_module_message<message::RequestServiceAck>(bytes).log_position;

@@ -44,6 +44,7 @@ struct ModuleRequests {
     bool is_termination_ack_required = true;
     std::optional<std::int64_t> requested_ack_position;
     std::optional<ReadStreamNotice> read_stream;
+    std::optional<Suspect> suspect;
 };
 
 class ModuleLink {

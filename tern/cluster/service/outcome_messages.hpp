@@ -8,6 +8,7 @@
 
 #include "tern/cluster/service/call_limits.hpp"
 #include "tern/cluster/service/outcome_ledger.hpp"
+#include "tern/cluster/service/suspect.hpp"
 #include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_log_messages.hpp"
 
@@ -61,6 +62,7 @@ struct OutcomeEntry {
 struct StoreProgress {
     enum class Backfill : std::uint8_t { none, pending, failing };
 
+    Suspect suspect{};
     std::int64_t schema_position = 0;  ///< of the last entry that has asked for a schema change
     std::int32_t service_version = 0;
     Backfill backfill = Backfill::none;
@@ -89,7 +91,7 @@ struct OutcomeProgress {
     // A container of Tern 1.1 ends its report here.
     std::int32_t format = 0;         ///< the value of the last entry of the kind `format`
     std::int32_t newest_format = 0;  ///< the newest whose rules this container implements
-    StoreProgress store{};           ///< It is set from format 5 on.
+    StoreProgress store{};
 
     bool operator==(const OutcomeProgress&) const = default;
 };

@@ -8,6 +8,7 @@
 #include "tern/client/aeron.hpp"
 #include "tern/cluster/mark_file_places.hpp"
 #include "tern/cluster/service/service_container_impl.hpp"
+#include "tern/cluster/service/service_store.hpp"
 #include "tern/memory/counter_types.hpp"
 
 namespace tern::cluster {
@@ -400,6 +401,9 @@ int ServiceContainer::Impl::acknowledge_start() {
 
 int ServiceContainer::Impl::handle_requests() {
     int work = module_->poll(requests_);
+    if (const auto suspect = std::exchange(requests_.suspect, std::nullopt);
+        suspect && interfaces_.is_state_in_store)
+        interfaces_.store->fatal_entries()->add(*suspect);
     tick_reads();
     const bool is_saving = is_store_busy();
     if (requests_.join) {

@@ -46,6 +46,7 @@ struct SlowCallback {
     std::string text;           ///< names it and its log position; empty if there is none
     bool is_new = false;        ///< This is the first report of it.
     bool blocks_close = false;  ///< It has also outlasted interrupt_after() by that time.
+    bool is_hung = false;       ///< It is far beyond a store's time limit, so the process must end.
     /// Every kCallbackTimeoutNs, how far the service has got with loading or saving a snapshot.
     std::string progress{};
 };

@@ -8,6 +8,7 @@ namespace tern::cluster {
 void ServiceContainer::Impl::declare_outcomes() {
     if (interfaces_.tables == nullptr) return;
     if (log_position_ == 0) interfaces_.tables->begin_new_log();
+    if (interfaces_.is_state_in_store) interfaces_.store->note_running_entries();
     outcomes_->accept_until(context_.accepted_outcomes_position);
     if (context_.confirms_replies) outcomes_->confirm_replies();
     backlog_.confirm(outcomes_->confirmed());
@@ -36,10 +37,11 @@ bool ServiceContainer::Impl::report_outcomes() {
 OutcomeProgress ServiceContainer::Impl::progress() {
     OutcomeProgress progress = interfaces_.tables->progress(service_version_);
     if (can_replicate_changes()) progress.newest_format = kChangesFormat;
+    if (!interfaces_.is_state_in_store) return progress;
+    progress.store = interfaces_.store->progress(changes() != nullptr && changes()->is_leading());
     if (changes() == nullptr || changes()->stage() == ChangeFlow::Stage::awaiting_format)
         return progress;
     progress.format = kChangesFormat;  // The tables learn of it only with the first changes.
-    progress.store = interfaces_.store->progress(changes()->is_leading());
     progress.store.queries_need_leader = interfaces_.reads_only_store ? 0 : 1;
     return progress;
 }

@@ -75,7 +75,7 @@ void ServiceStore::run(FunctionRef<void()> entry) {
     };
     std::uint64_t rows_hash = 0;
     try {
-        rows_hash = database_->transact(moment(), entry);
+        rows_hash = transact(entry);
     } catch (const Refusal& refusal) {
         drop_effects();
         record({EntryOutcome::Status::refused, as_bytes(refusal.reply())});
@@ -88,6 +88,29 @@ void ServiceStore::run(FunctionRef<void()> entry) {
     hold(false);
     record({EntryOutcome::Status::applied, calls_.reply()});
     if (rows_hash != 0) calls_.tables().outcomes().add_status(rows_hash);
+}
+
+/// The note stays if the entry ends the member.
+std::uint64_t ServiceStore::transact(FunctionRef<void()> entry) {
+    const Database::Moment now = moment();
+    if (outcomes_.recorded == nullptr || !fatal_) return database_->transact(now, entry);
+    const std::uint64_t place = mix_word(mix_word(0, static_cast<std::uint64_t>(now.log_position)),
+                                         static_cast<std::uint64_t>(now.epoch_ms));
+    if (!fatal_->begin(calls_.identity().value_or(place), now.epoch_ms)) {
+        throw Error(
+            "it was not run, because a leader has died while running it, and the next has not "
+            "finished it either. Look for the cause in the logs of those members");
+    }
+    try {
+        database_->transact(now, entry);
+    } catch (const AgentTermination&) {
+        throw;
+    } catch (...) {
+        if (!is_resource_failure(std::current_exception())) fatal_->end();
+        throw;
+    }
+    fatal_->end();
+    return 0;
 }
 
 void ServiceStore::record(const EntryOutcome& outcome) {
@@ -185,7 +208,8 @@ void ServiceStore::continue_backfill() {
 WorkingFile& ServiceStore::file() { return database_->pages().file(); }
 
 StoreProgress ServiceStore::progress(bool is_leading) {
-    StoreProgress progress{.schema_position = schema_position_,
+    StoreProgress progress{.suspect = fatal_ ? fatal_->own_suspect() : Suspect{},
+                           .schema_position = schema_position_,
                            .service_version = cluster_.service_version()};
     if (is_leading && exists() && database_->has_backfill()) {
         progress.backfill = is_backfill_failing_ ? StoreProgress::Backfill::failing

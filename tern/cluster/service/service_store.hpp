@@ -6,11 +6,13 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "tern/cluster/service/call_dispatcher.hpp"
 #include "tern/cluster/service/entry_outcome.hpp"
+#include "tern/cluster/service/fatal_entries.hpp"
 #include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/store/database.hpp"
 #include "tern/cluster/store/store_records.hpp"
@@ -75,6 +77,9 @@ class ServiceStore {
     [[nodiscard]] const StorePlace& place() const noexcept { return place_; }
     /// Call it after writing to file().
     void forget_pages(bool is_replaced) { database_->forget_pages(is_replaced); }
+    void note_running_entries() { fatal_.emplace(*place_.storage, place_.cluster_directory); }
+    /// It is null until the host calls note_running_entries().
+    [[nodiscard]] FatalEntries* fatal_entries() noexcept { return fatal_ ? &*fatal_ : nullptr; }
     /// Only a leader looks for a backfill.
     [[nodiscard]] StoreProgress progress(bool is_leading);
 
@@ -94,6 +99,7 @@ class ServiceStore {
     [[noreturn]] void stop_at_script(std::int32_t version, std::string_view cause) const;
     void begin_turn(Outcomes outcomes) noexcept;
     void run(FunctionRef<void()> entry);
+    std::uint64_t transact(FunctionRef<void()> entry);
     void record(const EntryOutcome& outcome);
     [[nodiscard]] EntryOutcome read_outcome();
     void replay();
@@ -112,6 +118,7 @@ class ServiceStore {
     bool is_holding_ = false;
     bool is_replicating_ = false;
     Outcomes outcomes_;
+    std::optional<FatalEntries> fatal_;
     std::int64_t schema_position_ = 0;
     std::string schema_error_;
     bool is_backfill_failing_ = false;

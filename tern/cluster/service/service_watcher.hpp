@@ -23,6 +23,8 @@ class ServiceWatcher final : private Agent {
         std::function<void()> on_check{};
         /// Without it, on_warning gets the progress of a long load or save.
         std::function<void(std::string_view)> on_progress{};
+        /// It must end the process, so that another member can lead.
+        std::function<void(const std::string& failure)> on_hang{};
     };
 
     ServiceWatcher(ServiceContainer& container, Hooks hooks);

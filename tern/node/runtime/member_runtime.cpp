@@ -204,6 +204,10 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
         program.on_blocked_stop ? program.on_blocked_stop(failure)
                                 : cluster::exit_without_closing();
     };
+    context.on_hang = [&](const std::string& failure) {
+        errors(Error(failure));
+        cluster::exit_without_closing();
+    };
 
     if (context.module.has_lean_sessions) platform::posix::raise_descriptor_limit();
     SourcePortNetwork sockets(network.start(platform).network, std::move(source_ports));

@@ -11,7 +11,7 @@ from ._failures import callback, is_local, query_callback, void_callback
 from ._native import ffi, lib
 from .errors import RefusedError
 from .events import EventOptions
-from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine
+from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine, StoredStateMachine
 
 # The library holds one part of a snapshot in memory. A part ends at either of these limits.
 _PART_BYTES = 64 * 1024
@@ -116,6 +116,9 @@ def _set_options(table: CData, machine: StateMachine) -> list[CData]:
         raise ValueError(f"versions must be consecutive, from 0 to {_MAX_VERSION}, not {versions}")
     table.oldest_version, table.newest_version = versions[0], versions[-1]
     table.canonical_snapshots = bool(machine.canonical_snapshots)
+    table.reads_only_store = bool(machine.reads_only_store)
+    if machine.schema and type(machine).save is StoredStateMachine.save:
+        table.save = ffi.NULL
     table.continues_after_failure = not machine.stops_on_exception
 
     limits = machine.exactly_once

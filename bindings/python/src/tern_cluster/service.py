@@ -158,6 +158,12 @@ class StateMachine(abc.ABC):
     fails only that entry, whatever `stops_on_exception` says.
     """
 
+    reads_only_store: ClassVar[bool] = False
+    """Whether a StoredStateMachine keeps no cache in memory, so every member can answer queries.
+
+    Otherwise only the leader does, because the other members run no callback.
+    """
+
     canonical_snapshots: ClassVar[bool] = False
     """Whether equal states always give byte-identical snapshots.
 
@@ -250,7 +256,10 @@ class StateMachine(abc.ABC):
 
 
 class StoredStateMachine(StateMachine):
-    """A service whose whole state is in its store, so it needs a `schema`, but no save or load."""
+    """A service whose whole state is in its store, so it needs a `schema`, but no save or load.
+
+    Only the leader runs its callbacks, so they need not be deterministic.
+    """
 
     canonical_snapshots = True
 

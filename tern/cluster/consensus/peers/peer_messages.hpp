@@ -11,6 +11,7 @@
 #include "tern/cluster/member_state_file.hpp"
 #include "tern/cluster/outage.hpp"
 #include "tern/cluster/recording_log.hpp"
+#include "tern/cluster/service/suspect.hpp"
 #include "tern/cluster/service_versions.hpp"
 #include "tern/cluster/template_ids.hpp"
 #include "tern/wire/cluster_backup_messages.hpp"
@@ -155,8 +156,9 @@ struct StatusReply {
     std::uint8_t probe_result = 0;
     std::uint8_t log_format = 0;  ///< the newest that the sender lets the leader begin
     std::uint8_t other_outcomes = 0;
-    std::int64_t epoch_ms = 0;                             ///< the sender's wall clock
-    Outage outage = kServing;                              ///< the sender's verdict on the cluster
+    std::int64_t epoch_ms = 0;  ///< the sender's wall clock
+    Outage outage = kServing;   ///< the sender's verdict on the cluster
+    Suspect suspect{};
     wire::Group<wire::cluster::SnapshotEntry> snapshot{};  ///< the newest, if the asker is looking
 
     static constexpr void fields(auto& m, auto& visit) {
@@ -188,6 +190,9 @@ struct StatusReply {
         visit("otherOutcomes", m.other_outcomes, kOptionalField);
         visit("epochMs", m.epoch_ms, kOptionalField);
         visit("outage", m.outage, kOptionalField);
+        visit("suspectIdentity", m.suspect.identity, kOptionalField);
+        visit("suspectTermId", m.suspect.term_id, kOptionalField);
+        visit("suspectTimeMs", m.suspect.time_ms, kOptionalField);
         visit.group("snapshot", m.snapshot);
     }
 };

@@ -178,6 +178,7 @@ void StatusExchange::answer(const ClusterMember& member, const StatusQuery& quer
                            .other_outcomes = std::to_underlying(core_.standing.other_outcomes()),
                            .epoch_ms = core_.platform.clock.epoch_ms(),
                            .outage = core_.serving.outage(),
+                           .suspect = core_.reports.first().store.suspect,
                            .snapshot = snapshot});
 }
 
@@ -217,6 +218,9 @@ void StatusExchange::on_reply(const StatusReply& reply, ClusterIdentity stamp,
         return core_.standing.on_forked(member->id);
     }
     status->configuration = configuration;
+    if (reply.suspect.identity != 0 && reply.suspect != suspects_[member->id] &&
+        core_.services.suspect(reply.suspect))
+        suspects_[member->id] = reply.suspect;
     // The peer has read its clock at some time during the round trip.
     const auto now_ms = core_.platform.clock.epoch_ms();
     const auto asked_ms = now_ms - (core_.now_ns() - reply.query_sent_ns) / kNanosPerMilli;

@@ -64,6 +64,7 @@ class StatusExchange {
     bool has_news_ = false;
     /// The nonce and the revision in the latest query of each member.
     std::map<std::int32_t, std::pair<std::int64_t, std::int32_t>> versions_;
+    std::map<std::int32_t, Suspect> suspects_;  // what the service has been told of each member
 };
 
 }  // namespace tern::cluster

@@ -17,7 +17,8 @@ void VersionRaise::poll() {
     if (step_ == Step::idle) {
         // An earlier leader may have failed between the script and its new term.
         version_ = core_.reports.first().store.service_version;
-        if (version_ > std::max(core_.versions.in_force(), 0)) return begin_term();
+        if (core_.outcomes.logs_changes() && version_ > core_.versions.in_force())
+            return begin_term();
         version_ = core_.counters.at(ModuleCounter::requested_version).get();
         if (version_ == kNoServiceVersion) return;
         if (!std::exchange(is_request_logged_, false))
