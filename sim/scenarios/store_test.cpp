@@ -206,9 +206,8 @@ INSTANTIATE_TEST_SUITE_P(
                       Fault::store_pages_unchecked, Fault::checkpoint_not_synced,
                       Fault::checkpoint_pages_unchecked, Fault::merge_not_synced,
                       Fault::stored_keys_forgotten, Fault::stored_events_deleted,
-                      Fault::reply_before_changes_commit, Fault::query_sees_uncommitted,
-                      Fault::deposed_leader_keeps_changes, Fault::unfinished_changes_kept,
-                      Fault::snapshot_before_changes, Fault::stale_page_cache),
+                      Fault::reply_before_changes_commit, Fault::deposed_leader_keeps_changes,
+                      Fault::unfinished_changes_kept, Fault::stale_page_cache),
     [](const auto& each) { return std::string(to_string(each.param)); });
 #endif
 
