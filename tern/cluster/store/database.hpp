@@ -43,7 +43,8 @@ class Database : public Store {
     /// Runs a script as one transaction, without a limit on its steps. Returns the same hash.
     virtual std::uint64_t migrate(Moment moment, const std::string& script) = 0;
     /// The statements of `query` share one limit. Outside all three, statements can only read too.
-    /// If `query` throws after a limit was exceeded, this throws QueryLimitError instead.
+    /// If `query` throws after a limit was exceeded, this throws QueryLimitError instead,
+    /// unless the exception is a Refusal.
     virtual void read(Moment moment, FunctionRef<void()> query) = 0;
 
     /// Changes from the deterministic rules to the plain ones. Call it between entries. From then

@@ -488,7 +488,7 @@ std::string random_store_statement(std::mt19937_64& random) {
 
 /// The twin has a large cache and never restarts, and yet must save the same bytes.
 TEST_F(StoreDatabase, AgreesWithPlainSqliteThroughFailuresAndRestarts) {
-    for (std::uint64_t seed = 1; seed <= 8; ++seed) {
+    for (std::uint64_t seed = 1; seed <= 12; ++seed) {
         std::mt19937_64 random(seed);
         const SqliteConnection plain(":memory:", nullptr);
         const auto twin = make_database({});
@@ -532,6 +532,7 @@ TEST_F(StoreDatabase, AgreesWithPlainSqliteThroughFailuresAndRestarts) {
                 },
                 [&](const auto& sql) { return SqliteStatement(plain, sql).run(); });
             for (Database* const database : {db_.get(), twin.get()}) {
+                if (seed > 8) database->replicate_changes();
                 ASSERT_EQ(outcome_of([&](auto body) { database->transact({}, body); },
                                      [&](const auto& sql) { return database->execute(sql); }),
                           expected)

@@ -29,6 +29,23 @@ class SqliteConnection {
     std::unique_ptr<sqlite3, int (*)(sqlite3*)> handle_;
 };
 
+/// While it exists, an SQLITE_DBCONFIG flag has this value.
+class ScopedSqliteFlag {
+  public:
+    ScopedSqliteFlag(const SqliteConnection& connection, int option, bool is_on) noexcept
+        : connection_(connection), option_(option), was_on_(connection.is_configured(option)) {
+        connection.configure(option, is_on);
+    }
+    ~ScopedSqliteFlag() { connection_.configure(option_, was_on_); }
+    ScopedSqliteFlag(const ScopedSqliteFlag&) = delete;
+    ScopedSqliteFlag& operator=(const ScopedSqliteFlag&) = delete;
+
+  private:
+    const SqliteConnection& connection_;
+    int option_;
+    bool was_on_;
+};
+
 class SqliteStatement {
   public:
     /// Throws SqlError unless `sql` is exactly one statement.

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/service/scoped_value.hpp"
 #include "tern/cluster/store/canonical_pages.hpp"
 #include "tern/cluster/store/database.hpp"
@@ -66,6 +67,8 @@ class SqliteDatabase final : public Database {
             try {
                 query();
             } catch (const AgentTermination&) {
+                throw;
+            } catch (const Refusal&) {
                 throw;
             } catch (const std::exception&) {
                 if (session_->abort()) throw QueryLimitError(*session_->abort());

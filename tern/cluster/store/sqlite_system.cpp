@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstring>
 #include <memory>
 
 #include "tern/cluster/store/canonical_pages.hpp"
@@ -15,6 +16,7 @@ struct SqliteSystem::OpenFile {
     SqliteSystem* system;
     WorkingFile* file;  // It is owned, unless it is the database.
     bool is_journal;
+    Bytes head;  // It stands in for the start of the file.
 
     /// SQLite compares these bytes of the header to find out whether another process has written.
     static constexpr int kVersionOffset = 24;
@@ -22,6 +24,17 @@ struct SqliteSystem::OpenFile {
 
     static OpenFile& of(sqlite3_file* base) { return *reinterpret_cast<OpenFile*>(base); }
     [[nodiscard]] bool is_database() const { return file == &system->database(); }
+
+    /// Returns the part of the head in which these bytes begin, and removes it from them.
+    template <typename Span>
+    Bytes take_head(sqlite3_int64& offset, Span& bytes) const {
+        if (offset >= std::ssize(head)) return {};
+        Bytes part = head.subspan(static_cast<std::size_t>(offset));
+        part = part.first(std::min(part.size(), bytes.size()));
+        bytes = bytes.subspan(part.size());
+        offset += std::ssize(part);
+        return part;
+    }
 
     /// No exception may pass through SQLite.
     template <typename Action>
@@ -42,14 +55,15 @@ struct SqliteSystem::OpenFile {
     }
     static int read(sqlite3_file* base, void* into, int length, sqlite3_int64 offset) {
         if (const auto& handler = of(base).system->on_read_) handler();
-        const Bytes bytes(static_cast<std::byte*>(into), static_cast<std::size_t>(length));
+        Bytes bytes(static_cast<std::byte*>(into), static_cast<std::size_t>(length));
         if (of(base).is_database() && offset == kVersionOffset && length == kVersionLength &&
             std::exchange(of(base).system->has_other_writer_, false)) {
             std::ranges::fill(bytes, std::byte{0xFE});  // No database has that many pages.
             return SQLITE_OK;
         }
-        const int status = of(base).attempt([&](WorkingFile& file) { file.read(offset, bytes); });
         const bool is_short = offset + length > of(base).file->size();
+        std::ranges::copy(of(base).take_head(offset, bytes), static_cast<std::byte*>(into));
+        const int status = of(base).attempt([&](WorkingFile& file) { file.read(offset, bytes); });
         return status == SQLITE_OK && is_short ? SQLITE_IOERR_SHORT_READ : status;
     }
     static int write(sqlite3_file* base, const void* from, int length, sqlite3_int64 offset) {
@@ -64,9 +78,14 @@ struct SqliteSystem::OpenFile {
         }
         if (!self.is_journal)
             self.system->growth_ += std::max(offset + length - self.file->size(), 0LL);
+        if (const Bytes part = self.take_head(offset, bytes); !part.empty())
+            std::memcpy(part.data(), from, part.size());
         return self.attempt([&](WorkingFile& file) { file.write(offset, bytes); });
     }
     static int truncate(sqlite3_file* base, sqlite3_int64 size) {
+        const Bytes head = of(base).head;
+        if (size < std::ssize(head))
+            std::ranges::fill(head.subspan(static_cast<std::size_t>(size)), std::byte{});
         return of(base).attempt([&](WorkingFile& file) { file.truncate(size); });
     }
 
@@ -131,10 +150,18 @@ SqliteSystem::~SqliteSystem() { sqlite().vfs_unregister(&vfs_); }
 int SqliteSystem::open(sqlite3_file* memory, int flags) noexcept {
     memory->pMethods = nullptr;
     try {
+        // Most commits need only the start of the journal, for which plain memory is faster.
+        constexpr std::size_t kJournalHeadLength = 128 << 10;
+        const bool has_head = (flags & SQLITE_OPEN_MAIN_JOURNAL) != 0;
+        if (has_head) journal_head_.assign(kJournalHeadLength, std::byte{});
         WorkingFile* const file =
             (flags & SQLITE_OPEN_MAIN_DB) != 0 ? &database() : new WorkingFile(temporary_place_);
         const bool is_journal = (flags & (SQLITE_OPEN_MAIN_JOURNAL | SQLITE_OPEN_SUBJOURNAL)) != 0;
-        OpenFile::of(memory) = {{OpenFile::methods()}, this, file, is_journal};
+        OpenFile::of(memory) = {{OpenFile::methods()},
+                                this,
+                                file,
+                                is_journal,
+                                has_head ? Bytes(journal_head_) : Bytes()};
         return SQLITE_OK;
     } catch (const std::bad_alloc&) {
         return SQLITE_NOMEM;

@@ -7,6 +7,7 @@
 #include <functional>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "tern/cluster/store/sqlite_library.hpp"
 #include "tern/cluster/store/store_pages.hpp"
@@ -56,6 +57,7 @@ class SqliteSystem {
     sqlite3_vfs vfs_{};
     std::int64_t epoch_ms_ = 0;
     std::int64_t growth_ = 0;
+    std::vector<std::byte> journal_head_;
     bool has_other_writer_ = false;
     bool is_canonical_ = false;
     Failure failure_;

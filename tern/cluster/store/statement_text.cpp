@@ -1,6 +1,10 @@
 #include "tern/cluster/store/statement_text.hpp"
 
+#include <fmt/format.h>
+
 #include <algorithm>
+
+#include "tern/cluster/store/store.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -75,6 +79,14 @@ std::string quote_sql_name(std::string_view name) {
     std::string quoted = "\"";
     for (const char letter : name) quoted.append(letter == '"' ? 2 : 1, letter);
     return quoted + '"';
+}
+
+void at_line_of(std::string_view script, std::string_view statement,
+                FunctionRef<void()> action) try {
+    action();
+} catch (const SqlError& error) {
+    const auto line = 1 + std::count(script.data(), statement.data(), '\n');
+    throw SqlError(fmt::format("line {}: {}", line, error.what()), error.code());
 }
 
 std::optional<SqlScript::Statement> SqlScript::next() noexcept {

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "tern/base/function_ref.hpp"
+
 namespace tern::cluster {
 
 /// Removes the next token from `rest`, with the space and the comments before it, and returns it.
@@ -17,6 +19,8 @@ std::string_view take_sql_token(std::string_view& rest) noexcept;
 [[nodiscard]] bool sql_contains(std::string_view sql, std::string_view part) noexcept;
 /// Returns the name in double quotes.
 [[nodiscard]] std::string quote_sql_name(std::string_view name);
+/// Runs `action`, and adds the statement's line to its SqlError. `statement` lies in `script`.
+void at_line_of(std::string_view script, std::string_view statement, FunctionRef<void()> action);
 
 /// The statements of a script. It does not own their text.
 class SqlScript {

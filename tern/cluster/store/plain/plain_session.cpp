@@ -116,6 +116,10 @@ SqlResult PlainSession::execute_new(std::string_view key, std::string_view sql,
         add_schema_row_of_dump(connection_, sql);
         return {.columns = std::make_shared<std::vector<std::string>>()};
     }
+    // To check a new column, older versions run a statement that has texts in double quotes.
+    std::optional<ScopedSqliteFlag> allows_quotes;
+    if (sqlite().libversion_number() < 3'040'000 && sql_starts_with(sql, "alter"))
+        allows_quotes.emplace(connection_, SQLITE_DBCONFIG_DQS_DML, true);
     std::unique_ptr<Statement> statement = prepare(sql);
     if (!statement->is_select && !statement->changes_rows)
         return run_special(*statement, parameters);
@@ -129,16 +133,21 @@ std::unique_ptr<PlainSession::Statement> PlainSession::prepare(std::string_view 
     if (is("vacuum"))
         throw SqlError("the store does not allow VACUUM. New rows reuse free space", SQLITE_AUTH);
     std::unique_ptr<Statement> made;
-    watch([&] {
-        if (!is_over_limit()) made = std::make_unique<Statement>(connection_, sql);
-    });
+    const auto make = [&](std::string_view text) {
+        watch([&] {
+            if (!is_over_limit()) made = std::make_unique<Statement>(connection_, text);
+        });
+    };
+    make(sql);
+    // A virtual table may have read the schema for itself, which it does only when it opens.
+    if (findings_.lists_schema && (is("select") || is("with"))) make(sql);
     const SqlFindings findings = findings_;
     const bool is_explained = sqlite().stmt_isexplain(made->get()) != 0;
     const bool writes = !is_explained && sqlite().stmt_readonly(made->get()) == 0;
     const bool is_select = is("select") || is("values") || (is("with") && !writes);
     if (is_select && findings.lists_schema) {
         try {
-            watch([&] { made = std::make_unique<Statement>(connection_, hide_own_tables(sql)); });
+            make(hide_own_tables(sql));
         } catch (const SqlError&) {  // It may use the rowid. Its result is still filtered.
             if (abort_) throw;
         }
@@ -167,7 +176,7 @@ SqlResult PlainSession::run(Statement& statement, std::span<const SqlParameter> 
     SqlResult result;
     watch([&] { result = statement.run(parameters); });
     if (statement.changes_rows) result.changes = sqlite().changes64(connection_.get());
-    if (statement.findings.lists_schema) remove_own_tables(result);
+    if (statement.findings.lists_schema && !statement.writes) remove_own_tables(result);
     return result;
 }
 
@@ -194,15 +203,9 @@ SqlResult PlainSession::run_special(Statement& statement,
         !has_cascading_children(own_tables_, findings.dropped_table))
         return run(statement, parameters);
     // SQLite would delete the child rows, although the table is usually about to be replaced.
-    enforce_foreign_keys(false);
-    try {
-        SqlResult result = run(statement, parameters);
-        enforce_foreign_keys(true);
-        return result;
-    } catch (const SqlError&) {
-        enforce_foreign_keys(true);
-        throw;
-    }
+    const ScopedSqliteFlag not_enforced(connection_, SQLITE_DBCONFIG_ENABLE_FKEY, false);
+    has_unchecked_keys_ = true;
+    return run(statement, parameters);
 }
 
 /// The entry is the transaction, so the service's own one is a savepoint in it.

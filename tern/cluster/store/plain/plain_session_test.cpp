@@ -6,6 +6,7 @@
 #include <set>
 
 #include "tern/base/duration.hpp"
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/store/database.hpp"
 #include "tern/cluster/store/store_pages.hpp"
 #include "tern/platform/clock.hpp"
@@ -191,6 +192,16 @@ TEST_F(PlainStore, UndoesAnEntryThatExceedsItsTime) {
     EXPECT_EQ(migrate("CREATE INDEX i ON t(length(a))"), "");
 }
 
+TEST_F(PlainStore, PassesOnARefusalAfterALimit) {
+    moment_.time_limit_ns = kNanosPerMilli;
+    const auto refuse = [&] {
+        EXPECT_THROW(db_->execute(numbers(1'000'000) + "SELECT max(i) FROM n"), SqlError);
+        throw Refusal("too slow");
+    };
+    EXPECT_THROW(db_->transact(moment_, refuse), Refusal);
+    EXPECT_THROW(db_->read(moment_, refuse), Refusal);
+}
+
 TEST_F(PlainStore, DrawsRandomNumbersFromAllSeeds) {
     std::set<std::string> seen;
     for (const std::uint64_t first_seed : {1U, 2U, 1U}) {
@@ -352,15 +363,19 @@ TEST_F(PlainStore, HidesAndProtectsItsOwnTables) {
     db_->own_tables().execute("INSERT INTO __tern_keys VALUES (1)");
     call("CREATE TABLE t(a); ANALYZE; DROP TABLE IF EXISTS none");
     for (const auto& [sql, rows] : std::vector<std::pair<std::string, std::string>>{
-             {"SELECT count(*) FROM sqlite_master", "2"},
-             {"WITH s AS (SELECT name FROM sqlite_schema) SELECT count(*) FROM s", "2"},
-             {"SELECT name FROM main.sqlite_schema ORDER BY rowid", "t sqlite_stat1"},
-             {"SELECT name FROM sqlite_schema ORDER BY rowid", "t sqlite_stat1"},
+             {"SELECT count(*) FROM sqlite_master WHERE name NOT LIKE '%stat_'", "1"},
+             {"WITH s AS (SELECT name FROM sqlite_schema) SELECT min(name) FROM s", "sqlite_stat1"},
+             {"SELECT name FROM main.sqlite_schema WHERE name NOT LIKE '%stat_'", "t"},
+             {"SELECT name FROM sqlite_schema WHERE rowid <= 3", "t"},
              {"SELECT count(*) FROM pragma_table_list WHERE name NOT LIKE 'sqlite%'", "1"},
              {"SELECT count(*) FROM sqlite_stat1", "0"},
              {"SELECT * FROM pragma_table_info('__te' || 'rn_keys')", ""}})
         EXPECT_EQ(query(sql), rows) << sql;
     EXPECT_THAT(query("PRAGMA table_list"), ::testing::Not(HasSubstr("tern")));
+    call("CREATE VIRTUAL TABLE r USING rtree(id, x, y, +note); ANALYZE");
+    call("INSERT INTO r VALUES (1, 2, 3, ?)", "__tern_keys");
+    copy(*db_, *follower_);
+    EXPECT_EQ(query(*follower_, "SELECT note FROM r"), "__tern_keys");
     for (const char* sql : {"INSERT INTO t SELECT * FROM '__tern_keys'", "DROP TABLE __TERN_keys",
                             "CREATE VIRTUAL TABLE __tern USING fts5(a)"})
         EXPECT_THAT(call(sql), HasSubstr("error")) << sql;

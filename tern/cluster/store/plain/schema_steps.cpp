@@ -27,10 +27,10 @@ bool marks_backfill(std::string_view comments) {
 }
 
 /// Says where an error has happened.
-void explain_sql_error(FunctionRef<std::string()> place, FunctionRef<void()> action) try {
+void explain_sql_error(std::string_view place, FunctionRef<void()> action) try {
     action();
 } catch (const SqlError& error) {
-    throw SqlError(fmt::format("{}: {}", place(), error.what()), error.code());
+    throw SqlError(fmt::format("{}: {}", place, error.what()), error.code());
 }
 
 }  // namespace
@@ -41,23 +41,17 @@ void run_schema_step(PlainSession& session, std::string_view script) {
             throw SqlError("the backfill of an earlier script has not finished. Try again later");
     }
     session.enforce_foreign_keys(false);
-    const auto at_line_of = [&](std::string_view statement, FunctionRef<void()> action) {
-        const auto line = [&] {
-            return fmt::format("line {}", 1 + std::count(script.data(), statement.data(), '\n'));
-        };
-        explain_sql_error(line, action);
-    };
     std::vector<std::string_view> backfills;
     for (SqlScript statements(script); const auto statement = statements.next();) {
         if (marks_backfill(statement->comments)) {
             backfills.push_back(statement->text);
         } else {
-            at_line_of(statement->text, [&] { session.execute(statement->text, {}); });
+            at_line_of(script, statement->text, [&] { session.execute(statement->text, {}); });
         }
     }
     SqlExecutor& own = session.own_tables();
     for (const std::string_view backfill : backfills) {
-        at_line_of(backfill, [&] { session.check_change(backfill); });
+        at_line_of(script, backfill, [&] { session.check_change(backfill); });
         own.execute("CREATE TABLE IF NOT EXISTS __tern_backfills(id INTEGER PRIMARY KEY, sql)");
         own.execute("INSERT INTO __tern_backfills(sql) VALUES (?)", backfill);
     }
@@ -73,11 +67,10 @@ bool run_backfill_batch(PlainSession& session) {
     SqlExecutor& own = session.own_tables();
     if (!has_stored_backfill(own)) return false;
     const SqlRow first = own.execute("SELECT id, sql FROM __tern_backfills ORDER BY id").row();
-    explain_sql_error([&] { return fmt::format("the backfill `{}` has failed", first[1].text()); },
-                      [&] {
-                          if (session.execute(first[1].text(), {}).changes == 0)
-                              own.execute("DELETE FROM __tern_backfills WHERE id = ?", first[0]);
-                      });
+    explain_sql_error(fmt::format("the backfill `{}` has failed", first[1].text()), [&] {
+        if (session.execute(first[1].text(), {}).changes == 0)
+            own.execute("DELETE FROM __tern_backfills WHERE id = ?", first[0]);
+    });
     return true;
 }
 
@@ -95,7 +88,7 @@ void adapt_indexes(PlainSession& session) {
         "SELECT cid FROM pragma_table_xinfo(t.name) WHERE hidden >= 2))))");
     for (const SqlRow& index : indexes) {
         const std::string name = quote_sql_name(index[0].text());
-        explain_sql_error([&] { return fmt::format("the index {} cannot be rebuilt", name); },
+        explain_sql_error(fmt::format("the index {} cannot be rebuilt", name),
                           [&] { session.execute("REINDEX main." + name, {}); });
     }
     own.execute("CREATE TABLE IF NOT EXISTS __tern_library(id INTEGER PRIMARY KEY, version)");

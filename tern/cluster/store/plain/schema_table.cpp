@@ -12,25 +12,6 @@ namespace {
 
 constexpr std::string_view kCreateSequences = "CREATE TABLE IF NOT EXISTS sqlite_sequence";
 
-/// While it exists, sqlite_schema can be written.
-class WritableSchema {
-  public:
-    explicit WritableSchema(const SqliteConnection& connection) : connection_(connection) {
-        set(true);
-    }
-    ~WritableSchema() { set(false); }
-    WritableSchema(const WritableSchema&) = delete;
-    WritableSchema& operator=(const WritableSchema&) = delete;
-
-  private:
-    void set(bool is_writable) const noexcept {
-        connection_.configure(SQLITE_DBCONFIG_DEFENSIVE, !is_writable);
-        connection_.configure(SQLITE_DBCONFIG_WRITABLE_SCHEMA, is_writable);
-    }
-
-    const SqliteConnection& connection_;
-};
-
 }  // namespace
 
 std::string hide_own_tables(std::string_view select) {
@@ -88,7 +69,8 @@ void add_schema_row_of_dump(const SqliteConnection& connection, std::string_view
         throw SqlError("sqlite_schema takes only the virtual tables of a dump of the sqlite3 shell",
                        SQLITE_AUTH);
     }
-    const WritableSchema writable(connection);
+    const ScopedSqliteFlag not_defensive(connection, SQLITE_DBCONFIG_DEFENSIVE, false);
+    const ScopedSqliteFlag writable(connection, SQLITE_DBCONFIG_WRITABLE_SCHEMA, true);
     SqliteStatement(connection,
                     fmt::format("INSERT INTO sqlite_schema SELECT 'table', {0}, {0}, 0, {1} WHERE "
                                 "{0} COLLATE NOCASE NOT IN (SELECT name FROM sqlite_schema)",

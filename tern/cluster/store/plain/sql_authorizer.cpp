@@ -75,6 +75,7 @@ int SqlFindings::authorize(int action, std::string_view first, const char* secon
             leaves_state = leaves_state || database == "temp";
             [[fallthrough]];
         case SQLITE_UPDATE:
+        case SQLITE_DELETE:
             changes_statistics = changes_statistics || first.starts_with("sqlite_stat");
             break;
         default:
@@ -107,7 +108,7 @@ int SqlFindings::authorize_pragma(std::string_view name, const char* argument) {
         return SQLITE_IGNORE;
     }
     if (is(" optimize ") && may_write) {
-        writes = true;
+        writes = changes_statistics = true;
         return SQLITE_OK;
     }
     return refuse(fmt::format("the store does not allow {}PRAGMA {}{}", sets ? "setting " : "",
