@@ -140,7 +140,8 @@ endif()
 set(tools_line command_line.cpp json.cpp program.cpp version.cpp)
 set(tools_demo cluster/cluster_tool.* cluster/module_snapshot_text.cpp cluster/operations.cpp cluster_mark_text.cpp
     cluster_tool.* configuration.cpp demo/.* demo_command.cpp directory_argument.cpp error_text.cpp health/health.cpp
-    metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp sql/sql_service.cpp)
+    metrics/http_client.cpp node_command.cpp settings/upstream_profiles.cpp sql/sql_request.cpp
+    sql/sql_service.cpp)
 # What measures is built like what it measures; the rest of the tools writes text.
 set(tools_load bench/bare_http.cpp bench/bare_quorum.cpp bench/defaults_bench.cpp bench/echo.cpp bench/exactly_once_bench.cpp bench/http_bench.cpp
     bench/languages_bench.cpp bench/load_client.cpp bench/recording.cpp bench/transport.cpp samples/.*)

@@ -1,11 +1,12 @@
-// tern sql: runs a statement on the built-in service `sql`.
+// tern sql: runs statements on the built-in service `sql`.
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cctype>
+#include <cstdio>
 
+#include "tern/cluster/store/statement_text.hpp"
 #include "tern/node/event_text.hpp"
 #include "tern/observe/text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
@@ -18,20 +19,59 @@ namespace {
 
 struct SqlOptions {
     ServiceOptions service;
-    std::string statement;
+    std::optional<std::string> statement;
+    std::optional<std::string> file;
     std::vector<std::string> arguments;
 };
 
+/// The path `-` is the standard input.
+std::string read_sql_file(const std::string& path) {
+    constexpr std::size_t kMaxMessageLength = 16 << 20;
+    const std::unique_ptr<std::FILE, int (*)(std::FILE*)> opened(
+        path == "-" ? nullptr : std::fopen(path.c_str(), "rbe"), std::fclose);
+    std::FILE* const file = path == "-" ? stdin : opened.get();
+    std::string text(kMaxMessageLength + 1, '\0');
+    if (file != nullptr) text.resize(std::fread(text.data(), 1, text.size(), file));
+    if (file == nullptr || std::ferror(file) != 0) {
+        throw ConfigurationError(fmt::format("cannot read {}: {}", printable(path),
+                                             std::generic_category().message(errno)));
+    }
+    if (text.size() > kMaxMessageLength) {
+        throw ConfigurationError(
+            "the SQL is longer than any request can be (16 MiB). Load it with `tern store import`");
+    }
+    if (text.starts_with("\xEF\xBB\xBF")) text.erase(0, 3);
+    return text;
+}
+
+/// Returns the options with the SQL in `statement`, wherever it comes from.
+SqlOptions with_sql_text(SqlOptions options) {
+    if (!options.statement && !options.file)
+        throw ConfigurationError("give the SQL, or --file, or - for the standard input");
+    if (options.file && options.statement)
+        options.arguments.insert(options.arguments.begin(), *options.statement);
+    if (options.file || options.statement == "-")
+        options.statement = read_sql_file(options.file.value_or("-"));
+    return options;
+}
+
+bool only_selects(std::string_view sql) {
+    for (cluster::SqlScript script(sql); const auto statement = script.next();) {
+        if (!cluster::sql_starts_with(statement->text, "select")) return false;
+    }
+    return true;
+}
+
 std::string make_sql_request(const SqlOptions& options) {
-    if (!node::is_valid_utf8(options.statement) ||
+    if (!node::is_valid_utf8(*options.statement) ||
         !std::ranges::all_of(options.arguments, node::is_valid_utf8)) {
         throw ConfigurationError(
             "the statement and its arguments must be UTF-8. Write other bytes as a blob, such as "
             "x'00ff'");
     }
-    if (options.arguments.empty()) return options.statement;
-    return nlohmann::json{{"sql", options.statement},
-                          {"args", type_sql_arguments(options.statement, options.arguments)}}
+    if (options.arguments.empty()) return *options.statement;
+    return nlohmann::json{{"sql", *options.statement},
+                          {"args", type_sql_arguments(*options.statement, options.arguments)}}
         .dump();
 }
 
@@ -39,17 +79,22 @@ std::string send_sql_request(const SqlOptions& options) {
     const std::string request = make_sql_request(options);
     auto& stop = platform::posix::ShutdownSignal::of_process();
     CallingClient client(options.service, [&] { return !stop.is_raised(); });
-    const auto lower = [](unsigned char letter) { return std::tolower(letter); };
-    if (std::ranges::equal(options.statement.substr(0, 6), std::string_view("select"), {}, lower))
-        return client.cluster().query(request);
+    if (only_selects(*options.statement) && request.size() <= cluster::kMaxQueryLength) {
+        try {
+            return client.cluster().query(request);
+        } catch (const cluster::QueryError& error) {
+            if (error.status() != cluster::QueryStatus::refused) throw;
+            return std::string(error.reply());
+        }
+    }
     try {
         return client.cluster().call(request);
     } catch (const cluster::CallError& error) {
+        if (error.refusal() == cluster::CallRefusal::by_service) return std::string(error.reply());
         if (error.status() == cluster::CallStatus::outcome_unknown) throw Unconfirmed(error.what());
         if (error.status() != cluster::CallStatus::failed) throw;
         throw Error(
-            "the request was undone at its end. Check its deferred foreign keys, and run "
-            "`tern errors` on a member for the cause");
+            "the request has failed and was undone. Run `tern errors` on a member for the cause");
     } catch (const Error& error) {
         if (!stop.is_raised()) throw;
         throw Unconfirmed("interrupted, so the statement may or may not have been applied");
@@ -71,7 +116,7 @@ std::string sql_line(const nlohmann::json& values) {
 }
 
 int run_sql(const SqlOptions& options) try {
-    const std::string text = send_sql_request(options);
+    const std::string text = send_sql_request(with_sql_text(options));
     const auto reply = nlohmann::json::parse(text);
     std::string output;
     for (const auto& result : reply.contains("error") ? nlohmann::json() : reply.at("results")) {
@@ -96,20 +141,24 @@ int run_sql(const SqlOptions& options) try {
 
 void add_sql_command(Command& tern) {
     auto options = std::make_shared<SqlOptions>();
-    Command command = tern.add_command("sql", "Run a statement on the built-in `sql` service");
-    command.add_option("SQL", options->statement, "One statement, or a request in JSON").required();
+    Command command = tern.add_command("sql", "Run statements on the built-in `sql` service");
+    command.add_option("SQL", options->statement,
+                       "Statements, a request in JSON, or - for the standard input");
     command.add_option("ARGUMENT", options->arguments, "A value for each ? in the statement");
+    command.add_option("--file", options->file, "Read the SQL from this file");
     add_service_options(command, options->service);
     command.footer(fmt::format(
         "For a cluster whose nodes run `tern node --service sql`. It prints the rows with tabs\n"
-        "between their values, and escapes backslashes and control characters.\n\n"
+        "between their values, and escapes backslashes and control characters. Several statements\n"
+        "are one transaction.\n\n"
         "An argument such as 42 or -1.5 is a number. Any other is a text, also 007, 1.50 and 1e3.\n"
         "To choose, write CAST(? AS TEXT) or CAST(? AS NUMERIC). Put -- before arguments that\n"
         "may begin with a dash.\n\n"
         "Examples:\n"
         "  tern sql 'CREATE TABLE people(name TEXT, born INTEGER)'\n"
         "  tern sql 'INSERT INTO people VALUES (?, ?)' Ada 1815\n"
-        "  tern sql 'SELECT * FROM people ORDER BY born' --json\n\n"
+        "  tern sql 'SELECT * FROM people ORDER BY born' --json\n"
+        "  tern sql --file schema.sql\n\n"
         "{}\n\n"
         "Exit codes: 0 success, 1 failure, 2 usage error, 4 unconfirmed: the statement\n"
         "was sent and may or may not have been applied.",

@@ -1,6 +1,5 @@
 #pragma once
-// The built-in service `sql`, which runs its callers' statements on its store. docs/sql.md has its
-// requests and replies.
+// The built-in service `sql`, which runs its callers' statements on its store.
 
 #include <memory>
 #include <string_view>
