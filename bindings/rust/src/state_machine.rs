@@ -16,7 +16,7 @@ pub type QueryResult = Result<Vec<u8>, Box<dyn std::error::Error>>;
 ///
 /// A panic in any method, or an error from `load`, ends the member and discards what that call has
 /// queued on its [`Context`]. A restart applies the same entry again, and the other members fail on
-/// it too. Therefore answer an invalid command with an error message, and never panic on it.
+/// it too. Therefore call [`Context::refuse`] for an invalid command, and never panic on it.
 #[allow(unused_variables)]
 pub trait StateMachine: 'static {
     /// The versions of its behaviour that the service implements (`docs/service-versions.md`).
@@ -44,6 +44,10 @@ pub trait StateMachine: 'static {
     /// requests, and fails only that entry, whatever `STOPS_ON_PANIC` says.
     const SCHEMA: &'static [&'static str] = &[];
 
+    /// With a `SCHEMA` and without `save`, only the leader runs the callbacks and answers queries.
+    /// Set this if the service keeps no cache in memory, and every member answers queries.
+    const READS_ONLY_STORE: bool = false;
+
     /// Whether equal states always give byte-identical snapshots. A member whose snapshot differs
     /// from a quorum's then restarts from theirs. Saving must then not change the state.
     const CANONICAL_SNAPSHOTS: bool = false;
@@ -60,6 +64,7 @@ pub trait StateMachine: 'static {
     /// state without copying all of it. Only a service with a `SCHEMA` may omit `save` and `load`.
     fn save(&self, version: u8) -> impl IntoIterator<Item = Vec<u8>> {
         const { assert!(!Self::SCHEMA.is_empty(), "a service without a SCHEMA needs `save`") };
+        crate::callbacks::USED_DEFAULT_SAVE.set(true);
         []
     }
 

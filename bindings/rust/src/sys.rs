@@ -179,6 +179,7 @@ pub struct tern_service {
     pub max_key_bytes: u64,
     pub schema: *const *const ::std::os::raw::c_char,
     pub schema_count: usize,
+    pub reads_only_store: i64,
 }
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]
@@ -250,6 +251,13 @@ extern "C" {
 }
 extern "C" {
     pub fn tern_reply(
+        context: tern_context,
+        reply: *const ::std::os::raw::c_void,
+        length: usize,
+    ) -> i32;
+}
+extern "C" {
+    pub fn tern_refuse(
         context: tern_context,
         reply: *const ::std::os::raw::c_void,
         length: usize,
@@ -454,6 +462,8 @@ pub const TERN_REFUSAL_TRIMMED: tern_refusal = 10;
 pub const TERN_REFUSAL_OTHER_HISTORY: tern_refusal = 11;
 pub const TERN_REFUSAL_TOO_OLD: tern_refusal = 12;
 pub const TERN_REFUSAL_ALREADY_ACKNOWLEDGED: tern_refusal = 14;
+pub const TERN_REFUSAL_BY_SERVICE: tern_refusal = 15;
+pub const TERN_REFUSAL_BY_SERVICE_REPLY_LOST: tern_refusal = 16;
 pub type tern_refusal = ::std::os::raw::c_uint;
 #[repr(C)]
 #[derive(Debug, Copy, Clone)]

@@ -7,10 +7,11 @@ import weakref
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from ._abi import CData, Data, check, running, to_bytes, to_c_string, to_integer, to_positive_nanos
-from ._failures import callback, query_callback, void_callback
+from ._failures import callback, is_local, query_callback, void_callback
 from ._native import ffi, lib
+from .errors import RefusedError
 from .events import EventOptions
-from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine
+from .service import CloseReason, ExactlyOnceLimits, Role, StateMachine, StoredStateMachine
 
 # The library holds one part of a snapshot in memory. A part ends at either of these limits.
 _PART_BYTES = 64 * 1024
@@ -115,6 +116,9 @@ def _set_options(table: CData, machine: StateMachine) -> list[CData]:
         raise ValueError(f"versions must be consecutive, from 0 to {_MAX_VERSION}, not {versions}")
     table.oldest_version, table.newest_version = versions[0], versions[-1]
     table.canonical_snapshots = bool(machine.canonical_snapshots)
+    table.reads_only_store = bool(machine.reads_only_store)
+    if machine.schema and type(machine).save is StoredStateMachine.save:
+        table.save = ffi.NULL
     table.continues_after_failure = not machine.stops_on_exception
 
     limits = machine.exactly_once
@@ -203,6 +207,8 @@ def py_on_message(instance: CData, context: int, session: int, data: CData, leng
         _from_handle(instance).machine.on_message(
             None if session == _NO_SESSION else session, _unpack(data, length)
         )
+    except RefusedError as refusal:
+        _refuse(refusal)
     finally:
         running.context = outer
     return _OK
@@ -289,5 +295,16 @@ def py_on_query(
 
 
 def _reply(machine: StateMachine, caller: bytes, request: bytes) -> None:
-    reply = to_bytes(machine.on_query(caller, request), "the result of on_query()")
-    check(lib.tern_reply(running.context, reply, len(reply)))
+    try:
+        reply = to_bytes(machine.on_query(caller, request), "the result of on_query()")
+    except RefusedError as refusal:
+        _refuse(refusal)
+    else:
+        check(lib.tern_reply(running.context, reply, len(reply)))
+
+
+def _refuse(refusal: RefusedError) -> None:
+    """A refusal that a lack of memory has caused may happen on this member alone, so it fails."""
+    if is_local(refusal, set()):
+        raise refusal
+    check(lib.tern_refuse(running.context, refusal.reply, len(refusal.reply)))
