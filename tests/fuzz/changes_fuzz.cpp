@@ -1,8 +1,10 @@
-// A change entry's patches and outcomes, and the patch between any two pages.
+// A change entry's patches and outcomes, the patch between any two pages, and the result of an
+// operator's query.
 
 #include "tern/cluster/service/entry_outcome.hpp"
 #include "tern/cluster/store/change_series.hpp"
 #include "tern/cluster/store/page_patch.hpp"
+#include "tern/cluster/store/store_query.hpp"
 #include "tern/wire/sbe.hpp"
 #include "tests/fuzz/target.hpp"
 
@@ -50,5 +52,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
                 outcomes, effects, [](std::int64_t) -> ClientSession* { return nullptr; }));
         }
     });
+    fuzz::allow_errors([&] { static_cast<void>(decode_store_result(input)); });
     return 0;
 }

@@ -1,7 +1,9 @@
 """A service with a store. A command is a JSON list of statements, each with its arguments."""
 
 import json
+import os
 import sys
+import threading
 
 import tern_cluster as tern
 
@@ -19,7 +21,29 @@ class Bank(tern.StoredStateMachine):
         return json.dumps(self.store.execute(request.decode()))
 
 
-class WrongBank(Bank):
+class SavingBank(Bank):
+    """It has a save() of its own, so every member runs it."""
+
+    def save(self):
+        return ()
+
+
+class FragileBank(Bank):
+    """Two commands end or hang its process. Any other gets a random reply, which it stores."""
+
+    reads_only_store = True
+
+    def on_message(self, sender, message):
+        if message == b"crash":
+            os.abort()
+        if message == b"hang":
+            threading.Event().wait()
+        name = os.urandom(8).hex()
+        self.store.execute("INSERT INTO accounts(name) VALUES (?)", name)
+        self.answer(sender, name)
+
+
+class WrongBank(SavingBank):
     """It sends the same replies and events, but opens an account with another balance."""
 
     def on_message(self, sender, message):
@@ -45,5 +69,10 @@ OPEN = json.dumps([["INSERT INTO accounts VALUES ('ada', 100, NULL), ('grace', 0
 BALANCES = "SELECT balance FROM accounts WHERE name IN ('ada', 'grace') ORDER BY name"
 
 if __name__ == "__main__":
-    variants = {"--other-rows": WrongBank, "--upgraded": UpgradedBank}
+    variants = {
+        "--saving": SavingBank,
+        "--fragile": FragileBank,
+        "--other-rows": WrongBank,
+        "--upgraded": UpgradedBank,
+    }
     tern.run_service(variants[sys.argv.pop(1)] if sys.argv[1] in variants else Bank)

@@ -6,6 +6,7 @@ import pathlib
 import sqlite3
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 import tern_cluster as tern
@@ -52,9 +53,10 @@ def test_a_large_store_survives_a_failed_call_a_lost_disk_and_a_restore(tmp_path
 
         leader = cluster.leader()
         wait_for("the snapshot", lambda: leader.tool("snapshot"))
-        client.call(transfer(1))
         export = [TERN, "store", "export", leader.data, tmp_path / "bank.db", "--json"]
-        assert json.loads(subprocess.check_output(export))["bytes"] > 8_000_000
+        exported = json.loads(subprocess.check_output(export))
+        assert exported["bytes"] > 8_000_000
+        client.call(transfer(1))
         assert subprocess.call(export) == 1
         with contextlib.closing(sqlite3.connect(tmp_path / "bank.db")) as copy:
             assert copy.execute("PRAGMA integrity_check").fetchall() == [("ok",)]
@@ -70,20 +72,48 @@ def test_a_large_store_survives_a_failed_call_a_lost_disk_and_a_restore(tmp_path
         leader.kill()
         subprocess.check_output([*BANK, "--replay", leader.data])
         subprocess.check_output([TERN, "restore", leader.data, tmp_path / "restored"])
-    subprocess.check_output([TERN, "store", "export", tmp_path / "restored", tmp_path / "again.db"])
+    again = [tmp_path / "restored", tmp_path / "again.db", "--until", str(exported["position"])]
+    subprocess.check_output([TERN, "store", "export", *again])
     assert (tmp_path / "again.db").read_bytes() == (tmp_path / "bank.db").read_bytes()
 
 
 def test_a_member_whose_rows_differ_is_repaired():
-    other = [*BANK, "--other-rows"]
+    saving, other = [*BANK, "--saving"], [*BANK, "--other-rows"]
     with (
-        running_cluster(BANK, BANK, other) as cluster,
+        running_cluster(saving, saving, other) as cluster,
         tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
     ):
         client.call(OPEN)
         cluster.members[2].await_output("differ")
         client.call(transfer(30))
         assert json.loads(client.query(BALANCES)) == [[70], [30]]
+
+
+@pytest.mark.parametrize("command", ["crash", "hang"])
+def test_a_command_that_kills_its_leader_fails_and_the_others_stay_true(command):
+    member = [*BANK, "--fragile", "-Dtern.cluster.store.time.limit=1s"]
+    with (
+        running_cluster(*[member] * 3) as cluster,
+        tern.Client(cluster.endpoints, timeout=PATIENCE_SECONDS) as client,
+        ThreadPoolExecutor() as caller,
+    ):
+        names = [client.call("open").decode()]
+        call = caller.submit(client.call, command)
+        deaths = []
+
+        def supervise():
+            for each in cluster.members:
+                if each.process.poll() is not None:
+                    deaths.append(each.id)
+                    each.start()
+            return call.done()
+
+        wait_for("the call to end", supervise)
+        assert isinstance(call.exception(), tern.CallFailedError)
+        assert len(deaths) == 2
+        names.append(client.call("open").decode())
+        stored = json.loads(client.query("SELECT name FROM accounts ORDER BY rowid"))
+        assert stored == [[name] for name in names]
 
 
 def test_a_rolling_upgrade_changes_the_schema_and_keeps_the_keys_and_events_on_disk():

@@ -47,8 +47,15 @@ enum class CallRefusal : std::uint8_t {
     by_service_reply_lost,  ///< The same, but its reply was too long to send or to store.
 };
 
-/// For all but `command`, the call's bytes are the name of a consumer of events.
-enum class CallOperation : std::uint8_t { command, add_consumer, remove_consumer, acknowledge };
+/// For the three after `command`, the call's bytes are the name of a consumer of events. The last
+/// carries a part of a file for `tern store import`.
+enum class CallOperation : std::uint8_t {
+    command,
+    add_consumer,
+    remove_consumer,
+    acknowledge,
+    import_part = 5
+};
 
 /// The limit for a key, and for a forwarded principal.
 inline constexpr std::size_t kMaxKeyLength = 255;
@@ -76,7 +83,8 @@ struct CallAttributes {
     /// Whether only members and operators may make this call.
     [[nodiscard]] bool needs_trust() const noexcept {
         return principal || operation == CallOperation::add_consumer ||
-               operation == CallOperation::remove_consumer;
+               operation == CallOperation::remove_consumer ||
+               operation == CallOperation::import_part;
     }
 };
 

@@ -46,7 +46,7 @@ bool ExtendedCall::assign(ConstBytes payload) noexcept {
     const bool is_stamped = (header.flags & ~kTrustedCall) == kStampedCall;
     const std::size_t stamp_length = is_stamped ? sizeof(std::int64_t) : 0;
     if (payload.size() < end + stamp_length || header.key_length > kMaxKeyLength ||
-        header.key_index > kMaxKeyIndex || header.operation > kAcknowledgingCommand)
+        header.key_index > kMaxKeyIndex || header.operation > CallOperation::import_part)
         return false;
     attributes.key = as_text(payload.subspan(key_offset, header.key_length));
     attributes.key_sequence = header.key_sequence;
@@ -165,7 +165,8 @@ std::string_view describe_refusal(CallRefusal refusal) noexcept {
             return "the request is malformed. A consumer's name has 1 to 64 letters, digits, '_', "
                    "'-' and '.', and a command can acknowledge only from log format 2 on";
         case CallRefusal::forbidden:
-            return "only a member or an operator may call for another principal, or add and remove "
+            return "only a member or an operator may use a store directly, call for another "
+                   "principal, or add and remove "
                    "consumers, and only they or a consumer's owner may acknowledge for it: use "
                    "such a certificate or user, or set tern.cluster.consumer.owners";
         case CallRefusal::key_reused:

@@ -24,6 +24,7 @@ enum class QueryKind : std::uint8_t {
     service,       ///< The service's on_query() replies.
     events,        ///< The reply is for decode_events(). It is empty after a second without events.
     event_status,  ///< The reply is for EventStatus::decode().
+    store,         ///< It reads the service's store for `tern sql`, and needs an operator.
 };
 
 struct ServiceQuery {

@@ -75,7 +75,8 @@ ControlledAction ServiceMessages::on_message(ConstBytes message) {
             break;
         case InterfacesNotice::kId:
             with.operator()<InterfacesNotice>([&](const auto& m) {
-                core_.versions.declare_interfaces(m.service_id, m.has_calls != 0, m.has_reads != 0);
+                core_.versions.declare_interfaces(m.service_id, m.has_calls != 0, m.has_reads != 0,
+                                                  m.has_store != 0);
             });
             break;
         case OutcomeReport::kId:

@@ -50,7 +50,8 @@ void StoreHistory::load(const RecordingLogEntry& snapshot, Progress progress) {
 
 void StoreHistory::apply_changes(std::int64_t until, Progress progress) {
     const std::int64_t begin = position_;
-    const std::int64_t end = std::min(log_.end(), log_.committed());
+    const std::int64_t end =
+        until == INT64_MAX ? std::min(log_.end(), log_.committed()) : log_.end();
     ChangeSeries series(place_);
     StoredLogReader reader(log_, begin + 1);
     while (const auto entry = reader.next(end)) {
@@ -66,6 +67,7 @@ void StoreHistory::apply_changes(std::int64_t until, Progress progress) {
                 entry->end));
         }
         position_ = changes->covered_position;
+        is_committed_ = entry->end <= log_.committed();
     }
 }
 

@@ -31,6 +31,8 @@ class StoreHistory {
     /// The store has the changes of the entries up to here, which is at most `until`. One series
     /// covers several entries, and a log before format 5 has only its snapshots.
     [[nodiscard]] std::int64_t position() const noexcept { return position_; }
+    /// Only an explicit `until` reaches changes that are not known to be committed.
+    [[nodiscard]] bool is_committed() const noexcept { return is_committed_; }
     /// A plain SQLite file.
     [[nodiscard]] const WorkingFile& file() const noexcept { return file_; }
 
@@ -44,6 +46,7 @@ class StoreHistory {
     std::optional<CheckpointReader> checkpoint_;
     WorkingFile file_;
     std::int64_t position_ = 0;
+    bool is_committed_ = true;
 };
 
 }  // namespace tern::cluster

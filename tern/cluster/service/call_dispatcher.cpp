@@ -75,8 +75,12 @@ bool CallDispatcher::are_events_full() {
     // An earlier release finds such a command malformed, and all members must agree.
     if (!attributes.consumer.empty() && !tables_.has_current_rules())
         return settle(request, CallRefusal::invalid);
+    if (operation == CallOperation::import_part && tables_.format() < kChangesFormat)
+        return settle(request, CallRefusal::invalid);
     if (attributes.needs_trust() && !call_.is_trusted)
         return settle(request, CallRefusal::forbidden);
+    is_import_ = operation == CallOperation::import_part;
+    if (is_import_) return call_.command;
     if (operation != CallOperation::command) {
         EventTable* const table = events();
         return settle(request, table == nullptr ? CallRefusal::unsupported
@@ -147,6 +151,7 @@ CallRefusal CallDispatcher::admit(const CallAttributes& attributes) {
 /// The reply is stored first, because sending can fail, and only on the leader.
 [[gnu::flatten]] void CallDispatcher::end_call(CallEnvelope outcome) {
     ClientSession& caller = *std::exchange(caller_, nullptr);
+    is_import_ = false;
     outcome.unanswered = static_cast<std::uint32_t>(tables_.stamp().elapsed_ms);
     outcome.write(response_);
     if (own_principal_) caller.swap_principal(*own_principal_);

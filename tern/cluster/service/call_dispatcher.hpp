@@ -72,6 +72,8 @@ class CallDispatcher {
         return caller_ == nullptr ? ConstBytes{}
                                   : ConstBytes(response_).subspan(CallEnvelope::kLength);
     }
+    /// Whether the current call is for the store instead of the service.
+    [[nodiscard]] bool is_import() const noexcept { return is_import_; }
     /// A hash of the current call that is the same when its client sends it again.
     [[nodiscard]] std::optional<std::uint64_t> identity() const noexcept;
     /// Takes the place of the handler's answer.
@@ -113,6 +115,7 @@ class CallDispatcher {
     bool is_reply_exempt_ = false;
     bool has_result_ = false;  // The call acknowledges events.
     bool has_key_ = false;
+    bool is_import_ = false;
     std::optional<std::string> own_principal_;  // the caller's, while it acts for another
     std::vector<std::byte> response_;           // room for the envelope, and the reply so far
     ExtendedCall call_;                         // scratch

@@ -119,8 +119,9 @@ void ChangeFlow::add_waiting(ConstBytes entry, const client::Header& header) {
 bool ChangeFlow::ends_before(std::int64_t position) const {
     if (replayed_end_) return position > *replayed_end_;
     return applier_.log_position() != run_began_at_ &&
-           (applier_.was_callback_slow_ || changed_.copy_count() >= kPagesPerRun ||
-            outcomes_.size() >= kOutcomeBytesPerRun || clock_->nano_time() >= run_deadline_ns_);
+           (applier_.was_callback_slow_ || store_.has_bypassed_service() ||
+            changed_.copy_count() >= kPagesPerRun || outcomes_.size() >= kOutcomeBytesPerRun ||
+            clock_->nano_time() >= run_deadline_ns_);
 }
 
 /// A run may end within a batch of calls, which the applier then leaves unfinished.
@@ -169,7 +170,6 @@ void ChangeFlow::replay(const ChangeEntry& last) {
         apply_waiting();
         if (changed_.undo()) store_.forget_pages(/*is_replaced=*/true);
     }
-    has_skipped_callbacks_ = true;
     outcomes.require(outcomes.rest().empty() && applier_.log_position() >= last.covered_position,
                      "it belongs to no entry");
 }
@@ -177,7 +177,6 @@ void ChangeFlow::replay(const ChangeEntry& last) {
 void ChangeFlow::lead(const platform::Clock& clock) {
     clock_ = &clock;
     is_library_checked_ = false;
-    has_skipped_callbacks_ = false;
 }
 
 bool ChangeFlow::read_ahead(ConstBytes entry, const client::Header& header) {
@@ -206,7 +205,8 @@ bool ChangeFlow::run() {
         run_began_at_ = applier_.log_position();
         run_deadline_ns_ = clock_->nano_time() + kRunNs;
         const ScopedValue running(running_, &run);
-        const ServiceStore::Turn turn(store_, {.recorded = &outcomes_, .held = &run.effects});
+        const ServiceStore::Turn turn(
+            store_, {.recorded = &outcomes_, .held = &run.effects, .watch = applier_.watch_});
         changed_.begin(/*can_undo=*/false);
         if (store_.exists() && !std::exchange(is_library_checked_, true))
             applier_.call_service({"rebuilding indexes"}, [&] { store_.adapt_to_library(); });
@@ -214,6 +214,7 @@ bool ChangeFlow::run() {
             applier_.watch_->limit_callbacks(store_.place().time_limit_ns);
         apply_waiting();
         if (applier_.watch_ != nullptr) applier_.watch_->limit_callbacks(0);
+        if (store_.has_bypassed_service()) is_library_checked_ = false;  // after an import
         // A session may still be connecting.
         if (applier_.log_position() == run_began_at_ && changed_.copy_count() == 0)
             return changed_.undo();

@@ -43,8 +43,6 @@ class ChangeFlow {
     void pass_to(std::int64_t position) noexcept;
     /// Whether every entry that was read has a committed outcome, and nothing else has run.
     [[nodiscard]] bool is_settled() const noexcept { return waiting_.empty() && runs_.empty(); }
-    /// Whether the service has missed callbacks since the last call of lead().
-    [[nodiscard]] bool has_skipped_callbacks() const noexcept { return has_skipped_callbacks_; }
 
     /// Takes the next committed entry. Throws a curable AgentTermination if a new term shows that
     /// this member has run entries whose changes will never be committed.
@@ -97,7 +95,6 @@ class ChangeFlow {
     ChangedPages changed_;
     ChangeSeries series_;
     std::optional<std::int64_t> replayed_end_;  // while a series is applied
-    bool has_skipped_callbacks_ = false;
 
     // The leader's part. Its runs outlast its term, because their changes may still be committed.
     const platform::Clock* clock_ = nullptr;

@@ -7,6 +7,7 @@
 #include "tern/cluster/client/read_messages.hpp"
 #include "tern/cluster/service/event_table.hpp"
 #include "tern/cluster/service/refusal.hpp"
+#include "tern/cluster/service/service_store.hpp"
 
 namespace tern::cluster {
 namespace {
@@ -33,6 +34,17 @@ QueryResult ask_service(const ServiceInterfaces& service, const ServiceQuery& qu
         buffer = "the service threw in on_query";
     }
     return {.status = QueryStatus::failed, .error = buffer};
+}
+
+QueryResult ask_store(const ServiceInterfaces& service, const ServiceQuery& query,
+                      std::string& buffer) try {
+    if (!service.store)
+        return {.status = QueryStatus::unsupported, .error = "the service has no store"};
+    service.store->inspect(query.request, buffer);
+    return {.reply = as_bytes(buffer)};
+} catch (const Refusal& refusal) {
+    buffer = refusal.reply();
+    return {.status = QueryStatus::refused, .reply = as_bytes(buffer), .error = kRefusedQueryText};
 }
 
 QueryResult read_event_batch(const EventTable& events, const ServiceQuery& query,
@@ -62,7 +74,8 @@ QueryResult answer_query(const ServiceInterfaces& service, const ServiceQuery& q
         if (events != nullptr) result.cursor = events->newest();
         return result;
     }
-    if (query.kind > QueryKind::event_status)
+    if (query.kind == QueryKind::store) return ask_store(service, query, buffer);
+    if (query.kind > QueryKind::store)
         return {.status = QueryStatus::unsupported,
                 .error = "this member does not know that kind of query"};
     if (events == nullptr)

@@ -111,7 +111,8 @@ std::deque<QueryServer::Waiting>* QueryServer::serve(Reader& reader, ConstBytes 
         static_cast<std::uint32_t>(static_cast<std::size_t>(publication.max_message_length()) -
                                    wire::encoded_length(ReadResponse{}));
     ServiceQuery query = request->query();
-    const bool is_allowed = reader.is_trusted || !query.principal;
+    const bool is_allowed =
+        reader.is_trusted || (!query.principal && query.kind != QueryKind::store);
     query.principal = query.principal.value_or(reader.principal);
     query.max_bytes = std::min(query.max_bytes, max_length);
     QueryResult result = is_allowed
@@ -151,6 +152,8 @@ QueryResult QueryServer::run(Reader& reader, QueryId id, const ServiceQuery& que
             static_cast<void>(send(heartbeat.first, encode_into(bytes, heartbeat.second)));
     };
     const CallbackWatch::Reminder reminder(watch_, send_heartbeat);
+    const CallbackWatch::Scope watched(query.kind == QueryKind::store ? &watch_ : nullptr,
+                                       "a query of `tern sql`", applied_position_);
     return answer_query(service_, query, reply_);
 }
 

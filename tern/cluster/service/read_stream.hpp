@@ -16,11 +16,13 @@ struct InterfacesNotice {
     std::int32_t service_id = -1;
     std::uint8_t has_calls = 0;
     std::uint8_t has_reads = 0;
+    std::uint8_t has_store = 0;
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("serviceId", m.service_id);
         visit("hasCalls", m.has_calls);
         visit("hasReads", m.has_reads);
+        visit("hasStore", m.has_store, std::uint16_t{1});  // Tern 1.1 omits it.
     }
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tern/cluster/service/service_container_impl.hpp"
+#include "tern/cluster/service/service_store.hpp"
 #include "tern/logbuffer/position.hpp"
 
 namespace tern::cluster {
@@ -18,12 +19,11 @@ bool ServiceContainer::Impl::may_answer_queries() const {
 
 int ServiceContainer::Impl::lead_changes(ChangeFlow& flow) {
     if (state_ != State::active || leadership_term_id_ == joined_term_id_) return 0;
-    if (!flow.is_leading()) {
-        if (flow.has_skipped_callbacks() && !interfaces_.reads_only_store) renew_service();
-        flow.lead(platform_.clock);
-    }
+    if (!flow.is_leading()) flow.lead(platform_.clock);
     read_ahead(flow);
+    renew_service_if_stale();
     int work = flow.run() ? 1 : 0;
+    renew_service_if_stale();
     const auto max_length = static_cast<std::size_t>(
         std::min(module_->max_message_length(),
                  logbuffer::max_message_length(log_image_->term_buffer_length())));
@@ -45,7 +45,10 @@ void ServiceContainer::Impl::read_ahead(ChangeFlow& flow) {
     ahead_position_ = log_image_->controlled_peek(ahead_position_, ahead_assembler_, term_end);
 }
 
-void ServiceContainer::Impl::renew_service() {
+void ServiceContainer::Impl::renew_service_if_stale() {
+    if (!interfaces_.store->has_bypassed_service()) return;
+    interfaces_.store->on_new_service();
+    if (interfaces_.reads_only_store) return;
     if (!context_.make_service) {
         throw AgentTermination(
             "the log carries the changes of the store, so a new leader needs a new instance of its "

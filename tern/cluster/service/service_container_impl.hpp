@@ -189,7 +189,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     [[nodiscard]] bool can_replicate_changes() const;
     [[nodiscard]] bool may_answer_queries() const;
     int lead_changes(ChangeFlow& flow);
-    void renew_service();
+    void renew_service_if_stale();
     void read_ahead(ChangeFlow& flow);
 
     // service_log.cpp

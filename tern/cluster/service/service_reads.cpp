@@ -11,9 +11,10 @@ void ServiceContainer::Impl::declare_interfaces() {
     attach_service();
     const bool has_reads = interfaces_.query || interfaces_.events;
     if (!interfaces_.has_calls && !has_reads) return;
-    module_->queue_notice(InterfacesNotice{context_.service_id,
-                                           static_cast<std::uint8_t>(interfaces_.has_calls),
-                                           static_cast<std::uint8_t>(has_reads)});
+    module_->queue_notice(
+        InterfacesNotice{context_.service_id, static_cast<std::uint8_t>(interfaces_.has_calls),
+                         static_cast<std::uint8_t>(has_reads),
+                         static_cast<std::uint8_t>(interfaces_.store != nullptr)});
 }
 
 void ServiceContainer::Impl::attach_service() {

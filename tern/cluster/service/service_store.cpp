@@ -8,8 +8,10 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/service/callback_watch.hpp"
 #include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/store/store_pages.hpp"
+#include "tern/cluster/store/store_query.hpp"
 #include "tern/cluster/word_hash.hpp"
 #include "tern/platform/random.hpp"
 
@@ -118,6 +120,7 @@ void ServiceStore::record(const EntryOutcome& outcome) {
 }
 
 EntryOutcome ServiceStore::read_outcome() try {
+    has_bypassed_service_ = true;
     held_.clear();
     return EntryOutcome::read(*outcomes_.replayed, held_,
                               [this](std::int64_t id) { return cluster_.session(id); });
@@ -203,6 +206,30 @@ void ServiceStore::continue_backfill() {
     is_backfill_failing_ = true;
     if (database_->has_backfill()) database_->continue_backfill(moment());
     is_backfill_failing_ = false;
+}
+
+void ServiceStore::import_part(ConstBytes request) {
+    if (outcomes_.replayed != nullptr) return replay();
+    held_.clear();
+    try {
+        if (!exists()) throw Refusal("the service version in force has no store");
+        const auto progress = [this] {
+            if (outcomes_.watch != nullptr) outcomes_.watch->note_progress();
+        };
+        if (import_.take(request, *database_, progress)) has_bypassed_service_ = true;
+    } catch (const Refusal& refusal) {
+        record({EntryOutcome::Status::refused, as_bytes(refusal.reply())});
+        throw;
+    }
+    record({});
+}
+
+void ServiceStore::inspect(ConstBytes request, std::string& reply) try {
+    query([&] { run_store_query(request, store(), reply); });
+} catch (const AgentTermination&) {
+    throw;
+} catch (const Error& error) {
+    throw Refusal(error.what());
 }
 
 WorkingFile& ServiceStore::file() { return database_->pages().file(); }

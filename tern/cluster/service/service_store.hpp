@@ -15,10 +15,12 @@
 #include "tern/cluster/service/fatal_entries.hpp"
 #include "tern/cluster/service/held_effects.hpp"
 #include "tern/cluster/store/database.hpp"
+#include "tern/cluster/store/store_import.hpp"
 #include "tern/cluster/store/store_records.hpp"
 
 namespace tern::cluster {
 
+class CallbackWatch;
 class WorkingFile;
 
 /// It stands for the exception that the entry has had on the leader.
@@ -34,6 +36,7 @@ class ServiceStore {
         std::string* recorded = nullptr;
         HeldEffects* held = nullptr;       ///< It gets all effects apart from events.
         PackedReader* replayed = nullptr;  ///< No callback runs, and the store does not change.
+        CallbackWatch* watch = nullptr;    ///< It learns that long work makes progress.
     };
     /// They apply while it exists.
     class Turn {
@@ -61,6 +64,9 @@ class ServiceStore {
     void apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)> emit);
     void query(FunctionRef<void()> query) { database_->read(moment(), query); }
 
+    /// Answers an operator's query. Throws Refusal with the statement's error.
+    void inspect(ConstBytes request, std::string& reply);
+
     /// Runs the scripts up to a log's first version under the deterministic rules, until one fails.
     [[nodiscard]] bool try_create(std::int32_t version);
     /// From here on, only the leader runs the service. The functions up to progress() require that.
@@ -72,6 +78,11 @@ class ServiceStore {
     /// The same for a version that the log has already. A failure is an AgentTermination.
     void require_schema(std::int32_t version);
     void continue_backfill();
+    /// Throws Refusal.
+    void import_part(ConstBytes request);
+    /// Whether the store has changed without the service's callbacks, since the service began.
+    [[nodiscard]] bool has_bypassed_service() const noexcept { return has_bypassed_service_; }
+    void on_new_service() noexcept { has_bypassed_service_ = false; }
     void adapt_to_library() { database_->adapt_to_library(); }
     [[nodiscard]] WorkingFile& file();
     [[nodiscard]] const StorePlace& place() const noexcept { return place_; }
@@ -119,6 +130,8 @@ class ServiceStore {
     bool is_replicating_ = false;
     Outcomes outcomes_;
     std::optional<FatalEntries> fatal_;
+    StoreImport import_{place_};
+    bool has_bypassed_service_ = false;
     std::int64_t schema_position_ = 0;
     std::string schema_error_;
     bool is_backfill_failing_ = false;

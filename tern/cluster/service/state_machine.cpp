@@ -152,6 +152,7 @@ void StateMachine::on_session_message(ClientSession* session, std::int64_t /*tim
     if (calls_) {
         const auto apply = [&](ConstBytes command) {
             if (!store_) return apply_refusably(session, command);
+            if (calls_->is_import()) return store_->import_part(command);
             apply_atomically([&] { apply_refusably(session, command); });
         };
         calls_->dispatch(session, message, apply,

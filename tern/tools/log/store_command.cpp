@@ -11,6 +11,7 @@
 #include "tern/tools/json.hpp"
 #include "tern/tools/log/log_command.hpp"
 #include "tern/tools/report.hpp"
+#include "tern/tools/sql/import_command.hpp"
 
 namespace tern::tools {
 namespace {
@@ -49,6 +50,12 @@ std::int64_t copy_store(const cluster::StoredLog& log, const StoreExportOptions&
     }
     bar.clear();
     file.sync(true);
+    if (!store.is_committed()) {
+        write_text(
+            stderr,
+            fmt::format("warning: the entries after position {} are not known to be committed\n",
+                        log.committed()));
+    }
     return store.position();
 } catch (const cluster::DamagedPage& damage) {
     throw Error(
@@ -92,9 +99,10 @@ void export_store(const StoreExportOptions& options) {
 
 void add_store_command(Command& tern) {
     auto options = std::make_shared<StoreExportOptions>();
-    Command command = tern.add_command("store", "Export a service's SQL store as an SQLite file");
-    auto action = std::make_shared<std::string>();
-    command.add_option("ACTION", *action, "What to do").one_of({"export"}).required();
+    Command store = tern.add_command("store", "Export or import a service's SQL store");
+    store.require_command();
+    add_import_command(store);
+    Command command = store.add_command("export", "Write the store as an SQLite file");
     command
         .add_option("SOURCE", options->source,
                     "Data directory or cluster directory of a member or a backup")
@@ -118,7 +126,7 @@ void add_store_command(Command& tern) {
         "  tern store export data bank.db\n"
         "  tern store export /mnt/backup bank.db --until 1048576\n\n"
         "Exit codes: 0 success, 1 failure, 2 usage error.");
-    command.run([options, action] { export_store(*options); });
+    command.run([options] { export_store(*options); });
 }
 
 }  // namespace tern::tools

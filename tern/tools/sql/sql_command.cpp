@@ -6,12 +6,15 @@
 #include <algorithm>
 #include <cstdio>
 
+#include "tern/cluster/service/refusal.hpp"
 #include "tern/cluster/store/statement_text.hpp"
+#include "tern/cluster/store/store_query.hpp"
 #include "tern/node/event_text.hpp"
 #include "tern/observe/text.hpp"
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/sql/sql_arguments.hpp"
+#include "tern/tools/sql/sql_request.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
@@ -22,6 +25,32 @@ struct SqlOptions {
     std::optional<std::string> statement;
     std::optional<std::string> file;
     std::vector<std::string> arguments;
+    bool reads_store = false;
+};
+
+/// Each statement is a query of its own.
+class RemoteStore final : public cluster::Store {
+  public:
+    explicit RemoteStore(cluster::ExactlyOnceClient& client) : client_(client) {}
+
+    cluster::SqlResult execute_with(std::string_view sql,
+                                    std::span<const cluster::SqlParameter> parameters) override {
+        const std::string request = cluster::encode_store_query(sql, parameters);
+        try {
+            return cluster::decode_store_result(as_bytes(
+                client_.read({.kind = cluster::QueryKind::store, .request = as_bytes(request)})
+                    .reply));
+        } catch (const cluster::QueryError& error) {
+            if (error.status() != cluster::QueryStatus::refused) throw;
+            throw cluster::SqlError(std::string(error.reply()));
+        }
+    }
+    void roll_back() override {}
+    void check_constraints() override {}
+    [[nodiscard]] bool is_replicating_changes() const noexcept override { return true; }
+
+  private:
+    cluster::ExactlyOnceClient& client_;
 };
 
 /// The path `-` is the standard input.
@@ -79,6 +108,12 @@ std::string send_sql_request(const SqlOptions& options) {
     const std::string request = make_sql_request(options);
     auto& stop = platform::posix::ShutdownSignal::of_process();
     CallingClient client(options.service, [&] { return !stop.is_raised(); });
+    if (options.reads_store) try {
+            RemoteStore store(client.cluster());
+            return run_sql_request(store, request);
+        } catch (const cluster::Refusal& refusal) {
+            return std::string(refusal.reply());
+        }
     if (only_selects(*options.statement) && request.size() <= cluster::kMaxQueryLength) {
         try {
             return client.cluster().query(request);
@@ -146,6 +181,8 @@ void add_sql_command(Command& tern) {
                        "Statements, a request in JSON, or - for the standard input");
     command.add_option("ARGUMENT", options->arguments, "A value for each ? in the statement");
     command.add_option("--file", options->file, "Read the SQL from this file");
+    command.add_flag("--store", options->reads_store,
+                     "Read the store of any service, at a follower. It needs an operator");
     add_service_options(command, options->service);
     command.footer(fmt::format(
         "For a cluster whose nodes run `tern node --service sql`. It prints the rows with tabs\n"
@@ -158,7 +195,8 @@ void add_sql_command(Command& tern) {
         "  tern sql 'CREATE TABLE people(name TEXT, born INTEGER)'\n"
         "  tern sql 'INSERT INTO people VALUES (?, ?)' Ada 1815\n"
         "  tern sql 'SELECT * FROM people ORDER BY born' --json\n"
-        "  tern sql --file schema.sql\n\n"
+        "  tern sql --file schema.sql\n"
+        "  tern sql --store 'SELECT count(*) FROM accounts'\n\n"
         "{}\n\n"
         "Exit codes: 0 success, 1 failure, 2 usage error, 4 unconfirmed: the statement\n"
         "was sent and may or may not have been applied.",

@@ -21,6 +21,7 @@ class SqlService final : public cluster::StoredStateMachine {
                   std::string& reply) const override {
         reply = run_sql_request(store(), as_text(request));
     }
+    [[nodiscard]] bool reads_only_store() const override { return true; }
 };
 
 }  // namespace

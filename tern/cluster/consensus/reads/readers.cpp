@@ -90,13 +90,9 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     }
     if (waiting_.total_length() >= kMaxWaitingBytes) return false;
     reader->second.was_active = true;
-    if (replica_.reports.first().store.queries_need_leader != 0 &&
-        replica_.role() != Role::leader) {
-        const auto decoded = wire::decode<ReadRequest>(request);
-        if (decoded && decoded->query().kind == QueryKind::service) {
-            close(id, "only the leader answers this service's queries");
-            return true;
-        }
+    if (const std::string_view reason = why_another_member(request); !reason.empty()) {
+        close(id, reason);
+        return true;
     }
     if (rights_.restricts_reading()) {
         const auto decoded = wire::decode<ReadRequest>(request);
@@ -108,6 +104,19 @@ bool Readers::admit(const ClusterSession& session, bool is_trusted) {
     }
     push(id, request);
     return true;
+}
+
+/// An operator's statement may be slow, and would delay calls on the leader.
+std::string_view Readers::why_another_member(ConstBytes request) const {
+    const bool is_leader = replica_.role() == Role::leader;
+    if (is_leader ? replica_.voters().size() == 1
+                  : replica_.reports.first().store.queries_need_leader == 0)
+        return {};
+    const auto decoded = wire::decode<ReadRequest>(request);
+    if (!decoded || decoded->query().kind != (is_leader ? QueryKind::store : QueryKind::service))
+        return {};
+    return is_leader ? "only a follower reads the store for an operator"
+                     : "only the leader answers this service's queries";
 }
 
 /// The container refuses a principal that an untrusted reader names.

@@ -51,6 +51,8 @@ class Readers {
         std::string principal;
     };
 
+    /// It is empty if this member may answer.
+    [[nodiscard]] std::string_view why_another_member(ConstBytes request) const;
     [[nodiscard]] bool is_allowed(const Reader& reader, const ServiceQuery& query) const;
     /// Returns false if there is no room now.
     bool tell(Reader& reader, const QueryResult& result);

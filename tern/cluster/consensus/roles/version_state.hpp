@@ -37,7 +37,9 @@ class VersionState {
         if (service_id >= 0 && std::cmp_less(service_id, declared_.size()))
             canonical_.insert(service_id);
     }
-    void declare_interfaces(std::int32_t service_id, bool has_calls, bool has_reads) {
+    void declare_interfaces(std::int32_t service_id, bool has_calls, bool has_reads,
+                            bool has_store) {
+        if (has_store) store_service_ = std::min(service_id, store_service_.value_or(service_id));
         if (has_calls && service_id >= 0 && std::cmp_less(service_id, declared_.size()))
             with_calls_.insert(service_id);
         if (has_reads)
@@ -46,8 +48,11 @@ class VersionState {
     /// Whether a service understands extended calls.
     [[nodiscard]] bool has_calls() const { return !with_calls_.empty(); }
     [[nodiscard]] bool have_all_calls() const { return with_calls_.size() == declared_.size(); }
-    /// The service that answers queries. Of several, it is the first.
-    [[nodiscard]] std::optional<std::int32_t> reading_service() const { return reading_service_; }
+    /// The service that answers queries. Of several, it is the first. Without one, an operator can
+    /// still read a store.
+    [[nodiscard]] std::optional<std::int32_t> reading_service() const {
+        return reading_service_ ? reading_service_ : store_service_;
+    }
 
     /// Whether every service writes equal states as equal snapshots.
     [[nodiscard]] bool are_snapshots_canonical() const {
@@ -131,6 +136,7 @@ class VersionState {
     std::set<std::int32_t> canonical_;
     std::set<std::int32_t> with_calls_;
     std::optional<std::int32_t> reading_service_;
+    std::optional<std::int32_t> store_service_;
     std::optional<ServiceVersions> supported_;
     std::int32_t in_force_ = kNoServiceVersion;
     std::int32_t prepared_ = kNoServiceVersion;
