@@ -2,7 +2,8 @@
 
 PostgreSQL has two standbys and a quorum commit. It runs the transaction as a stored procedure under
 pgbench, and its rate is that of its best number of clients. SQLite alone is the slowest of three
-copies that run at once, in memory. Each figure is the median of the rounds.
+copies that run at once, in memory. With log format 4, every member runs each transaction. Each
+figure is the median of the rounds.
 """
 
 import argparse
@@ -26,6 +27,7 @@ from bench_common import ROOT, Members, output_of, port_block
 MEMBER = ROOT / "build/release/bin/store_member"
 RATE, LATENCY, ECHO = "transactions/s", "transaction p50, µs", "echo call p50, µs"
 MEMORY = "peak resident memory, MiB"
+INDEXED, FOLLOWER = "with two indexes, per second", "follower's CPU, % of leader's"
 CLIENT_COUNTS = [4, 16, 48]
 PATIENCE_S = 600
 PROCEDURE = """CREATE PROCEDURE tpcb(a int, t int, b int, d int, INOUT balance int) LANGUAGE plpgsql AS $$ BEGIN
@@ -121,6 +123,26 @@ def measure_tern(arguments: argparse.Namespace, program: Sequence[str | Path]) -
     }
 
 
+def measure_variants(arguments: argparse.Namespace, *flags: str) -> Figures:
+    def load(role: str) -> tuple[float, float]:
+        with ExitStack() as stack:
+            members = Members(stack, arguments.dir, PATIENCE_S)
+            members.start_tern([MEMBER, role, str(arguments.accounts), *flags])
+            client = ["load", members.addresses, str(arguments.accounts)]
+            output_of(MEMBER, *client, "0.5", timeout=PATIENCE_S)
+            before = [cpu_ticks(each.pid) for each in members.processes]
+            rate = float(output_of(MEMBER, *client, str(arguments.seconds), timeout=PATIENCE_S))
+            after = [cpu_ticks(each.pid) for each in members.processes]
+        *followers, leader = sorted(end - start for start, end in zip(before, after, strict=True))
+        return rate, 100 * max(followers) / leader
+
+    return {INDEXED: load("indexed-member")[0], FOLLOWER: load("member")[1]}
+
+
+def cpu_ticks(pid: int) -> int:
+    return sum(map(int, Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[11:13]))
+
+
 def measure_postgres(arguments: argparse.Namespace) -> Figures:
     with ExitStack() as stack:
         scale = max(arguments.accounts // 100_000, 1)
@@ -157,7 +179,9 @@ def main() -> None:
         ["./dev", "build", "release", MEMBER.name], cwd=ROOT, check=True, stdout=sys.stderr
     )
     systems: dict[str, Callable[[], Figures]] = {}
-    systems["Tern, C++"] = lambda: measure_tern(arguments, [MEMBER])
+    systems["Tern, C++"] = lambda: measure_tern(arguments, [MEMBER]) | measure_variants(arguments)
+    held = "-Dtern.cluster.log.format=4"
+    systems["Format 4"] = lambda: measure_variants(arguments, held)
     if arguments.python:
         program = [arguments.python, ROOT / "tests/bench/store_member.py"]
         systems["Tern, Python"] = lambda: measure_tern(arguments, program)
@@ -172,10 +196,10 @@ def main() -> None:
     if arguments.json:
         print(json.dumps({"rounds": rounds}))
         return
-    print(f"{'Median':<28}{''.join(f'{system:>14}' for system in systems)}")
+    print(f"{'Median':<32}{''.join(f'{system:>14}' for system in systems)}")
     for name, figure in rounds.items():
         cells = [f"{median(figure[system]):.0f}" if system in figure else "-" for system in systems]
-        print(f"{name:<28}{''.join(f'{cell:>14}' for cell in cells)}".rstrip())
+        print(f"{name:<32}{''.join(f'{cell:>14}' for cell in cells)}".rstrip())
 
 
 if __name__ == "__main__":

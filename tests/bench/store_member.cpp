@@ -2,7 +2,9 @@
 //
 //   store_member member ACCOUNTS FLAG...      the flags of any member
 //   store_member wide-member ACCOUNTS FLAG... the same with accounts of 1 KiB
+//   store_member indexed-member ACCOUNTS FLAG...  the history has a random key and two indexes
 //   store_member client MEMBERS ACCOUNTS SECONDS
+//   store_member load MEMBERS ACCOUNTS SECONDS    prints only the rate
 //   store_member paced MEMBERS ACCOUNTS SECONDS   1,000 transactions a second
 //   store_member pad MEMBERS MIB              lengthens the log, and changes no row
 //   store_member events-member 0 OPTIONS...   keeps each call's key and event for a day
@@ -68,7 +70,9 @@ Transaction draw(std::mt19937_64& random, std::int64_t accounts) {
 
 class Bank final : public tern::cluster::StoredStateMachine {
   public:
-    Bank(std::int64_t accounts, int filler) : StoredStateMachine({schema(accounts, filler)}) {}
+    Bank(std::int64_t accounts, int filler, bool is_indexed)
+        : StoredStateMachine({schema(accounts, filler) + (is_indexed ? kIndexes : "")}),
+          insert_(is_indexed ? kIndexedInsert : kStatements[4]) {}
 
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes message) override {
         if (message.size() != sizeof(Transaction)) return answer(sender, message);
@@ -77,9 +81,18 @@ class Bank final : public tern::cluster::StoredStateMachine {
         const std::int64_t balance = store().execute(kStatements[1], account).value().integer();
         store().execute(kStatements[2], teller, delta);
         store().execute(kStatements[3], branch, delta);
-        store().execute(kStatements[4], account, delta, teller, branch, cluster().time());
+        store().execute(insert_, account, delta, teller, branch, cluster().time());
         answer(sender, std::to_string(balance));
     }
+
+  private:
+    static constexpr const char* kIndexes =
+        "ALTER TABLE history ADD COLUMN key; CREATE INDEX by_key ON history(key);"
+        "CREATE INDEX by_account ON history(account);";
+    static constexpr const char* kIndexedInsert =
+        "INSERT INTO history VALUES (?1, ?2, ?3, ?4, ?5, randomblob(16))";
+
+    std::string_view insert_;
 };
 
 class Payments final : public tern::cluster::StoredStateMachine {
@@ -188,6 +201,17 @@ void consume(Caller& caller, std::int64_t calls) {
     fmt::print("{}\n", static_cast<double>(calls) / seconds);
 }
 
+double measure_rate(Caller& caller, double seconds) {
+    double replies = 0;
+    const auto begin = Clock::now();
+    while (seconds_since(begin) < seconds) {
+        while (caller.begin()) {
+        }
+        replies += caller.poll(Caller::kLongestSleep);
+    }
+    return replies / seconds_since(begin);
+}
+
 /// Transactions and echo calls take turns for the latency.
 void run_client(const char* members, std::int64_t accounts, double seconds) {
     Caller caller(members, accounts);
@@ -201,15 +225,8 @@ void run_client(const char* members, std::int64_t accounts, double seconds) {
         }
     }
     for (auto& kind : latencies) std::ranges::sort(kind);
-    double replies = 0;
-    const auto begin = Clock::now();
-    while (seconds_since(begin) < seconds) {
-        while (caller.begin()) {
-        }
-        replies += caller.poll(Caller::kLongestSleep);
-    }
     fmt::print("{{\"per_second\": {}, \"p50_us\": {}, \"echo_p50_us\": {}}}\n",
-               replies / seconds_since(begin), latencies[0][latencies[0].size() / 2],
+               measure_rate(caller, seconds), latencies[0][latencies[0].size() / 2],
                latencies[1][latencies[1].size() / 2]);
 }
 
@@ -259,12 +276,14 @@ void run_alone(std::int64_t accounts, double seconds) {
 
 int main(int argc, char** argv) try {
     const std::string_view role = argc > 3 ? argv[1] : "";
-    if (role == "member" || role == "wide-member") {
-        const int filler = role == "member" ? 84 : 1000;
+    if (role == "member" || role == "wide-member" || role == "indexed-member") {
+        const int filler = role == "wide-member" ? 1000 : 84;
+        const bool is_indexed = role == "indexed-member";
         const std::int64_t accounts = std::stoll(argv[2]);
         argv[2] = argv[0];
         return tern::node::run_member(
-            [=] { return std::make_shared<tpcb::Bank>(accounts, filler); }, argc - 2, argv + 2);
+            [=] { return std::make_shared<tpcb::Bank>(accounts, filler, is_indexed); }, argc - 2,
+            argv + 2);
     }
     if (role == "events-member") {
         argv[2] = argv[0];
@@ -279,6 +298,9 @@ int main(int argc, char** argv) try {
         tpcb::run_alone(std::stoll(argv[2]), std::stod(argv[3]));
     } else if (role == "client" && argc == 5) {
         tpcb::run_client(argv[2], std::stoll(argv[3]), std::stod(argv[4]));
+    } else if (role == "load" && argc == 5) {
+        tpcb::Caller caller(argv[2], std::stoll(argv[3]));
+        fmt::print("{}\n", tpcb::measure_rate(caller, std::stod(argv[4])));
     } else if (role == "paced" && argc == 5) {
         tpcb::Caller caller(argv[2], std::stoll(argv[3]));
         paced::measure(caller, 1000, std::stod(argv[4]));
