@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <fstream>
 #include <string>
 #include <vector>
 
@@ -158,6 +159,23 @@ TEST_F(ServiceCommands, SqlStoresAndPrintsTextsAsTheyWereTyped) {
     expect(words, 0);
     EXPECT_EQ(expect({"sql", "SELECT text FROM notes ORDER BY rowid"}, 0), printed);
     EXPECT_THAT(expect({"sql", "INSERT INTO notes VALUES ('Zo\xeb')"}, 2), HasSubstr("UTF-8"));
+}
+
+TEST_F(ServiceCommands, SqlRunsAFileAsOneTransaction) {
+    start("sql");
+    const std::string path = scratch_.path() + "/script.sql";
+    const auto run_file = [&](const std::string& text, int exit_code) {
+        std::ofstream(path) << "\xEF\xBB\xBF" << text;
+        return expect({"sql", "--file", path}, exit_code);
+    };
+    const std::string script =
+        "SELECT 1 AS a;\r\nCREATE TABLE t(a);\r\nINSERT INTO t VALUES (1);\r\n";
+    EXPECT_THAT(run_file(script + "SELECT b FROM t;\r\n", 1), HasSubstr("line 4: no such column"));
+    EXPECT_THAT(expect({"sql", "SELECT * FROM t"}, 1), HasSubstr("no such table: t. Nothing"));
+    EXPECT_EQ(run_file(script, 0), "a\n1\n1 row changed\n");
+    EXPECT_EQ(run_file(R"({"sql": "SELECT a + :b AS c FROM t", "args": {"b": 2}})", 0), "c\n3\n");
+    EXPECT_THAT(expect({"sql", "--file", path + ".missing"}, 2), HasSubstr("cannot read"));
+    end();
 }
 
 TEST_F(ServiceCommands, SqlDeletesOnlyTheRowsThatMatch) {

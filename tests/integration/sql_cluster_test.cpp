@@ -195,19 +195,16 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     for (int i = 1; i < 30; ++i)
         doubling += fmt::format(", a{0} AS (SELECT p.x FROM a{1} p, a{1} q)", i, i - 1);
     const std::vector<std::pair<std::string, const char*>> refusals{
-        {endless + "SELECT count(*) FROM n", "more than 10000000 steps"},
-        {endless + "INSERT INTO t SELECT NULL, 1, zeroblob(60000) FROM n", "steps"},
-        {"UPDATE t SET n = (SELECT count(*) + t.id FROM t AS other)", "steps"},
-        {"UPDATE t SET n = printf('%.2000000000c', 'x')", "steps"},
-        {endless + "SELECT i, zeroblob(60000) FROM n ORDER BY -i", "512 MiB"},
-        {"CREATE TABLE u AS " + endless + "SELECT zeroblob(60000) FROM n", "512 MiB"},
+        {endless + "SELECT count(*) FROM n", "time limit of 5 s"},
+        {endless + "SELECT i, zeroblob(60000) FROM n ORDER BY -i", "the work in parts"},
+        {"CREATE TABLE u AS " + endless + "SELECT zeroblob(60000) FROM n", "the work in parts"},
         {doubling + " SELECT * FROM a29", "too much memory"},
-        {"UPDATE t SET filler = zeroblob(70000)", "too big"},
+        {"UPDATE t SET filler = zeroblob(9000000)", "longer than 8 MiB"},
         {"SELECT * FROM t", "longer than 500 KiB"},
         {"ATTACH 'other.db' AS other", "does not allow"},
-        {"VACUUM INTO 'other.db'", "Nothing was changed"},
+        {"VACUUM INTO 'other.db'", "does not allow"},
         {"SELECT load_extension('other')", "does not allow"},
-        {"DELETE FROM t; SELECT 1", "only one statement"}};
+        {"BEGIN; DELETE FROM t", "needs its COMMIT"}};
     for (const auto& [statement, reason] : refusals) {
         EXPECT_THAT(sql(R"(["UPDATE t SET n = 5 WHERE id = 1", ")" + statement + "\"]", 1),
                     HasSubstr(reason));
@@ -215,7 +212,7 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     EXPECT_THAT(sql("SELECT count(*) FROM t a, t b WHERE lower(upper(hex(zeroblob(30000 + a.n - "
                     "b.n)))) = ''",
                     1),
-                HasSubstr("more than 5 s"));
+                HasSubstr("time limit of 5 s"));
     for (const char* request :
          {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})",
           R"({"sql": "SELECT ?", "args": [[]]})", R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",
