@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+#include <bit>
 #include <utility>
 
 #include "tern/base/duration.hpp"
@@ -22,10 +24,16 @@ namespace {
 constexpr const char* kEndpointsSetting = "aeron.cluster.ingress.endpoints";
 /// The port of `tern node --data DIR`, and the usual one of a member with a property file.
 constexpr const char* kDefaultEndpoints = "localhost:9000,localhost:9002";
-/// The longest message of the services, 33 KiB, needs terms of 8 times that.
-constexpr const char* kServiceTermLength = "term-length=512k";
 
 constexpr std::int64_t kNamedDriverTimeoutMs = 10'000;
+
+/// A term must have 8 times the length of a message with its headers.
+std::string term_length_for(std::size_t length) {
+    constexpr std::size_t kHeadersLength = 1024;
+    const auto term =
+        std::max<std::size_t>(std::bit_ceil(8 * (length + kHeadersLength)), 512 << 10);
+    return fmt::format("term-length={}k", term >> 10);
+}
 
 }  // namespace
 
@@ -75,13 +83,14 @@ ClientSetup::ClientSetup(const ServiceOptions& options, const platform::Platform
     context_ = cluster::ClusterClientContext::from_properties(properties_);
     node::read_credentials(context_.credentials, properties_, platform.storage);
     if (context_.ingress_channel.empty()) {
-        context_.ingress_channel = fmt::format("aeron:udp?{}", kServiceTermLength);
+        context_.ingress_channel =
+            fmt::format("aeron:udp?{}", term_length_for(options.request_length));
     }
     if (context_.egress_channel.empty()) {
         context_.egress_channel =
             fmt::format("aeron:udp?endpoint={}|{}",
                         node::egress_endpoint_for(context_.ingress_endpoints, platform.network),
-                        kServiceTermLength);
+                        term_length_for(options.reply_length));
     }
     if (context_.client_name.empty()) context_.client_name = "tern";
     context_.message_timeout_ns = static_cast<std::int64_t>(options.timeout_s * kNanosPerSecond);

@@ -46,6 +46,9 @@ struct ServiceOptions {
     bool json = false;
     std::optional<std::string> certs;
     std::optional<std::string> credentials;
+    /// The default channels carry messages of these lengths, and always those of 63 KiB.
+    std::size_t request_length = 0;
+    std::size_t reply_length = 0;
 };
 
 /// Gives the command --endpoints, --timeout, --json, --dir and -D.

@@ -12,6 +12,7 @@
 #include "tern/tools/clients/calling_client.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/sql/sql_arguments.hpp"
+#include "tern/tools/sql/sql_request.hpp"
 #include "tern/tools/user_data.hpp"
 
 namespace tern::tools {
@@ -78,7 +79,10 @@ std::string make_sql_request(const SqlOptions& options) {
 std::string send_sql_request(const SqlOptions& options) {
     const std::string request = make_sql_request(options);
     auto& stop = platform::posix::ShutdownSignal::of_process();
-    CallingClient client(options.service, [&] { return !stop.is_raised(); });
+    ServiceOptions service = options.service;
+    service.request_length = request.size();
+    service.reply_length = kMaxSqlReplyLength;
+    CallingClient client(service, [&] { return !stop.is_raised(); });
     if (only_selects(*options.statement) && request.size() <= cluster::kMaxQueryLength) {
         try {
             return client.cluster().query(request);

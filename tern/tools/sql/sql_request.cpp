@@ -16,9 +16,8 @@ namespace {
 
 using cluster::SqlError;
 
-// These decide what a log means under the deterministic rules, so they must never change.
+/// Only the deterministic rules have this limit.
 constexpr std::size_t kMaxSqlStatements = 1000;
-constexpr std::size_t kMaxSqlReplyLength = 500 << 10;
 
 std::string bytes_from_hex(std::string_view hex) {
     std::string bytes(hex.size() / 2, '\0');
