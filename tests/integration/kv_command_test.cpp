@@ -174,8 +174,6 @@ TEST_F(ServiceCommands, SqlRunsAFileAsOneTransaction) {
     EXPECT_THAT(expect({"sql", "SELECT * FROM t"}, 1), HasSubstr("no such table: t. Nothing"));
     EXPECT_EQ(run_file(script, 0), "a\n1\n1 row changed\n");
     EXPECT_EQ(run_file(R"({"sql": "SELECT a + :b AS c FROM t", "args": {"b": 2}})", 0), "c\n3\n");
-    const std::string long_text(400'000, 'x');
-    EXPECT_TRUE(run_file("SELECT '" + long_text + "' AS a", 0) == "a\n" + long_text + "\n");
     EXPECT_THAT(expect({"sql", "--file", path + ".missing"}, 2), HasSubstr("cannot read"));
     end();
 }

@@ -85,7 +85,8 @@ TEST_F(SqlCluster, KeepsLittleOfAReplayedLogInMemory) {
     context.ingress_endpoints = kMembers;
     context.ingress_channel = "aeron:udp?term-length=32m";
     const auto client = node::exactly_once_client(context);
-    client->call(std::string(3 << 20, ' '));  // This is longer than the window of a replay.
+    // This is longer than the window of a replay.
+    client->call("SELECT 1" + std::string(3 << 20, ' '));
     const std::string request = "DROP TABLE IF EXISTS t --" + std::string(60'000, ' ');
     for (int i = 0; i < 2500; ++i) client->call(request);
     const auto expect_little_memory = [&](int host) {
@@ -185,6 +186,14 @@ TEST_F(SqlCluster, AloneSeedsANewLogAndNamesItsDamage) {
     await_health(0);
     const auto reader = spawn({"tern", "sql", "SELECT sum(n) FROM t", "--endpoints", kMembers});
     EXPECT_THAT(support::expect_exit(*members_.at(0), 1), HasSubstr("Run `tern restore`"));
+}
+
+TEST_F(SqlCluster, CarriesALongScriptAndItsReply) {
+    start_sql(0, "10.77.0.1:9000");
+    const std::string text(400'000, 'x');
+    std::ofstream(path("long.sql")) << "SELECT '" << text << "' AS a";
+    EXPECT_TRUE(run({"tern", "sql", "--file", path("long.sql"), "--endpoints", kMembers}) ==
+                "a\n" + text + "\n");
 }
 
 TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {

@@ -93,7 +93,7 @@ std::optional<SqlError> SqlSession::attempt(bool is_strict, FunctionRef<void()> 
 } catch (const SqlError& error) {
     if ((error.code() & 0xFF) != SQLITE_CORRUPT) return error;
     // Every page has matched its checksum, so SQLite has written what it now objects to.
-    const SqlError explained(
+    SqlError explained(
         fmt::format("{}. No page is damaged. If an index does not match its table, run REINDEX",
                     error.what()),
         error.code());

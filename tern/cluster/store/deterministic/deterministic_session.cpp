@@ -12,7 +12,7 @@
 namespace tern::cluster {
 namespace {
 
-const SqliteConnection& make_deterministic(const SqliteConnection& connection) {
+void make_deterministic(const SqliteConnection& connection) {
     connection.run_script("PRAGMA locking_mode=EXCLUSIVE");
     connection.configure(SQLITE_DBCONFIG_ENABLE_QPSG, true);
     for (const auto& [limit, value] :
@@ -21,7 +21,6 @@ const SqliteConnection& make_deterministic(const SqliteConnection& connection) {
         sqlite().limit(connection.get(), limit, value);
     std::array<const char*, 3> kept{"json_each", "json_tree", nullptr};
     connection.check(sqlite().drop_modules(connection.get(), kept.data()));
-    return connection;
 }
 
 struct CountingEnd {
@@ -34,8 +33,9 @@ struct CountingEnd {
 DeterministicSession::DeterministicSession(SqliteSystem& system, const StorePlace& place,
                                            SqlLimits limits)
     : SqlSession(system, place, limits),
-      guard_(make_deterministic(connection_), system.growth()),
+      guard_(connection_, system.growth()),
       functions_(connection_, system.name(), limits == SqlLimits::strict ? &guard_ : nullptr) {
+    make_deterministic(connection_);
     system.on_read([this] { guard_.on_page_read(); });
 }
 
