@@ -134,7 +134,8 @@ struct Registry : Trio {
                     self.wait(client.poll());
                 meanwhile(client);
                 for (is_done = true;;) self.wait(client.poll());
-            });
+            },
+            {.on_result = [](const cluster::CallResult&) {}});
         caller.start();
         run.await("the caller", kStoryPatienceNs, [&] { return is_done; });
     }

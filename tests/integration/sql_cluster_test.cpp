@@ -85,7 +85,8 @@ TEST_F(SqlCluster, KeepsLittleOfAReplayedLogInMemory) {
     context.ingress_endpoints = kMembers;
     context.ingress_channel = "aeron:udp?term-length=32m";
     const auto client = node::exactly_once_client(context);
-    client->call(std::string(3 << 20, ' '));  // This is longer than the window of a replay.
+    // This is longer than the window of a replay.
+    client->call("SELECT 1" + std::string(3 << 20, ' '));
     const std::string request = "DROP TABLE IF EXISTS t --" + std::string(60'000, ' ');
     for (int i = 0; i < 2500; ++i) client->call(request);
     const auto expect_little_memory = [&](int host) {
@@ -187,6 +188,14 @@ TEST_F(SqlCluster, AloneSeedsANewLogAndNamesItsDamage) {
     EXPECT_THAT(support::expect_exit(*members_.at(0), 1), HasSubstr("Run `tern restore`"));
 }
 
+TEST_F(SqlCluster, CarriesALongScriptAndItsReply) {
+    start_sql(0, "10.77.0.1:9000");
+    const std::string text(400'000, 'x');
+    std::ofstream(path("long.sql")) << "SELECT '" << text << "' AS a";
+    EXPECT_TRUE(run({"tern", "sql", "--file", path("long.sql"), "--endpoints", kMembers}) ==
+                "a\n" + text + "\n");
+}
+
 TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     start_sql(0, "10.77.0.1:9000");
     fill();
@@ -195,19 +204,16 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     for (int i = 1; i < 30; ++i)
         doubling += fmt::format(", a{0} AS (SELECT p.x FROM a{1} p, a{1} q)", i, i - 1);
     const std::vector<std::pair<std::string, const char*>> refusals{
-        {endless + "SELECT count(*) FROM n", "more than 10000000 steps"},
-        {endless + "INSERT INTO t SELECT NULL, 1, zeroblob(60000) FROM n", "steps"},
-        {"UPDATE t SET n = (SELECT count(*) + t.id FROM t AS other)", "steps"},
-        {"UPDATE t SET n = printf('%.2000000000c', 'x')", "steps"},
-        {endless + "SELECT i, zeroblob(60000) FROM n ORDER BY -i", "512 MiB"},
-        {"CREATE TABLE u AS " + endless + "SELECT zeroblob(60000) FROM n", "512 MiB"},
+        {endless + "SELECT count(*) FROM n", "time limit of 5 s"},
+        {endless + "SELECT i, zeroblob(60000) FROM n ORDER BY -i", "the work in parts"},
+        {"CREATE TABLE u AS " + endless + "SELECT zeroblob(60000) FROM n", "the work in parts"},
         {doubling + " SELECT * FROM a29", "too much memory"},
-        {"UPDATE t SET filler = zeroblob(70000)", "too big"},
+        {"UPDATE t SET filler = zeroblob(9000000)", "longer than 8 MiB"},
         {"SELECT * FROM t", "longer than 500 KiB"},
         {"ATTACH 'other.db' AS other", "does not allow"},
-        {"VACUUM INTO 'other.db'", "Nothing was changed"},
+        {"VACUUM INTO 'other.db'", "does not allow"},
         {"SELECT load_extension('other')", "does not allow"},
-        {"DELETE FROM t; SELECT 1", "only one statement"}};
+        {"BEGIN; DELETE FROM t", "needs its COMMIT"}};
     for (const auto& [statement, reason] : refusals) {
         EXPECT_THAT(sql(R"(["UPDATE t SET n = 5 WHERE id = 1", ")" + statement + "\"]", 1),
                     HasSubstr(reason));
@@ -215,7 +221,7 @@ TEST_F(SqlCluster, RefusesWhatExceedsItsLimitsAndLosesNothing) {
     EXPECT_THAT(sql("SELECT count(*) FROM t a, t b WHERE lower(upper(hex(zeroblob(30000 + a.n - "
                     "b.n)))) = ''",
                     1),
-                HasSubstr("more than 5 s"));
+                HasSubstr("time limit of 5 s"));
     for (const char* request :
          {"{", "[1]", R"({"sql": "DELETE FROM t", "arg": []})",
           R"({"sql": "SELECT ?", "args": [[]]})", R"({"sql": "SELECT ?", "args": [{"hex": "0g"}]})",

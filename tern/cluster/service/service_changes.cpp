@@ -8,8 +8,19 @@
 
 namespace tern::cluster {
 
-bool ServiceContainer::Impl::can_replicate_changes() const {
-    return interfaces_.is_state_in_store && (context_.make_service || interfaces_.reads_only_store);
+bool ServiceContainer::Impl::can_replicate_changes() {
+    if (!interfaces_.is_state_in_store) return false;
+    if (changes() != nullptr) return true;
+    if (!context_.make_service && !interfaces_.reads_only_store) return false;
+    // The store passes through the log and a working file, and then into a checkpoint.
+    if (platform_.storage.free_space(context_.cluster_directory) / 3 >=
+        interfaces_.store->file().size())
+        return true;
+    report(
+        Error("log format 5 cannot begin, because this member lacks free disk space for three "
+              "times its store. Add space, and restart it",
+              kGenericError, Severity::warn));
+    return false;
 }
 
 /// Only the instance that runs the entries has a cache that is current.

@@ -185,8 +185,8 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     void on_tables_changed() override { backlog_.confirm(outcomes_->confirmed()); }
 
     // service_changes.cpp
-    /// Whether a new instance of the service can take over, or none is needed.
-    [[nodiscard]] bool can_replicate_changes() const;
+    /// It needs a new instance of the service for each leader, or a service without a cache.
+    [[nodiscard]] bool can_replicate_changes();
     [[nodiscard]] bool may_answer_queries() const;
     int lead_changes(ChangeFlow& flow);
     void renew_service_if_stale();
@@ -307,6 +307,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     // Outcomes.
     OutcomeProgress reported_;
     bool is_report_due_ = false;
+    bool offers_changes_ = false;
 
     // Cluster state.
     SessionMap sessions_;

@@ -9,6 +9,7 @@ void ServiceContainer::Impl::declare_outcomes() {
     if (interfaces_.tables == nullptr) return;
     if (log_position_ == 0) interfaces_.tables->begin_new_log();
     if (interfaces_.is_state_in_store) interfaces_.store->note_running_entries();
+    offers_changes_ = can_replicate_changes();
     outcomes_->accept_until(context_.accepted_outcomes_position);
     if (context_.confirms_replies) outcomes_->confirm_replies();
     backlog_.confirm(outcomes_->confirmed());
@@ -36,7 +37,7 @@ bool ServiceContainer::Impl::report_outcomes() {
 
 OutcomeProgress ServiceContainer::Impl::progress() {
     OutcomeProgress progress = interfaces_.tables->progress(service_version_);
-    if (can_replicate_changes()) progress.newest_format = kChangesFormat;
+    if (offers_changes_) progress.newest_format = kChangesFormat;
     if (!interfaces_.is_state_in_store) return progress;
     progress.store = interfaces_.store->progress(changes() != nullptr && changes()->is_leading());
     if (changes() == nullptr || changes()->stage() == ChangeFlow::Stage::awaiting_format)

@@ -54,7 +54,8 @@ void replace_pages(const WorkingFile& from, WorkingFile& to, FunctionRef<void()>
 StoreImport::StoreImport(const StorePlace& place)
     : place_{.storage = place.storage,
              .path = place.path,
-             .cache_length = std::min<std::int64_t>(place.cache_length, 8 << 20)} {}
+             .cache_length = std::min<std::int64_t>(place.cache_length, 8 << 20)},
+      directory_(place.cluster_directory) {}
 
 bool StoreImport::take(ConstBytes request, Database& store, FunctionRef<void()> progress) {
     if (request.size() <= sizeof(ImportPart)) throw Refusal("the part is malformed");
@@ -86,6 +87,10 @@ void StoreImport::add(const ImportPart& part, ConstBytes pages, Database& store)
         received_.reset();
         if (!has_layout_of_store(pages)) throw Error("the file is no SQLite database for a store");
         check_tables(store);
+        // It is in the log twice, and in two working files and a checkpoint.
+        if (place_.storage != nullptr &&
+            place_.storage->free_space(directory_) / 5 < part.file_length)
+            throw Error("the leader needs free disk space for five times the file");
         received_ = make_database(place_);
     }
     if (part.offset != received_->pages().file().size()) throw Error("a part is missing");

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <string>
 
 #include "tern/base/function_ref.hpp"
 #include "tern/cluster/store/database.hpp"
@@ -34,6 +35,7 @@ class StoreImport {
     void copy_own_tables(Database& store, FunctionRef<void()> progress);
 
     StorePlace place_;
+    std::string directory_;
     ImportPart first_;
     std::unique_ptr<Database> received_;
 };

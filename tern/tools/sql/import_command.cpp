@@ -69,13 +69,16 @@ std::unique_ptr<platform::File> open_prepared(const platform::Platform& platform
 void send_import(platform::File& file, const ImportOptions& options,
                  const platform::Platform& platform, Progress& bar) {
     constexpr std::int64_t kPage = cluster::Database::kPageLength;
-    CallingClient client(options.service);
+    std::int64_t most = 256 * kPage;
+    ServiceOptions service = options.service;
+    service.request_length = static_cast<std::size_t>(most + kPage);
+    CallingClient client(service);
     cluster::ImportPart part{.id = platform.random.next_u64(),
                              .file_length = file.size(),
                              .replaces_rows = options.replaces ? 1U : 0U};
     bar.begin("Importing", part.file_length, Progress::Unit::bytes);
     std::string request;
-    for (std::int64_t most = 256 * kPage; part.offset < part.file_length; bar.set(part.offset)) {
+    for (; part.offset < part.file_length; bar.set(part.offset)) {
         const std::int64_t length = std::min(most, part.file_length - part.offset);
         request.clear();
         cluster::append_packed(request, part);

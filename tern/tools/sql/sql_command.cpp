@@ -104,16 +104,21 @@ std::string make_sql_request(const SqlOptions& options) {
         .dump();
 }
 
+std::string read_any_store(cluster::ExactlyOnceClient& client, std::string_view request) try {
+    RemoteStore store(client);
+    return run_sql_request(store, request);
+} catch (const cluster::Refusal& refusal) {
+    return std::string(refusal.reply());
+}
+
 std::string send_sql_request(const SqlOptions& options) {
     const std::string request = make_sql_request(options);
     auto& stop = platform::posix::ShutdownSignal::of_process();
-    CallingClient client(options.service, [&] { return !stop.is_raised(); });
-    if (options.reads_store) try {
-            RemoteStore store(client.cluster());
-            return run_sql_request(store, request);
-        } catch (const cluster::Refusal& refusal) {
-            return std::string(refusal.reply());
-        }
+    ServiceOptions service = options.service;
+    service.request_length = request.size();
+    service.reply_length = kMaxSqlReplyLength;
+    CallingClient client(service, [&] { return !stop.is_raised(); });
+    if (options.reads_store) return read_any_store(client.cluster(), request);
     if (only_selects(*options.statement) && request.size() <= cluster::kMaxQueryLength) {
         try {
             return client.cluster().query(request);

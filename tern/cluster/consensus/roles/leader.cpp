@@ -85,6 +85,7 @@ int Leader::append() {
         return ingress_.is_refusing() ? ingress_.poll() : 0;
     }
     if (awaits_service()) return 0;
+    has_appended_ = true;
     int work = core_.outcomes.continue_backfill() ? 1 : 0;
     const auto timestamp = core_.cluster_time();
     work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
@@ -185,8 +186,10 @@ int Leader::slow_tick(const ClusterNow& now) {
     core_.leader_log->poll_destinations(now.monotonic_ns, core_.errors);
     check_quorum(now.monotonic_ns);
     check_space(now.monotonic_ns);
-    // The ingress is not read meanwhile, so no client's silence counts.
-    if (awaits_service()) core_.sessions.refresh_activity(now.monotonic_ns);
+    // No client's silence counts while a slow service keeps the ingress from being read.
+    if (std::exchange(has_appended_, false) || !awaits_service()) appended_ns_ = now.monotonic_ns;
+    if (now.monotonic_ns - appended_ns_ > core_.ctx.session_timeout_ns / 4)
+        core_.sessions.refresh_activity(now.monotonic_ns);
     if (core_.state() == ModuleState::active && core_.has_quorum() && !is_draining_) {
         // After this much silence a successor may have been elected, and clients ask every member.
         const auto silence_ns = core_.ctx.suspicion_timeout_ns;

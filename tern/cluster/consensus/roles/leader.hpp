@@ -87,8 +87,10 @@ class Leader final : private LeaderControls {
     LeadershipTransfer transfer_{core_, dispatcher_};
     VersionRaise raise_{core_, transfer_, dispatcher_};
     MembershipChanges changes_{core_};
-    bool is_aborting_ = false;  // no commands are appended while the log is being committed
-    bool is_draining_ = false;  // A snapshot waits until every entry has its changes.
+    bool is_aborting_ = false;   // no commands are appended while the log is being committed
+    bool is_draining_ = false;   // A snapshot waits until every entry has its changes.
+    bool has_appended_ = false;  // or tried to, since the last slow tick
+    std::int64_t appended_ns_ = core_.now_ns();
     bool is_ingress_drained_ = false;
     bool is_stopping_ = false;
     std::optional<std::int64_t> settling_since_ns_;
