@@ -168,7 +168,8 @@ class ClusterRollbackWithCalls : public ClusterRollback,
         }
     }
     [[nodiscard]] bool has_new_format() const {
-        return (rig_.output(0) + rig_.output(1) + rig_.output(2)).contains("the log has format 4");
+        return (rig_.output(0) + rig_.output(1) + rig_.output(2))
+            .contains(is_sql() ? "the log has format 5" : "the log has format 4");
     }
 
   private:
