@@ -97,7 +97,7 @@ struct Registry : Trio {
             {.timeout_ns = kStoryPatienceNs});
         caller.start();
         run.await("a result", kStoryPatienceNs, [&] {
-            start_all();
+            if (is_supervised) start_all();
             return result && !caller.is_running();
         });
         return *result;
@@ -158,6 +158,7 @@ struct Registry : Trio {
     }
 
     Program& program;
+    bool is_supervised = true;
 };
 
 TEST(ReplicatedChanges, EachCommandRunsOnceAndACacheIsNeverStale) {
@@ -238,6 +239,17 @@ TEST(ReplicatedChanges, ACommandThatKillsLeadersFailsAfterTwo) {
         registry.expect(std::to_string(program.deaths), "2");
         registry.add_people(1);
         registry.expect(registry.ask("cached", true), "2");
+    });
+}
+
+TEST(ReplicatedChanges, OnlyTheLeaderRunsTheFirstCommandOfANewCluster) {
+    expect_to_work([](sim::Run& run) {
+        Program program;
+        Registry registry(run, program);
+        registry.lose(*registry.second, false);
+        registry.is_supervised = false;
+        registry.add_people(1);
+        registry.expect(std::to_string(program.runs), "1");
     });
 }
 

@@ -16,7 +16,8 @@ constexpr std::int64_t kFreshVoteIntervals = 3;
 }  // namespace
 
 void OutcomeLog::begin_term() {
-    term_ = {.elapsed_at_ns = replica_.now_ns(),
+    term_ = {.begun_ns = replica_.now_ns(),
+             .elapsed_at_ns = replica_.now_ns(),
              .settled_position = replica_.log_publisher.position()};
     seen_revision_ = 0;
 }
@@ -78,12 +79,20 @@ bool OutcomeLog::begin_format(std::int64_t timestamp) {
 }
 
 /// Every member must have said that it is ready, because one that is down may still run the
-/// previous release.
+/// previous release. A new cluster with a store waits only briefly for a silent member.
 std::int32_t OutcomeLog::common_format() const {
+    const std::int64_t wait_ns = kFreshVoteIntervals * replica_.ctx.leader_heartbeat_interval_ns;
+    const bool has_waited = replica_.now_ns() - term_.begun_ns >= wait_ns;
+    return has_waited && awaits_changes_format() ? kChangesFormat : common_format(0);
+}
+
+std::int32_t OutcomeLog::common_format(std::int32_t presumed) const {
     std::int32_t common = std::min(replica_.ctx.log_format, replica_.reports.newest_format());
     for (const Peer& peer : standing_.peers().all()) {
-        if (!planted(Fault::format_begun_early))
-            common = std::min(common, peer.status ? peer.status->log_format : 0);
+        if (planted(Fault::format_begun_early)) continue;
+        const std::int32_t stated = peer.status ? peer.status->log_format : 0;
+        const bool has_reported = peer.status && peer.status->versions;
+        common = std::min(common, has_reported ? stated : std::max(stated, presumed));
     }
     return common;
 }

@@ -33,6 +33,11 @@ class OutcomeLog {
     }
     /// Whether format 5 is in force at the end of the log.
     [[nodiscard]] bool logs_changes() const noexcept { return format() >= kChangesFormat; }
+    /// Whether commands should wait for format 5, because every member would run them before it.
+    [[nodiscard]] bool awaits_changes_format() const {
+        return !logs_changes() && is_new() && find_obstacle().empty() &&
+               common_format(kChangesFormat) >= kChangesFormat;
+    }
     /// Whether every entry has its changes in the log, if it needs any.
     [[nodiscard]] bool is_covered() const noexcept {
         return !logs_changes() || replica_.changes.covers(replica_.log_publisher);
@@ -72,6 +77,7 @@ class OutcomeLog {
         std::int64_t arrival_ns = 0;
     };
     struct Term {
+        std::int64_t begun_ns = 0;
         bool has_begun_format = false;
         std::int32_t format = 0;  // the latest that this term has begun
         bool wants_snapshot = false;
@@ -95,8 +101,12 @@ class OutcomeLog {
     [[nodiscard]] std::int32_t format() const noexcept {
         return std::max(term_.format, replica_.reports.first().format);
     }
+    /// Whether no client has made a call yet, so that no rolling upgrade depends on this log.
+    [[nodiscard]] bool is_new() const { return !replica_.reports.is_used(); }
     /// The newest format that every member lets the leader begin.
     [[nodiscard]] std::int32_t common_format() const;
+    /// The same, if a member whose services have not reported allows `presumed`.
+    [[nodiscard]] std::int32_t common_format(std::int32_t presumed) const;
     [[nodiscard]] bool log_elapsed(ConstBytes message, std::int64_t now_ns, std::int64_t timestamp);
     [[nodiscard]] bool append_elapsed(std::int64_t now_ns, std::int64_t timestamp);
     /// Says why format 2 cannot begin. It is empty if it can.

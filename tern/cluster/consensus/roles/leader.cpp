@@ -64,7 +64,7 @@ bool Leader::are_changes_committed() const {
 }
 
 bool Leader::awaits_service() const {
-    return is_draining_ ||
+    return is_draining_ || core_.outcomes.awaits_changes_format() ||
            (core_.outcomes.logs_changes() && core_.changes.is_behind(core_.log_publisher));
 }
 
