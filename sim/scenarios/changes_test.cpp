@@ -10,6 +10,7 @@
 #include "sim/actors/calling_actor.hpp"
 #include "sim/scenarios/trio.hpp"
 #include "tern/cluster/service/state_machine.hpp"
+#include "tern/memory/counter_types.hpp"
 
 namespace tern::sim::changes_test {
 namespace {

@@ -69,7 +69,9 @@ class BankModel {
             run_.violation(fmt::format("the timer of the failed transfer {} fired", entry.id));
         if (entry.amount != 0) {
             state.balances.at(static_cast<std::size_t>(entry.target)) += entry.amount;
-            if ((state.balances.at(static_cast<std::size_t>(entry.source)) -= entry.amount) < 0) {
+            auto& source = state.balances.at(static_cast<std::size_t>(entry.source));
+            source -= entry.amount;
+            if (source < 0) {
                 uncovered_.insert(entry.id);
                 return;
             }

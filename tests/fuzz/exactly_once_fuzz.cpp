@@ -11,7 +11,7 @@ using namespace tern;
 
 namespace {
 
-constexpr cluster::ExactlyOnceLimits kLimits{.client_timeout_ns = kNanosPerSecond,
+constexpr cluster::ExactlyOnceLimits kSmallLimits{.client_timeout_ns = kNanosPerSecond,
                                              .max_clients = 3,
                                              .max_bytes_per_client = 256,
                                              .max_bytes = 512};
@@ -38,8 +38,8 @@ void serve(cluster::ReplyTable& table, ConstBytes message, std::int64_t now_ns) 
 /// The input is a series of messages, each after a byte with its length. That byte is also the time
 /// that passes before the message.
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
-    cluster::ReplyTable served(kLimits);
-    cluster::ReplyTable loaded(kLimits);
+    cluster::ReplyTable served(kSmallLimits);
+    cluster::ReplyTable loaded(kSmallLimits);
     bool is_loaded = false;
     ZeroRandom random;
     cluster::CallId last_id = 0;
@@ -56,8 +56,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         now_ns += static_cast<std::int64_t>(length) * kNanosPerMilli;
 
         serve(served, message, now_ns);
-        fuzz::require(served.client_count() <= kLimits.max_clients &&
-                      served.stored_bytes() <= kLimits.max_bytes);
+        fuzz::require(served.client_count() <= kSmallLimits.max_clients &&
+                      served.stored_bytes() <= kSmallLimits.max_bytes);
         if (is_loaded) {
             serve(loaded, message, now_ns);
         } else {
@@ -69,7 +69,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
         window.on_message(message);
     }
     const Records records = save(served);
-    cluster::ReplyTable copy(kLimits);
+    cluster::ReplyTable copy(kSmallLimits);
     for (const auto& record : records) copy.load(record);
     fuzz::require(save(copy) == records);
     return 0;

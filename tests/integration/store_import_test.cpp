@@ -111,7 +111,7 @@ TEST_F(StoreImport, ExportsAnEarlierStateWithoutASnapshot) {
     client({"sql", "CREATE TABLE t AS SELECT random() AS n"});
     const std::string kept = client({"sql", "SELECT n FROM t"});
     client({"sql", "DROP TABLE t"});
-    tool(leader(), {"abort", "--wait"});
+    stop_all();
     const std::string log = run({"tern", "log", data(1), "--json"});
     const auto line = log.rfind('\n', log.rfind("session-open")) + 1;
     const std::int64_t position =
