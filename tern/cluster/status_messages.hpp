@@ -91,6 +91,7 @@ struct ConditionNotice {
     Outage outage = kServing;
     std::uint8_t can_take_over = 0;
     std::int32_t newest_version = -1;  ///< that the member's services implement
+    std::uint8_t store_rule = 0;       ///< 0 no store, 1 every member runs it, 2 the leader does
 
     static constexpr void fields(auto& m, auto& visit) {
         visit("impairments", m.impairments);
@@ -101,6 +102,7 @@ struct ConditionNotice {
         visit("outage", m.outage, kSinceVersion);
         visit("canTakeOver", m.can_take_over, kSinceVersion);
         visit("newestVersion", m.newest_version, kSinceVersion);
+        visit("storeRule", m.store_rule, kSinceVersion);
         visit.data("slowCallback", m.slow_callback);
     }
 };

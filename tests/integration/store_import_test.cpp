@@ -109,6 +109,7 @@ TEST_F(StoreImport, LoadsAWholeDumpOrNothing) {
 TEST_F(StoreImport, ExportsAnEarlierStateWithoutASnapshot) {
     start_all_sql();
     client({"sql", "CREATE TABLE t AS SELECT random() AS n"});
+    EXPECT_THAT(client({"status"}), HasSubstr("The leader runs the service"));
     const std::string kept = client({"sql", "SELECT n FROM t"});
     client({"sql", "DROP TABLE t"});
     stop_all();

@@ -23,6 +23,8 @@ if __name__ == "__main__":
                 token = value(client.query(f"SELECT token FROM calls WHERE id = {number}"))
                 assert row[:2] == [number, token]
             assert value(client.query("SELECT count(*) FROM calls")) == 119
-            assert value(client.query("SELECT count(*) FROM notes WHERE notes MATCH 'note'")) == 3000
+            assert (
+                value(client.query("SELECT count(*) FROM notes WHERE notes MATCH 'note'")) == 3000
+            )
             # The member was killed while it ran this one.
             assert value(client.query("SELECT sum(n) FROM sums")) == 3_000_000

@@ -43,6 +43,7 @@ std::optional<MemberStatus> read_member_status(ConstBytes message) {
             status.outage = notice->outage;
             status.can_take_over = notice->can_take_over != 0;
             status.newest_version = notice->newest_version;
+            status.store_rule = notice->store_rule;
         }
     }
     try {

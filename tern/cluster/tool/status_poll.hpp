@@ -33,6 +33,7 @@ struct MemberStatus {
     /// An earlier release reports none of these three.
     std::optional<Outage> outage{};
     std::optional<bool> can_take_over{};
+    std::uint8_t store_rule = 0;  ///< as in ConditionNotice
     std::int32_t newest_version = -1;
 };
 

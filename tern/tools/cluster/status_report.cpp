@@ -166,6 +166,9 @@ ordered_json status_report(const std::vector<MemberStatus>& statuses) {
         {"level", best.figures.membership_version > 0 ? 1 : 0},
         {"membership_version", best.figures.membership_version},
         {"limits", limits_json(best)},
+        {"store_runs_on", best.store_rule == 0   ? ordered_json()
+                          : best.store_rule == 1 ? ordered_json("every member")
+                                                 : ordered_json("leader")},
         {"members", std::move(members)}};
 }
 
@@ -183,6 +186,10 @@ std::string status_text(const ordered_json& report) {
     }
     if (report.contains("limits") && !report["limits"].is_null())
         text += limits_text(report["limits"]);
+    if (const auto runner = report.value("store_runs_on", ordered_json()); runner == "leader")
+        text += "\nThe leader runs the service, and the log carries the changes of its store.\n";
+    else if (!runner.is_null())
+        text += "\nEvery member runs the service with the store, so it must be deterministic.\n";
     for (const auto& member : report["members"]) {
         const auto outcomes = static_cast<cluster::OutcomeCondition>(
             std::ranges::find(kOutcomeWords, member.value("outcomes", "")) - kOutcomeWords.begin());

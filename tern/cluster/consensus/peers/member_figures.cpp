@@ -43,6 +43,8 @@ MemberFigures figures_of(const ModuleCore& core) {
 }
 
 ConditionNotice condition_notice(const ModuleCore& core, std::string_view slow_callback) {
+    const bool has_store = core.versions.has_store();
+    const int store_rule = !has_store ? 0 : core.reports.first().format < kChangesFormat ? 1 : 2;
     return {.impairments = core.conditions.own().impairments,
             .slow_callback = slow_callback,
             .outcomes = static_cast<std::uint8_t>(core.counters.at(ModuleCounter::outcomes).get()),
@@ -51,7 +53,8 @@ ConditionNotice condition_notice(const ModuleCore& core, std::string_view slow_c
             .outage = core.serving.outage(),
             .can_take_over = static_cast<std::uint8_t>(core.serving.can_take_over()),
             .newest_version =
-                static_cast<std::int32_t>(core.counters.at(ModuleCounter::newest_version).get())};
+                static_cast<std::int32_t>(core.counters.at(ModuleCounter::newest_version).get()),
+            .store_rule = static_cast<std::uint8_t>(store_rule)};
 }
 
 }  // namespace tern::cluster

@@ -47,6 +47,7 @@ class VersionState {
     }
     /// Whether a service understands extended calls.
     [[nodiscard]] bool has_calls() const { return !with_calls_.empty(); }
+    [[nodiscard]] bool has_store() const { return store_service_.has_value(); }
     [[nodiscard]] bool have_all_calls() const { return with_calls_.size() == declared_.size(); }
     /// The service that answers queries. Of several, it is the first. Without one, an operator can
     /// still read a store.
