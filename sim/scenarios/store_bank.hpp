@@ -72,7 +72,7 @@ class BankModel {
             auto& source = state.balances.at(static_cast<std::size_t>(entry.source));
             source -= entry.amount;
             if (source < 0) {
-                uncovered_.insert(entry.id);
+                may_fail_.insert(entry.id);
                 return;
             }
             state.pending.insert(entry.id);
@@ -105,8 +105,10 @@ class BankModel {
         if (states_[token].transfer != id)
             run_.violation(fmt::format("transfer {} was told another reply", id));
     }
+    /// A leader may have died while it ran this transfer, which can make it fail (CHG-8).
+    void on_interrupted(std::int64_t id) { may_fail_.insert(id); }
     void on_failure(std::int64_t id) {
-        if (!uncovered_.contains(id) || results_.emplace(id, false).first->second)
+        if (!may_fail_.contains(id) || results_.emplace(id, false).first->second)
             run_.violation(fmt::format("transfer {} was told the wrong result", id));
     }
     void on_event(const cluster::ServiceEvent& event) {
@@ -154,7 +156,7 @@ class BankModel {
     std::int64_t latest_ = 0;
     std::int64_t seen_ = 0;
     std::set<std::int64_t> path_{0};  // the tokens up to that one
-    std::set<std::int64_t> uncovered_;
+    std::set<std::int64_t> may_fail_;
     std::map<std::int64_t, bool> results_;
     std::int64_t position_ = 1;
     bool has_long_run_ = false;
@@ -176,8 +178,13 @@ class BankService final : public cluster::StoredStateMachine {
         enable_queries();
         enable_events({.max_bytes = 200 << 10, .drops_when_full = true});
     }
+    ~BankService() override { model_.on_interrupted(latest_); }
+    BankService(const BankService&) = delete;
+    BankService& operator=(const BankService&) = delete;
+
     void on_message(cluster::ClientSession* sender, ConstBytes message) override {
         const auto transfer = tern::load<BankTransfer>(message.data());
+        latest_ = transfer.id;
         const std::int64_t token = observe(transfer);
         if (transfer.is_long()) store().execute("UPDATE accounts SET photo = randomblob(1000)");
         const auto* const add = "UPDATE accounts SET balance = balance + ? WHERE id = ?";
@@ -218,6 +225,7 @@ class BankService final : public cluster::StoredStateMachine {
 
     BankModel& model_;
     const virtual_world::Process& process_;
+    std::int64_t latest_ = 0;
 };
 
 }  // namespace tern::sim

@@ -12,9 +12,9 @@ using namespace tern;
 namespace {
 
 constexpr cluster::ExactlyOnceLimits kSmallLimits{.client_timeout_ns = kNanosPerSecond,
-                                             .max_clients = 3,
-                                             .max_bytes_per_client = 256,
-                                             .max_bytes = 512};
+                                                  .max_clients = 3,
+                                                  .max_bytes_per_client = 256,
+                                                  .max_bytes = 512};
 using Records = std::vector<std::vector<std::byte>>;
 
 struct ZeroRandom final : platform::Random {
