@@ -19,12 +19,14 @@ int ChangeLog::poll(LogPublisher& log, std::int64_t term_id, std::int64_t timest
         waiting_.clear();
         covered_position_ = 0;
     }
-    int work = 0;
-    for (; !waiting_.empty() && log.append_changes(waiting_.front().entry, timestamp); ++work) {
+    if (waiting_.empty()) return 0;
+    const std::int64_t before = log.position();
+    while (!waiting_.empty() && log.append_changes(waiting_.front().entry, timestamp)) {
         covered_position_ = std::max(covered_position_, waiting_.front().covered_position);
         waiting_.pop_front();
     }
-    return work;
+    // A refused entry may have left a fence or padding, which the archive must be woken for.
+    return log.position() != before ? 1 : 0;
 }
 
 }  // namespace tern::cluster

@@ -19,7 +19,7 @@ class ChangeLog {
     /// It never refuses an entry, because the service would then wait without reading the log,
     /// which could keep the log back pressured. The service limits how much it sends.
     void on_changes(const ChangeEntry& entry, ConstBytes message);
-    /// Appends the entries of this term, and drops those of another. Returns how many it appended.
+    /// Appends the entries of this term, and drops those of another. Returns 1 if the log grew.
     int poll(LogPublisher& log, std::int64_t term_id, std::int64_t timestamp);
 
     /// The entries of the current term up to this position have their changes in the log.
