@@ -1,7 +1,7 @@
 #include "tern/cluster/service/fatal_entries.hpp"
 
-#include <algorithm>
 #include <atomic>
+#include <optional>
 
 #include "tern/base/planted_fault.hpp"
 #include "tern/platform/try_open_mapped.hpp"
@@ -12,6 +12,8 @@ namespace {
 constexpr std::size_t kMaxSuspects = 16;
 /// A later call with the same key and command may be a new one.
 constexpr std::int64_t kSuspicionMs = 600'000;
+/// In the place of a term: the same member has died twice in the entry.
+constexpr std::int64_t kDiedTwice = -2;
 
 }  // namespace
 
@@ -28,6 +30,8 @@ FatalEntries::FatalEntries(platform::Storage& storage, const std::string& cluste
     if (last.identity != 0 &&
         (last.identity != own_.identity || last.time_ms - kSuspicionMs > own_.time_ms))
         own_ = last;
+    else if (last.identity != 0)
+        own_.term_id = kDiedTwice;
     store(running_.data() + sizeof(Suspect), own_);
     end();
     if (own_.identity != 0) add(own_);
@@ -38,15 +42,19 @@ void FatalEntries::add(const Suspect& suspect) {
     suspects_.push_back(suspect);
 }
 
-bool FatalEntries::begin(std::uint64_t identity, std::int64_t time_ms) {
+bool FatalEntries::begin(std::uint64_t identity, std::int64_t time_ms, bool has_caller) {
     const Suspect entry{static_cast<std::int64_t>(identity | 1U), term_id_, time_ms};
-    const auto has_ended_two_terms = [&](const Suspect& suspect) {
-        return suspect.identity == entry.identity && suspect.term_id < previous_term_id_ &&
-               time_ms - kSuspicionMs <= suspect.time_ms;
-    };
-    if (std::ranges::any_of(suspects_, has_ended_two_terms) &&
-        !planted(Fault::fatal_command_repeated))
-        return false;
+    std::optional<std::int64_t> first_term_id;
+    for (const Suspect& suspect : suspects_) {
+        if (suspect.identity != entry.identity || time_ms - kSuspicionMs > suspect.time_ms ||
+            planted(Fault::fatal_command_repeated))
+            continue;
+        if (suspect.term_id == kDiedTwice ||
+            suspect.term_id != first_term_id.value_or(suspect.term_id) ||
+            (has_caller && suspect.term_id < previous_term_id_))
+            return false;
+        first_term_id = suspect.term_id;
+    }
     store(running_.data(), entry);
     std::atomic_signal_fence(std::memory_order_seq_cst);
     return true;

@@ -29,8 +29,9 @@ class FatalEntries {
     }
 
     /// Returns false if the entry must fail without running. Any one leader may die for another
-    /// reason, so a second must have failed to finish it.
-    [[nodiscard]] bool begin(std::uint64_t identity, std::int64_t time_ms);
+    /// reason, so a second must have failed to finish it. Without a caller, who could try again,
+    /// the second must have died in it too.
+    [[nodiscard]] bool begin(std::uint64_t identity, std::int64_t time_ms, bool has_caller);
     void end() noexcept;
 
   private:

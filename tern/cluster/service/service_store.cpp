@@ -98,7 +98,8 @@ std::uint64_t ServiceStore::transact(FunctionRef<void()> entry) {
     if (outcomes_.recorded == nullptr || !fatal_) return database_->transact(now, entry);
     const std::uint64_t place = mix_word(mix_word(0, static_cast<std::uint64_t>(now.log_position)),
                                          static_cast<std::uint64_t>(now.epoch_ms));
-    if (!fatal_->begin(calls_.identity().value_or(place), now.epoch_ms)) {
+    const auto call = calls_.identity();
+    if (!fatal_->begin(call.value_or(place), now.epoch_ms, call.has_value())) {
         throw Error(
             "it was not run, because a leader has died while running it, and the next has not "
             "finished it either. Look for the cause in the logs of those members");
