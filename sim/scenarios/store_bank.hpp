@@ -1,7 +1,7 @@
 #pragma once
 // A bank whose state is in a store, and a model in memory that its rows must match.
-// Each run of an entry draws a random token, so the model can tell apart what several leaders have
-// computed. All that clients are told must lie on one path through the resulting tree of states.
+// Each run of an entry draws a random token, so the model can distinguish what several leaders have
+// computed. Every reply to a client must lie on one path through the resulting tree of states.
 
 #include <fmt/format.h>
 
