@@ -140,7 +140,12 @@ TEST_F(Security, AnOperatorChangesTheMembersFromAnotherMachine) {
         return nlohmann::json::parse(
             ask({"admin", "snapshot", "--json"}, ops))["snapshot_position"];
     };
-    EXPECT_EQ(position(), position());
+    // An unchanged log needs no second snapshot, but the verdict on the call can come in between.
+    int changes = 0;
+    for (auto last = position(), next = position(); last != next; next = position()) {
+        ASSERT_LE(++changes, 4);
+        last = next;
+    }
     await_log(0, "ops (operator) asks to take a snapshot");
     ask({"admin", "raise-level"}, ops);
     ask({"admin", "add-member", "3=10.77.0.4:9000"}, ops);
