@@ -1,6 +1,7 @@
 """Runs the programs of the benchmarks in this directory."""
 
 import re
+import signal
 import socket
 import subprocess
 import sys
@@ -13,6 +14,18 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 PEERS = ROOT / "build/peers"
 PORTS_PER_MEMBER = 30
+
+
+def run_bench(name: str, main: Callable[[], int | None]) -> None:
+    """A signal unwinds `main`, so that it stops what it has started."""
+    for stop in [signal.SIGTERM, signal.SIGHUP]:
+        signal.signal(stop, signal.default_int_handler)
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        sys.exit(130)
+    except (OSError, subprocess.SubprocessError) as error:
+        sys.exit(f"bench {name}: {error}")
 
 
 def find_tern(given: Path | None) -> str:

@@ -7,14 +7,13 @@ The memory is the most that a member has had resident, with its default cache of
 import argparse
 import json
 import re
-import signal
 import subprocess
 import sys
 import time
 from contextlib import ExitStack
 from pathlib import Path
 
-from bench_common import ROOT, Members, output_of
+from bench_common import ROOT, Members, output_of, run_bench
 
 TERN = ROOT / "build/release/bin/tern"
 PATIENCE_S = 1800
@@ -68,11 +67,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    for stop in [signal.SIGTERM, signal.SIGHUP]:
-        signal.signal(stop, signal.default_int_handler)
-    try:
-        main()
-    except KeyboardInterrupt:
-        sys.exit(130)
-    except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"bench import: {error}")
+    run_bench("import", main)

@@ -13,7 +13,7 @@ import tempfile
 from pathlib import Path
 from statistics import median
 
-from bench_common import find_tern, output_of
+from bench_common import find_tern, output_of, run_bench
 from bench_hosts import Hosts
 from bench_hosts_check import check
 
@@ -79,11 +79,4 @@ def main() -> int:
 
 
 if __name__ == "__main__":
-    for number in [signal.SIGTERM, signal.SIGHUP]:
-        signal.signal(number, signal.default_int_handler)
-    try:
-        sys.exit(main())
-    except KeyboardInterrupt:
-        sys.exit(130)
-    except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"bench links: {error}")
+    run_bench("links", main)

@@ -6,7 +6,6 @@ median of the rounds' ratios to the better of the two bare programs.
 
 import argparse
 import json
-import signal
 import subprocess
 import sys
 import time
@@ -16,7 +15,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 from statistics import median
 
-from bench_common import ROOT, Members, output_of
+from bench_common import ROOT, Members, output_of, run_bench
 
 TERN = ["single", "shared"]
 BARE = ["thread", "direct"]
@@ -115,11 +114,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    for stop in [signal.SIGTERM, signal.SIGHUP]:
-        signal.signal(stop, signal.default_int_handler)
-    try:
-        main()
-    except KeyboardInterrupt:
-        sys.exit(130)
-    except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"bench paced: {error}")
+    run_bench("paced", main)

@@ -11,7 +11,6 @@ import json
 import os
 import pwd
 import re
-import signal
 import subprocess
 import sys
 import tempfile
@@ -22,7 +21,7 @@ from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
 
-from bench_common import ROOT, Members, output_of, port_block
+from bench_common import ROOT, Members, output_of, port_block, run_bench
 
 MEMBER = ROOT / "build/release/bin/store_member"
 RATE, LATENCY, ECHO = "transactions/s", "transaction p50, µs", "echo call p50, µs"
@@ -203,11 +202,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    for stop in [signal.SIGTERM, signal.SIGHUP]:
-        signal.signal(stop, signal.default_int_handler)
-    try:
-        main()
-    except KeyboardInterrupt:
-        sys.exit(130)
-    except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"bench store: {error}")
+    run_bench("store", main)

@@ -21,7 +21,6 @@ import json
 import mmap
 import os
 import re
-import signal
 import subprocess
 import sys
 import threading
@@ -33,7 +32,7 @@ from contextlib import ExitStack, closing, contextmanager
 from pathlib import Path
 from statistics import median
 
-from bench_common import ROOT, Members, output_of
+from bench_common import ROOT, Members, output_of, run_bench
 
 PROGRAMS = Path(os.environ.get("TERN_BENCH_PROGRAMS", ROOT / "build/release/bin"))
 TERN, MEMBER, BARE = (PROGRAMS / name for name in ["tern", "store_member", "event_quorum"])
@@ -317,11 +316,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    for stop in [signal.SIGTERM, signal.SIGHUP]:
-        signal.signal(stop, signal.default_int_handler)
-    try:
-        main()
-    except KeyboardInterrupt:
-        sys.exit(130)
-    except (OSError, subprocess.SubprocessError) as error:
-        sys.exit(f"bench store-size: {error}")
+    run_bench("store-size", main)
