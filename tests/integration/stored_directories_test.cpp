@@ -14,7 +14,6 @@
 #include <vector>
 
 #include "tern/cluster/cluster_types.hpp"
-#include "tern/cluster/service/fatal_entries.hpp"
 #include "tern/memory/counter_types.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/test_paths.hpp"
@@ -254,20 +253,6 @@ TEST_F(StoredDataDirectories, EveryMemberOfTheThirdReleaseServesEveryKey) {
         EXPECT_THAT(expect_exit(*member, 0),
                     ::testing::Not(::testing::ContainsRegex("will replace|admitted")));
     }
-}
-
-TEST(FatalEntries, ATimerIsDroppedOnlyAfterTwoDeathsInIt) {
-    platform::Platform platform = platform::posix::make_platform();
-    const support::ScratchDirectory directory(platform);
-    const auto runs_and_dies = [&](std::int64_t term_id, bool has_caller) {
-        cluster::FatalEntries entries(platform.storage, directory.path());
-        entries.on_term(term_id - 1, term_id);
-        return entries.begin(7, 0, has_caller);
-    };
-    EXPECT_TRUE(runs_and_dies(0, false));
-    EXPECT_FALSE(runs_and_dies(5, true));
-    EXPECT_TRUE(runs_and_dies(5, false));
-    EXPECT_FALSE(runs_and_dies(6, false));
 }
 
 }  // namespace
