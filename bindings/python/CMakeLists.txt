@@ -1,4 +1,4 @@
-# Builds the contents of the wheel: the cffi module, libtern.so beside it, and the tern program.
+# Builds the contents of the wheel: two extension modules, libtern.so beside them, and the tern program.
 # pip runs this file through scikit-build-core.
 cmake_minimum_required(VERSION 3.25)
 project(tern_cluster LANGUAGES C)
@@ -51,13 +51,16 @@ add_custom_command(OUTPUT _native.c
     COMMAND Python::Interpreter ${PROJECT_SOURCE_DIR}/generate_native.py ${header} _native.c
     DEPENDS generate_native.py ${header} VERBATIM)
 Python_add_library(_native MODULE _native.c)
-add_dependencies(_native stripped_files)
-target_include_directories(_native PRIVATE ${root})
-target_link_libraries(_native PRIVATE libtern)
-# cffi uses only the stable ABI, so one wheel serves every later version of Python.
-set_target_properties(_native PROPERTIES SUFFIX .abi3.so INSTALL_RPATH $ORIGIN)
+Python_add_library(_sql MODULE sql_module.c)
+foreach(module _native _sql)
+    add_dependencies(${module} stripped_files)
+    target_include_directories(${module} PRIVATE ${root})
+    target_link_libraries(${module} PRIVATE libtern)
+    # Both use only the stable ABI, so one wheel serves every later version of Python.
+    set_target_properties(${module} PROPERTIES SUFFIX .abi3.so INSTALL_RPATH $ORIGIN)
+endforeach()
 
-install(TARGETS _native DESTINATION tern_cluster)
+install(TARGETS _native _sql DESTINATION tern_cluster)
 install(FILES ${stripped}/libtern.so.1 DESTINATION tern_cluster)
 install(PROGRAMS ${stripped}/tern DESTINATION ${SKBUILD_SCRIPTS_DIR})
 install(FILES ${root}/LICENSE DESTINATION ${SKBUILD_METADATA_DIR}/licenses)
