@@ -28,8 +28,7 @@ void patch_between_halves(ConstBytes input) {
     fuzz::require(encoded.size() <= PagePatch::kMaxLength && encoded.empty() == (before == after));
     if (encoded.empty()) return;
     PackedReader reader(as_bytes(encoded), "the patch");
-    StorePage restored;
-    fuzz::require(PagePatch::read(reader).apply(before, restored) && restored == after);
+    fuzz::require(PagePatch::read(reader).apply(before) && before == after);
 }
 
 }  // namespace

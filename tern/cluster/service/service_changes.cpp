@@ -32,12 +32,27 @@ int ServiceContainer::Impl::lead_changes(ChangeFlow& flow) {
     if (state_ != State::active || leadership_term_id_ == joined_term_id_) return 0;
     if (!flow.is_leading()) flow.lead(platform_.clock);
     read_ahead(flow);
-    renew_service_if_stale();
-    int work = flow.run() ? 1 : 0;
-    renew_service_if_stale();
+    // While calls are queued, several runs share the sends, the writes and the syncs of all
+    // members.
+    constexpr std::int64_t kTurnNs = 4 * kNanosPerMilli;
+    constexpr int kMaxRuns = 16;  // Time stands still in the simulator.
+    const std::int64_t end_ns = platform_.clock.nano_time() + kTurnNs;
+    int work = 0;
+    for (int runs = 0; runs < kMaxRuns; ++runs) {
+        renew_service_if_stale();
+        const bool has_run = flow.run();
+        renew_service_if_stale();
+        work += (has_run ? 1 : 0) + send_changes(flow);
+        if (!has_run || was_callback_slow_ || platform_.clock.nano_time() >= end_ns) break;
+    }
+    return work;
+}
+
+int ServiceContainer::Impl::send_changes(ChangeFlow& flow) {
     const auto max_length = static_cast<std::size_t>(
         std::min(module_->max_message_length(),
                  logbuffer::max_message_length(log_image_->term_buffer_length())));
+    int work = 0;
     // The module always reads its stream, so a full one counts as work for the next duty cycle.
     for (ConstBytes entry; !(entry = flow.next_entry(max_length)).empty(); flow.on_sent()) {
         ++work;

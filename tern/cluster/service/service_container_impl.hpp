@@ -191,6 +191,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     int lead_changes(ChangeFlow& flow);
     void renew_service_if_stale();
     void read_ahead(ChangeFlow& flow);
+    int send_changes(ChangeFlow& flow);
 
     // service_log.cpp
     void begin_join();

@@ -50,14 +50,18 @@ std::uint64_t ServiceStore::schema_hash(std::int32_t version) const {
     return hash;
 }
 
-Database::Moment ServiceStore::moment() const {
+Database::Moment ServiceStore::moment() {
     const std::int64_t position = cluster_.log_position();
-    const bool is_random = is_replicating_ && place_.random != nullptr;
+    auto seed = static_cast<std::uint64_t>(position);
+    // A seed takes a system call, so the entries of a run continue from the first one's.
+    if (is_replicating_ && place_.random != nullptr) {
+        seed = is_turn_seeded_ ? 0 : place_.random->next_u64();
+        is_turn_seeded_ = outcomes_.recorded != nullptr;
+    }
     return {.log_position = position,
             .epoch_ms = cluster_.time() / (kNanosPerMilli / nanos_per(cluster_.time_unit())),
             .time_limit_ns = place_.time_limit_ns,
-            .random_seed =
-                is_random ? place_.random->next_u64() : static_cast<std::uint64_t>(position)};
+            .random_seed = seed};
 }
 
 void ServiceStore::apply(FunctionRef<void()> entry, FunctionRef<void(ConstBytes)> emit) {
@@ -145,6 +149,7 @@ void ServiceStore::hold(bool is_holding) {
 
 void ServiceStore::begin_turn(Outcomes outcomes) noexcept {
     outcomes_ = outcomes;
+    is_turn_seeded_ = false;
     cluster_.hold_effects(outcomes.held);
 }
 

@@ -104,7 +104,7 @@ class ServiceStore {
   private:
     [[nodiscard]] bool exists_in(std::int32_t version) const noexcept;
     [[nodiscard]] std::uint64_t schema_hash(std::int32_t version) const;
-    [[nodiscard]] Database::Moment moment() const;
+    [[nodiscard]] Database::Moment moment();
     void update_schema();
     void run_deterministic_scripts(std::int32_t version);
     [[noreturn]] void stop_at_script(std::int32_t version, std::string_view cause) const;
@@ -129,6 +129,7 @@ class ServiceStore {
     bool is_holding_ = false;
     bool is_replicating_ = false;
     Outcomes outcomes_;
+    bool is_turn_seeded_ = false;
     std::optional<FatalEntries> fatal_;
     StoreImport import_{place_};
     bool has_bypassed_service_ = false;

@@ -19,15 +19,14 @@ StorePlace place_of_series(StorePlace place) {
 }
 
 bool apply_patches(ConstBytes patches, std::uint32_t page_count, WorkingFile& file) {
-    StorePage before;
-    StorePage after;
     for (PackedReader reader(patches, "a change entry"); !reader.rest().empty();) {
         const PagePatch patch = PagePatch::read(reader);
         reader.require(patch.number < page_count, "a page lies beyond the store's end");
-        if (!patch.replaces_page) file.read_page_or_zeros(patch.number, before);
-        if (patch.number == 0) clear_own_counters(before);
-        if (!patch.apply(before, after)) return false;
-        file.write(patch.number * WorkingFile::kPageLength, after);
+        // A page that is replaced need not be read.
+        if (patch.replaces_page) file.write(patch.number * WorkingFile::kPageLength, StorePage{});
+        StorePage& page = file.edit(patch.number);
+        if (patch.number == 0) clear_own_counters(page);
+        if (!patch.apply(page)) return false;
     }
     return true;
 }

@@ -81,10 +81,8 @@ TEST_F(ChangeSeriesTest, PatchesRestoreAnyEditAndStayShort) {
             continue;
         }
         PackedReader reader(as_bytes(encoded), "the patch");
-        StorePage restored;
-        ASSERT_TRUE(PagePatch::read(reader).apply(before, restored));
-        ASSERT_EQ(restored, after);
-        before = after;
+        ASSERT_TRUE(PagePatch::read(reader).apply(before));
+        ASSERT_EQ(before, after);
     }
 }
 

@@ -39,9 +39,10 @@ void ChangedPages::append_patch(std::string& patches, std::uint32_t number,
                                 StorePage* before) const {
     if (number * WorkingFile::kPageLength >= file_.size()) return;  // Its transaction was undone.
     StorePage after;
+    if (number != 0) return PagePatch::append(patches, number, before, file_.view(number, after));
     file_.read_page_or_zeros(number, after);
-    if (number == 0) clear_own_counters(after);
-    if (number == 0 && before != nullptr) clear_own_counters(*before);
+    clear_own_counters(after);
+    if (before != nullptr) clear_own_counters(*before);
     PagePatch::append(patches, number, before, after);
 }
 

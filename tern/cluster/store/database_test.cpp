@@ -403,6 +403,32 @@ TEST_F(StoreDatabase, PutsThePagesOfAFailedCheckpointIntoTheNext) {
     EXPECT_TRUE(saved(*db_) == before);
 }
 
+TEST_F(StoreDatabase, ReadsTheLatestCheckpointThroughItsRecentPages) {
+    place_.cache_length = 64 << 20;
+    use_checkpoints();
+    db_->replicate_changes();
+    fill(6000);  // That is more than SQLite's own cache holds.
+    for (const std::int64_t value : {1, 2, 3}) {
+        write("UPDATE t SET a = ?", value);
+        begin_checkpoint();
+        await_checkpoint();
+        EXPECT_EQ(db_->execute("SELECT sum(a) FROM t").value().integer(), 6000 * value);
+    }
+    host_.disk().fail_next(platform::sim::DiskOperation::read, "", EIO);
+    EXPECT_EQ(db_->execute("SELECT sum(a) FROM t").value().integer(), 18'000);
+}
+
+TEST_F(StoreDatabase, FailsATransactionThatWouldNotFitOnTheDisk) {
+    use_checkpoints();
+    db_->replicate_changes();
+    fill(16'000);
+    host_.disk().options().capacity = 32 << 20;
+    for (const char* sql : {"UPDATE t SET b = randomblob(500)", "INSERT INTO t SELECT * FROM t"})
+        EXPECT_THAT([&] { write(sql); }, ThrowsMessage<SqlError>(HasSubstr("more disk space")));
+    EXPECT_EQ(write("DELETE FROM t WHERE a > 15000").changes, 1000);
+    EXPECT_EQ(count(), 15'000);
+}
+
 TEST_F(StoreDatabase, RewritesItsPagesInBoundedMemoryAndSpace) {
     constexpr int kRows = 3000;
     use_checkpoints();

@@ -20,16 +20,26 @@ std::uint32_t patch_checksum(std::uint32_t number, const StorePage& page) {
     return static_cast<std::uint32_t>(mix_bytes(mix_word(0, number), page));
 }
 
+/// Returns the number of equal bytes from offset `from` of the old page and `at` of the new one.
+std::size_t count_equal_bytes(const StorePage& before, std::size_t from, const StorePage& after,
+                              std::size_t at) {
+    constexpr std::size_t kBlock = 256;
+    const std::byte* const left = before.data() + from;
+    const std::byte* const right = after.data() + at;
+    const std::size_t most = kStorePageLength - std::max(from, at);
+    std::size_t count = 0;
+    while (count + kBlock <= most && std::memcmp(left + count, right + count, kBlock) == 0)
+        count += kBlock;
+    while (count + kPatchWord <= most &&
+           load<std::uint64_t>(left + count) == load<std::uint64_t>(right + count))
+        count += kPatchWord;
+    while (count < most && left[count] == right[count]) ++count;
+    return count;
+}
+
 /// Returns the offset of the first byte from `at` on that differs, or the page's length.
 std::size_t skip_equal_bytes(const StorePage& before, const StorePage& after, std::size_t at) {
-    constexpr std::size_t kBlock = 256;
-    while (at + kBlock <= kStorePageLength && std::memcmp(&before[at], &after[at], kBlock) == 0)
-        at += kBlock;
-    while (at + kPatchWord <= kStorePageLength &&
-           load<std::uint64_t>(&before[at]) == load<std::uint64_t>(&after[at]))
-        at += kPatchWord;
-    while (at < kStorePageLength && before[at] == after[at]) ++at;
-    return at;
+    return at + count_equal_bytes(before, at, after, at);
 }
 
 /// Returns the offset from which the page has moved bytes to `at`, or `at` if it has not.
@@ -48,10 +58,7 @@ std::size_t append_edit(std::string& edits, const StorePage& before, const Store
                         std::size_t at) {
     append_packed(edits, static_cast<std::uint16_t>(at));
     if (const std::size_t from = find_move(before, after, at); from != at) {
-        const auto* const end =
-            std::mismatch(after.begin() + at, after.end(), before.begin() + from, before.end())
-                .first;
-        const auto length = static_cast<std::size_t>(end - &after[at]);
+        const std::size_t length = count_equal_bytes(before, from, after, at);
         append_packed(edits, static_cast<std::uint16_t>(length | kPatchFlag));
         append_packed(edits, static_cast<std::uint16_t>(from));
         return at + length;
@@ -96,9 +103,9 @@ PagePatch PagePatch::read(PackedReader& patches) {
     return patch;
 }
 
-bool PagePatch::apply(const StorePage& before, StorePage& after) const {
-    const StorePage& base = replaces_page ? kPageOfZeros : before;
-    after = base;
+bool PagePatch::apply(StorePage& page) const {
+    if (replaces_page) page = kPageOfZeros;
+    const StorePage before = page;
     for (PackedReader reader(edits, "the patch of a page"); !reader.rest().empty();) {
         const std::size_t at = reader.value<std::uint16_t>();
         const auto word = reader.value<std::uint16_t>();
@@ -106,10 +113,10 @@ bool PagePatch::apply(const StorePage& before, StorePage& after) const {
         const std::size_t from = word >= kPatchFlag ? reader.value<std::uint16_t>() : at;
         reader.require(std::max(at, from) + length <= kStorePageLength, "an edit leaves the page");
         std::ranges::copy(
-            word >= kPatchFlag ? ConstBytes(base).subspan(from, length) : reader.bytes(length),
-            after.begin() + at);
+            word >= kPatchFlag ? ConstBytes(before).subspan(from, length) : reader.bytes(length),
+            page.begin() + at);
     }
-    return patch_checksum(number, after) == checksum;
+    return patch_checksum(number, page) == checksum;
 }
 
 }  // namespace tern::cluster

@@ -20,7 +20,7 @@ struct PagePatch {
     [[nodiscard]] static PagePatch read(PackedReader& patches);
 
     /// Returns false if the result is not the leader's page. Throws Error for a malformed patch.
-    [[nodiscard]] bool apply(const StorePage& before, StorePage& after) const;
+    [[nodiscard]] bool apply(StorePage& page) const;
 
     std::uint32_t number = 0;
     std::uint32_t checksum = 0;

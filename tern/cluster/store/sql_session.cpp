@@ -108,12 +108,6 @@ SqlError SqlSession::run_out_of_memory(bool is_strict) {
     return abort_.emplace("the SQL needs too much memory. Simplify it", SQLITE_ABORT);
 }
 
-SqlError SqlSession::run_out_of_space() {
-    return abort_.emplace(
-        "the SQL needs more than 512 MiB of new or temporary space. Do the work in parts",
-        SQLITE_INTERRUPT);
-}
-
 void SqlSession::require_entry() const {
     if (may_write()) return;
     throw SqlError("the store can be changed only in the callbacks of log entries",

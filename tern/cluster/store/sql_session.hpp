@@ -64,7 +64,6 @@ class SqlSession {
     [[nodiscard]] std::optional<SqlError> attempt(bool is_strict, FunctionRef<void()> action);
     /// Only a strict store survives this.
     SqlError run_out_of_memory(bool is_strict);
-    SqlError run_out_of_space();
     [[nodiscard]] bool may_write() const noexcept {
         return mode_ == SqlMode::entry || mode_ == SqlMode::script;
     }

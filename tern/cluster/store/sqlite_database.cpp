@@ -96,6 +96,8 @@ class SqliteDatabase final : public Database {
         session_.reset();
         has_backfill_.reset();
         system_.write_canonical_pages();
+        system_.pages().keep_recent_pages(std::max<std::int64_t>(
+            (place_.cache_length / SqlSession::kCacheDivisor) - PlainSession::kMaxCacheLength, 0));
     }
 
     bool is_replicating_changes() const noexcept override { return is_plain_; }

@@ -76,6 +76,7 @@ struct SqliteSystem::OpenFile {
             clear_own_counters(first);
             bytes = first;
         }
+        if (self.is_database()) self.system->database_writes_ += length;
         if (!self.is_journal)
             self.system->growth_ += std::max(offset + length - self.file->size(), 0LL);
         if (const Bytes part = self.take_head(offset, bytes); !part.empty())

@@ -35,6 +35,8 @@ class SqliteSystem {
     /// It counts the bytes by which the database and the temporary files have grown. Journals do
     /// not count, so that a large table can be dropped.
     [[nodiscard]] const std::int64_t& growth() const noexcept { return growth_; }
+    /// It counts the bytes that SQLite has written to the database.
+    [[nodiscard]] std::int64_t database_writes() const noexcept { return database_writes_; }
     /// Why SQLite has been given an I/O error, if it has.
     [[nodiscard]] Failure take_failure() noexcept { return std::exchange(failure_, {}); }
     /// SQLite does not report an I/O error during a rollback that it has begun by itself.
@@ -57,6 +59,7 @@ class SqliteSystem {
     sqlite3_vfs vfs_{};
     std::int64_t epoch_ms_ = 0;
     std::int64_t growth_ = 0;
+    std::int64_t database_writes_ = 0;
     std::vector<std::byte> journal_head_;
     bool has_other_writer_ = false;
     bool is_canonical_ = false;

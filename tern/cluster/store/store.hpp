@@ -34,7 +34,7 @@ inline constexpr std::int64_t kMaxSqlStepsPerEntry = 100'000'000;
 inline constexpr std::int64_t kMaxSqlStepsPerQuery = 10'000'000;
 /// The longest statement, value or row with SqlLimits::strict under the deterministic rules.
 inline constexpr std::size_t kStrictSqlLength = std::size_t{64} << 10;
-/// The new and temporary disk space of one entry with SqlLimits::strict.
+/// The new and temporary disk space of one entry with SqlLimits::strict under those rules.
 inline constexpr std::int64_t kMaxStrictSqlGrowth = std::int64_t{512} << 20;
 
 /// Choose `strict` if the service runs SQL that its callers have written. The choice decides what a

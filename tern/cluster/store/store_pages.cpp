@@ -46,6 +46,7 @@ void StorePages::load(std::int64_t position, std::uint64_t id) {
 }
 
 void StorePages::read_from(const PageHash& root) {
+    recent_.clear();
     if (reader_) return reader_->change_root(root);
     // A quarter of this memory is for the upper levels.
     const auto nodes = static_cast<std::size_t>(max_tree_length() / WorkingFile::kPageLength);
@@ -60,8 +61,14 @@ void StorePages::read(std::uint32_t number, StorePage& into) {
     for (const Frozen& each : frozen_ | std::views::reverse) {
         if (each.pages->read_written(number, into)) return;
     }
+    if (!reader_) return into.fill(std::byte{});
+    if (const StorePage* const recent = recent_.find(number)) {
+        into = *recent;
+        return;
+    }
     try {
-        reader_ ? reader_->read(number, into) : into.fill(std::byte{});
+        reader_->read(number, into);
+        recent_.add(number, into);
     } catch (const DamagedPage& damage) {
         // During a long entry, the next checkpoint may have replaced this one. It has the page too.
         const auto next =

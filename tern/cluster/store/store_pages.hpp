@@ -12,6 +12,7 @@
 
 #include "tern/cluster/store/checkpoint/page_pool.hpp"
 #include "tern/cluster/store/checkpoint/store_job.hpp"
+#include "tern/cluster/store/recent_pages.hpp"
 #include "tern/cluster/store/working_file.hpp"
 #include "tern/cluster/store/write_behind.hpp"
 
@@ -26,6 +27,10 @@ class StorePages {
     [[nodiscard]] WorkingFile& file() noexcept { return file_; }
     /// Starts from the checkpoint of the snapshot at this position. The file must be empty.
     void load(std::int64_t position, std::uint64_t id);
+    /// Uses this much further memory for pages that it has read from the checkpoint.
+    void keep_recent_pages(std::int64_t length) {
+        recent_ = RecentPages(static_cast<std::size_t>(length / WorkingFile::kPageLength));
+    }
 
     [[nodiscard]] bool takes_checkpoints() const noexcept { return job_.has_value(); }
     /// One checkpoint may wait for another, so that a snapshot need not wait for a long one.
@@ -57,6 +62,7 @@ class StorePages {
     std::optional<PagePool> pool_;
     Checkpoint latest_;
     std::optional<CheckpointReader> reader_;
+    RecentPages recent_;
     std::deque<Frozen> frozen_;  // The job writes the first.
     Job running_ = Job::none;
     std::optional<StoreJob> job_;

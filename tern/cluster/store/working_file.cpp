@@ -41,13 +41,26 @@ void for_each_page_part(std::int64_t offset, Span bytes, const Action& action) {
 /// It caches nothing, because SQLite has a cache of its own for the pages that it reads.
 void WorkingFile::read(std::int64_t offset, Bytes into) const {
     for_each_page_part(offset, into, [&](std::uint32_t number, std::size_t skipped, Bytes part) {
-        StorePage copy;
-        const auto found = own_.states.find(number);
-        const bool is_cached = found != own_.states.end() && found->second.slot != kNone;
-        if (!is_cached) read_page(number, copy);
-        const StorePage& page = is_cached ? *own_.slots[found->second.slot].bytes : copy;
-        std::memcpy(part.data(), page.data() + skipped, part.size());
+        StorePage spare;
+        std::memcpy(part.data(), view(number, spare).data() + skipped, part.size());
     });
+}
+
+const StorePage& WorkingFile::view(std::uint32_t number, StorePage& spare) const {
+    if (const auto found = own_->states.find(number);
+        found != own_->states.end() && found->second.slot != kNone)
+        return *own_->slots[found->second.slot].bytes;
+    read_page_or_zeros(number, spare);
+    return spare;
+}
+
+StorePage& WorkingFile::edit(std::uint32_t number) {
+    if (before_write_) before_write_(number);
+    const bool exists = number * kPageLength < size_;
+    StorePage& page = cache(number, exists);
+    if (!exists) page.fill(std::byte{});
+    size_ = std::max(size_, (number + 1L) * kPageLength);
+    return page;
 }
 
 void WorkingFile::write(std::int64_t offset, ConstBytes from) {
@@ -63,28 +76,28 @@ void WorkingFile::truncate(std::int64_t size) {
     if (size >= size_) return;
     if (const auto kept = static_cast<std::size_t>(size % kPageLength); kept != 0)
         std::ranges::fill(Bytes(cache(pages_for(size) - 1, true)).subspan(kept), std::byte{});
-    auto& slots = own_.slots;
+    auto& slots = own_->slots;
     bool has_free_blocks = false;
     for (std::uint32_t number = pages_for(size); number < pages_for(size_); ++number) {
         recall_entry(number);
-        const auto found = own_.states.find(number);
-        if (found == own_.states.end()) continue;
+        const auto found = own_->states.find(number);
+        if (found == own_->states.end()) continue;
         if (const std::uint32_t slot = found->second.slot; slot != kNone) {
             std::swap(slots[slot], slots.back());
-            if (slots[slot].page != kNone) own_.states[slots[slot].page].slot = slot;
+            if (slots[slot].page != kNone) own_->states[slots[slot].page].slot = slot;
             slots.pop_back();
         }
         if (found->second.block != kNone) {
-            own_.free_blocks.push_back(found->second.block);
+            own_->free_blocks.push_back(found->second.block);
             has_free_blocks = true;
         }
-        own_.states.erase(found);
+        own_->states.erase(found);
     }
-    auto& index = own_.index_blocks;
+    auto& index = own_->index_blocks;
     for (auto next = index.lower_bound(pages_for(size + ((kEntriesPerBlock - 1) * kPageLength)) /
                                        kEntriesPerBlock);
          next != index.end(); next = index.erase(next)) {
-        own_.free_blocks.push_back(next->second.block);
+        own_->free_blocks.push_back(next->second.block);
         has_free_blocks = true;
     }
     if (has_free_blocks) release_blocks();
@@ -93,27 +106,27 @@ void WorkingFile::truncate(std::int64_t size) {
 
 /// Shortens the file on disk, and orders its free blocks so that the first is used next.
 void WorkingFile::release_blocks() {
-    auto& blocks = own_.free_blocks;
+    auto& blocks = own_->free_blocks;
     std::ranges::sort(blocks);
-    for (; !blocks.empty() && blocks.back() + 1 == own_.block_count; --own_.block_count)
+    for (; !blocks.empty() && blocks.back() + 1 == own_->block_count; --own_->block_count)
         blocks.pop_back();
     std::ranges::reverse(blocks);
-    own_.file->truncate(own_.block_count * kPageLength);
+    own_->file->truncate(own_->block_count * kPageLength);
 }
 
 bool WorkingFile::free_part() noexcept try {
-    return own_.file && free_end_of(*own_.file);
+    return own_->file && free_end_of(*own_->file);
 } catch (const std::exception&) {
     return false;  // Closing the file frees the rest.
 }
 
 void WorkingFile::for_each_written(FunctionRef<void(std::uint32_t)> action) const {
     std::vector<std::uint32_t> numbers;
-    numbers.reserve(own_.states.size());
-    for (const auto& [number, state] : own_.states) numbers.push_back(number);
+    numbers.reserve(own_->states.size());
+    for (const auto& [number, state] : own_->states) numbers.push_back(number);
     std::ranges::sort(numbers);
     auto next = numbers.begin();
-    for (const auto& [group, index] : own_.index_blocks) {
+    for (const auto& [group, index] : own_->index_blocks) {
         for (std::uint32_t i = 0; i < kEntriesPerBlock; ++i) {
             if (!index.has_entry[i]) continue;
             const std::uint32_t number = (group * kEntriesPerBlock) + i;
@@ -126,10 +139,10 @@ void WorkingFile::for_each_written(FunctionRef<void(std::uint32_t)> action) cons
 
 std::optional<WorkingFile::PageState> WorkingFile::find(platform::File* file,
                                                         std::uint32_t number) const {
-    if (const auto found = own_.states.find(number); found != own_.states.end())
+    if (const auto found = own_->states.find(number); found != own_->states.end())
         return found->second;
-    const auto index = own_.index_blocks.find(number / kEntriesPerBlock);
-    if (index == own_.index_blocks.end() || !index->second.has_entry[number % kEntriesPerBlock])
+    const auto index = own_->index_blocks.find(number / kEntriesPerBlock);
+    if (index == own_->index_blocks.end() || !index->second.has_entry[number % kEntriesPerBlock])
         return std::nullopt;
     Entry entry;
     file->read_at(index->second.offset_of(number), std::as_writable_bytes(std::span(&entry, 1)));
@@ -139,28 +152,28 @@ std::optional<WorkingFile::PageState> WorkingFile::find(platform::File* file,
 /// A damaged entry could name another page's block, so it must match its page before that is
 /// overwritten.
 void WorkingFile::recall_entry(std::uint32_t number) {
-    const auto index = own_.index_blocks.find(number / kEntriesPerBlock);
-    if (index == own_.index_blocks.end() || !index->second.has_entry[number % kEntriesPerBlock])
+    const auto index = own_->index_blocks.find(number / kEntriesPerBlock);
+    if (index == own_->index_blocks.end() || !index->second.has_entry[number % kEntriesPerBlock])
         return;
-    own_.states.emplace(number, find(own_.file.get(), number).value_or(PageState{}));
+    own_->states.emplace(number, find(own_->file.get(), number).value_or(PageState{}));
     index->second.has_entry.reset(number % kEntriesPerBlock);
     StorePage page;
-    read_stored(own_.file.get(), number, page);
+    read_stored(own_->file.get(), number, page);
 }
 
 void WorkingFile::spill_entry(std::uint32_t number, const PageState& state) {
-    IndexBlock& index = own_.index_blocks[number / kEntriesPerBlock];
+    IndexBlock& index = own_->index_blocks[number / kEntriesPerBlock];
     if (index.block == kNone) index.block = take_block();
     const Entry entry{state.block, state.checksum};
-    own_.file->write_at(index.offset_of(number), std::as_bytes(std::span(&entry, 1)));
+    own_->file->write_at(index.offset_of(number), std::as_bytes(std::span(&entry, 1)));
     index.has_entry.set(number % kEntriesPerBlock);
-    own_.states.erase(number);
+    own_->states.erase(number);
 }
 
 std::uint32_t WorkingFile::take_block() {
-    if (own_.free_blocks.empty()) return own_.block_count++;
-    const std::uint32_t block = own_.free_blocks.back();
-    own_.free_blocks.pop_back();
+    if (own_->free_blocks.empty()) return own_->block_count++;
+    const std::uint32_t block = own_->free_blocks.back();
+    own_->free_blocks.pop_back();
     return block;
 }
 
@@ -168,7 +181,7 @@ bool WorkingFile::read_stored(platform::File* file, std::uint32_t number, StoreP
     const auto state = find(file, number);
     if (!state) return false;
     if (state->slot != kNone) {
-        into = *own_.slots[state->slot].bytes;
+        into = *own_->slots[state->slot].bytes;
         return true;
     }
     const std::size_t length = file->read_at(state->block * kPageLength, into);
@@ -189,33 +202,33 @@ void WorkingFile::read_page(std::uint32_t number, StorePage& into) const {
 std::int64_t WorkingFile::index_length() const noexcept {
     constexpr std::int64_t kLengthOfAState = 48;  // with the overhead of the table
     constexpr std::int64_t kLengthOfAnIndexBlock = 128;
-    return (std::ssize(own_.states) * kLengthOfAState) +
-           (std::ssize(own_.index_blocks) * kLengthOfAnIndexBlock);
+    return (std::ssize(own_->states) * kLengthOfAState) +
+           (std::ssize(own_->index_blocks) * kLengthOfAnIndexBlock);
 }
 
 std::int64_t WorkingFile::memory_length() const noexcept {
-    return index_length() + (std::ssize(own_.slots) * kPageLength);
+    return index_length() + (std::ssize(own_->slots) * kPageLength);
 }
 
 StorePage& WorkingFile::cache(std::uint32_t number, bool needs_content) {
-    if (const auto found = own_.states.find(number);
-        found != own_.states.end() && found->second.slot != kNone) {
-        Slot& slot = own_.slots[found->second.slot];
+    if (const auto found = own_->states.find(number);
+        found != own_->states.end() && found->second.slot != kNone) {
+        Slot& slot = own_->slots[found->second.slot];
         slot.is_recent = true;
         return *slot.bytes;
     }
     const std::size_t index = free_slot();
-    Slot& slot = own_.slots[index];
+    Slot& slot = own_->slots[index];
     recall_entry(number);
     if (needs_content) read_page(number, *slot.bytes);
-    own_.states[number].slot = static_cast<std::uint32_t>(index);
+    own_->states[number].slot = static_cast<std::uint32_t>(index);
     slot.page = number;
     return *slot.bytes;
 }
 
 /// The clock algorithm: a page that was written again since the hand last passed it stays.
 std::size_t WorkingFile::free_slot() {
-    auto& slots = own_.slots;
+    auto& slots = own_->slots;
     const auto room = place_.cache_length - index_length();
     const auto limit =
         std::max(static_cast<std::size_t>(std::max(room / kPageLength, 0L)), kMinSlots);
@@ -225,33 +238,33 @@ std::size_t WorkingFile::free_slot() {
     }
     for (; slots.size() > limit; slots.pop_back()) write_back(slots.back());
     do {
-        own_.hand = (own_.hand + 1) % slots.size();
-    } while (std::exchange(slots[own_.hand].is_recent, false));
-    write_back(slots[own_.hand]);
-    return own_.hand;
+        own_->hand = (own_->hand + 1) % slots.size();
+    } while (std::exchange(slots[own_->hand].is_recent, false));
+    write_back(slots[own_->hand]);
+    return own_->hand;
 }
 
 void WorkingFile::write_back(Slot& slot) {
     if (slot.page == kNone) return;
-    if (!own_.file) {
+    if (!own_->file) {
         // Without a name, the file disappears with the process, however that ends.
         place_.storage->remove(place_.path);
-        own_.file =
+        own_->file =
             place_.storage->create(place_.path, {.visibility = platform::Visibility::owner_only});
-        own_.background_file = place_.storage->open(place_.path, platform::Access::read_only);
+        own_->background_file = place_.storage->open(place_.path, platform::Access::read_only);
         if (write_behind_ != nullptr)
-            own_.synced_file = place_.storage->open(place_.path, platform::Access::read_write);
+            own_->synced_file = place_.storage->open(place_.path, platform::Access::read_write);
         place_.storage->remove(place_.path);
     }
     const std::uint32_t number = std::exchange(slot.page, kNone);
-    PageState& state = own_.states[number];
+    PageState& state = own_->states[number];
     if (state.block == kNone) state.block = take_block();
-    own_.file->write_at(state.block * kPageLength, *slot.bytes);
+    own_->file->write_at(state.block * kPageLength, *slot.bytes);
     state.checksum = page_checksum(number, *slot.bytes);
     state.slot = kNone;
     if (index_length() > place_.cache_length / kIndexDivisor) spill_entry(number, state);
-    if (write_behind_ != nullptr && own_.synced_file)
-        write_behind_->on_page_written(own_.synced_file);
+    if (write_behind_ != nullptr && own_->synced_file)
+        write_behind_->on_page_written(own_->synced_file);
 }
 
 }  // namespace tern::cluster

@@ -11,6 +11,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <memory_resource>
 #include <optional>
 #include <unordered_map>
 #include <vector>
@@ -46,6 +47,10 @@ class WorkingFile {
     void read_page_or_zeros(std::uint32_t number, StorePage& into) const {
         number* kPageLength < size_ ? read_page(number, into) : into.fill(std::byte{});
     }
+    /// The same without a copy, if the page is in memory. The result lasts until the next write.
+    [[nodiscard]] const StorePage& view(std::uint32_t number, StorePage& spare) const;
+    /// Lets the caller write the page in place, until the file's next use.
+    [[nodiscard]] StorePage& edit(std::uint32_t number);
     /// The observer gets the number of each page that is about to be written. It may be empty.
     void before_write(std::function<void(std::uint32_t)> observer) noexcept {
         before_write_ = std::move(observer);
@@ -58,11 +63,11 @@ class WorkingFile {
     void for_each_written(FunctionRef<void(std::uint32_t)> action) const;
     /// Returns false if the page was never written.
     [[nodiscard]] bool read_written(std::uint32_t number, StorePage& into) const {
-        return read_stored(own_.file.get(), number, into);
+        return read_stored(own_->file.get(), number, into);
     }
     /// The page must have been written.
     void read_in_background(std::uint32_t number, StorePage& into) const {
-        read_stored(own_.background_file.get(), number, into);
+        read_stored(own_->background_file.get(), number, into);
     }
     /// Frees a part of the file on disk, and returns whether any is left. No page may be read or
     /// written afterwards.
@@ -105,7 +110,9 @@ class WorkingFile {
         bool is_recent = false;
     };
     struct Pages {
-        std::unordered_map<std::uint32_t, PageState> states;
+        /// On the heap, each state would lie between two pages, and so miss the CPU's caches.
+        std::pmr::unsynchronized_pool_resource state_pool;
+        std::pmr::unordered_map<std::uint32_t, PageState> states{&state_pool};
         std::map<std::uint32_t, IndexBlock> index_blocks;  ///< for the pages that have no state
         std::vector<Slot> slots;
         std::size_t hand = 0;  // the next candidate for eviction
@@ -134,7 +141,7 @@ class WorkingFile {
     std::function<void(std::uint32_t)> before_write_;
     WriteBehind* write_behind_ = nullptr;
     std::int64_t size_ = 0;
-    Pages own_;
+    std::unique_ptr<Pages> own_ = std::make_unique<Pages>();
 };
 
 }  // namespace tern::cluster

@@ -139,7 +139,11 @@ SqlGuard::Findings DeterministicSession::watch(FunctionRef<void()> action) {
                                                               : kMaxSqlStepsPerEntry),
             SQLITE_INTERRUPT);
     }
-    if (guard_.is_out_of_space() && (code & 0xFF) != SQLITE_IOERR) error = run_out_of_space();
+    if (guard_.is_out_of_space() && (code & 0xFF) != SQLITE_IOERR) {
+        error = abort_.emplace(
+            "the SQL needs more than 512 MiB of new or temporary space. Do the work in parts",
+            SQLITE_INTERRUPT);
+    }
     if (guard_.is_out_of_time() && (code & 0xFF) != SQLITE_IOERR) {
         abort_ = error.emplace(
             fmt::format("the query has taken more than {} s. Add an index, or read in parts",

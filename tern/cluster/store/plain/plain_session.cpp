@@ -25,6 +25,9 @@ PlainSession::PlainSession(SqliteSystem& system, const StorePlace& place, SqlLim
     : SqlSession(system, place, limits),
       functions_(connection_, random),
       schema_cookie_(read_schema_cookie()) {
+    if (place.cache_length / kCacheDivisor > kMaxCacheLength)
+        connection_.run_script(
+            fmt::format("PRAGMA cache_size={}", kMaxCacheLength / Database::kPageLength));
     sqlite().limit(connection_.get(), SQLITE_LIMIT_SQL_LENGTH, kMaxSqlValueLength);
     // Others could write raw pages, or show the statements of other callers.
     auto kept = std::to_array<const char*>({"dbstat", "fts3", "fts3tokenize", "fts4", "fts4aux",
@@ -82,6 +85,8 @@ void PlainSession::begin(SqlMode mode, const Database::Moment& moment) {
     if (time_limit_ns_ > 0) start_ns_ = place_.clock->nano_time();
     is_out_of_time_ = false;
     earlier_growth_ = system_.growth();
+    earlier_writes_ = system_.database_writes();
+    free_space_.reset();
 }
 
 SqlResult PlainSession::execute_own(std::string_view sql,
@@ -277,8 +282,17 @@ bool PlainSession::is_strict() const noexcept {
     return limits_ == SqlLimits::strict && mode_ != SqlMode::script;
 }
 
-bool PlainSession::is_out_of_space() const noexcept {
-    return is_strict() && system_.growth() - earlier_growth_ > kMaxStrictSqlGrowth;
+/// A changed page goes into the journal, the working file, the log and a checkpoint.
+bool PlainSession::is_out_of_space() noexcept try {
+    constexpr std::int64_t kUncheckedLength = 16 << 20;
+    const std::int64_t changed =
+        std::min(system_.database_writes() - earlier_writes_, system_.database().size());
+    const std::int64_t needed = (4 * changed) + system_.growth() - earlier_growth_;
+    if (needed <= kUncheckedLength || place_.cluster_directory.empty()) return false;
+    if (!free_space_) free_space_ = place_.storage->free_space(place_.cluster_directory);
+    return needed > *free_space_;
+} catch (const std::exception&) {
+    return false;  // A write to that disk will fail too, and name the cause.
 }
 
 bool PlainSession::is_over_limit() noexcept {
@@ -304,7 +318,12 @@ void PlainSession::watch(FunctionRef<void()> action) {
     if (error && !findings_.refusal.empty()) error.emplace(findings_.refusal, SQLITE_AUTH);
     if (code == SQLITE_TOOBIG)
         error.emplace("a statement, a value or a row is longer than 8 MiB", SQLITE_TOOBIG);
-    if (is_out_of_space()) error = run_out_of_space();
+    if (is_out_of_space()) {
+        abort_ = error.emplace(
+            "the SQL needs more disk space than the member has free. Add space, or do the work in "
+            "parts",
+            SQLITE_FULL);
+    }
     if (is_out_of_time_) {
         abort_ = error.emplace(
             fmt::format("the {} has exceeded its time limit of {} s. Add an index, or do the work "

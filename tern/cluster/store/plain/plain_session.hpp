@@ -15,6 +15,10 @@ namespace tern::cluster {
 
 class PlainSession final : public SqlSession {
   public:
+    /// SQLite scans its whole cache at many commits, and it reuses the coldest page first, so a
+    /// small one is faster. The rest of its share goes to StorePages.
+    static constexpr std::int64_t kMaxCacheLength = 2 << 20;
+
     PlainSession(SqliteSystem& system, const StorePlace& place, SqlLimits limits,
                  SqlRandom& random);
 
@@ -60,7 +64,7 @@ class PlainSession final : public SqlSession {
     void finish_dump();
     void watch(FunctionRef<void()> action);
     [[nodiscard]] bool is_strict() const noexcept;
-    [[nodiscard]] bool is_out_of_space() const noexcept;
+    [[nodiscard]] bool is_out_of_space() noexcept;
     [[nodiscard]] bool is_over_limit() noexcept;
     void lock_for_writing();
     void announce_schema_change();
@@ -87,6 +91,8 @@ class PlainSession final : public SqlSession {
     std::int64_t start_ns_ = 0;
     bool is_out_of_time_ = false;
     std::int64_t earlier_growth_ = 0;
+    std::int64_t earlier_writes_ = 0;
+    std::optional<std::int64_t> free_space_;
 };
 
 }  // namespace tern::cluster

@@ -1,6 +1,6 @@
 #pragma once
 // The source of random() and randomblob() under the plain rules: ChaCha20, with a key that absorbs
-// the seed of every entry. Its output does not reveal the key. Thread safety: none.
+// every seed. Its output does not reveal the key. Thread safety: none.
 
 #include <algorithm>
 #include <array>
