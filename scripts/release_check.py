@@ -9,6 +9,7 @@ import argparse
 import json
 import os
 import secrets
+import shutil
 import subprocess
 import sys
 import time
@@ -35,6 +36,7 @@ from tiers import (
 FIRST_SEED = os.environ.pop("TERN_FIRST_SEED", None) or str(secrets.randbelow(2**31))
 SEEDS_PER_SCENARIO = os.environ.pop("TERN_SEEDS", "100")
 NEWER_AERON = "1.49.3"
+OTHER_SQLITE = ["3.50.4", "3.53.4"]
 RECORD = ROOT / "release-record.json"
 
 # With the address sanitizer the simulator's many stacks take twice the time when those that were
@@ -210,6 +212,21 @@ def power(tier: Tier) -> None:
     tier.step("cuts", "tests/http/power_cut_test.py", "build/debug/bin")
 
 
+def sqlite(tier: Tier) -> None:
+    """Members with three versions of SQLite. The other two come from conda-forge."""
+    if not shutil.which("micromamba"):
+        sys.exit("the part `sqlite` needs micromamba, which installs other versions of SQLite")
+    libraries = []
+    for version in OTHER_SQLITE:
+        prefix = ROOT / "build/sqlite" / version
+        if not (prefix / "lib/libsqlite3.so.0").exists():
+            create = ["micromamba", "create", "-qy", "--no-deps", "-c", "conda-forge"]
+            subprocess.run([*create, "-p", str(prefix), f"libsqlite={version}"], check=True)
+        libraries.append(str(prefix / "lib"))
+    tier.build("debug", "tern")
+    tier.step("failovers", "tests/http/sqlite_versions_test.py", "build/debug/bin", *libraries)
+
+
 def rollback(tier: Tier) -> None:
     tier.step("upgrade and rollback", "./dev", "rollback")
 
@@ -294,6 +311,7 @@ PARTS = {
     packages: INSTALLED,
     artifacts: RELEASED,
     power: [*PROCESSES, "tests/http"],
+    sqlite: HTTP,
     rollback: [*PROCESSES, "scripts/rollback.sh", "scripts/build_earlier.sh"],
     git: [*PRODUCT, "bindings"],
     bare: [*RELEASED, "scripts", "tests", "docs/first-cluster.md"],
