@@ -3,12 +3,15 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 
 #include "sim/actors/calling_actor.hpp"
 #include "sim/scenarios/trio.hpp"
+#include "tern/cluster/consensus/module_counters.hpp"
 #include "tern/cluster/service/state_machine.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -19,6 +22,7 @@ struct Program {
     std::string second_script{};  ///< Without it, the program has only version 0.
     int runs = 0;                 ///< of commands, on all members
     int deaths = 0;
+    std::function<void(std::int32_t member, bool has_run)> on_command = [](auto...) {};
 };
 
 /// A command or a query is an SQL statement. The query "cached" gives the number of people, which
@@ -40,8 +44,10 @@ class People final : public cluster::StateMachine {
             ++program_.deaths;
             throw AgentTermination::curable("the member must restart: its service has crashed");
         }
+        program_.on_command(cluster().member_id(), false);
         answer(sender, run(as_text(command)));
         count_ = run(kCount);
+        program_.on_command(cluster().member_id(), true);
     }
     void on_query(std::string_view /*caller*/, ConstBytes query,
                   std::string& reply) const override {
@@ -75,7 +81,8 @@ struct Registry : Trio {
                              [&its_program](auto, const auto&) {
                                  return std::make_shared<People>(its_program);
                              },
-                         .has_data_defaults = true}),
+                         .has_data_defaults = true,
+                         .expected_failure = ".working: Input/output error"}),
           program(its_program) {}
 
     /// Returns the reply, or "failed". Members that exit meanwhile are started again.
@@ -111,6 +118,14 @@ struct Registry : Trio {
                                "LIMIT {}) INSERT INTO people(email) SELECT 'same' FROM n",
                                count)),
                "");
+    }
+    /// The next commands that run meet a disk that fails its next read of the store.
+    void fail_reads(int commands, bool is_after_sql) {
+        program.on_command = [=, this](std::int32_t member, bool has_run) mutable {
+            if (has_run != is_after_sql || commands-- <= 0) return;
+            members()[static_cast<std::size_t>(member)].host->disk().fail_next(
+                virtual_world::DiskOperation::read, ".working", EIO);
+        };
     }
     void await_snapshot() {
         run.await("the snapshot", kStoryPatienceNs, [&] {
@@ -240,6 +255,33 @@ TEST(ReplicatedChanges, ACommandThatKillsLeadersFailsAfterTwo) {
         registry.expect(std::to_string(program.deaths), "2");
         registry.add_people(1);
         registry.expect(registry.ask("cached", true), "2");
+    });
+}
+
+TEST(ReplicatedChanges, ACommandDuringWhichTwoDisksFailStillSucceeds) {
+    expect_to_depend_on(Fault::disk_failure_blames_entry, [](sim::Run& run) {
+        Program program;
+        Registry registry(run, program, {{"tern.cluster.store.cache.size", "64k"}});
+        registry.add_people(20'000);
+        registry.fail_reads(2, false);
+        registry.expect(registry.ask("SELECT count(email) FROM people"), "20000");
+        registry.expect(std::to_string(program.runs), "4");
+    });
+}
+
+TEST(ReplicatedChanges, ALeaderThatCannotReadItsChangedPagesLosesNoRow) {
+    expect_to_depend_on(Fault::lost_patches_ignored, [](sim::Run& run) {
+        Program program;
+        Registry registry(run, program, {{"tern.cluster.store.cache.size", "64k"}});
+        registry.add_people(20'000);
+        registry.fail_reads(1, true);
+        // The commit reads nothing, because the first statement has written every page already.
+        registry.ask("UPDATE people SET email = 'next'; UPDATE people SET email = 'last'");
+        registry.await_all_active();
+        for (StagedMember* next : {registry.first, registry.second}) {
+            registry.hand_over_to(*next);
+            registry.expect(registry.ask("SELECT sum(email = 'last') FROM people"), "20000");
+        }
     });
 }
 

@@ -309,6 +309,8 @@
     X(snapshot_before_changes, "cluster", "a snapshot follows entries without outcomes")           \
     X(stale_page_cache, "cluster", "a follower's SQLite keeps pages that have changed")            \
     X(failed_script_raises_version, "cluster", "a failed script still raises the version")         \
+    X(lost_patches_ignored, "cluster", "a leader goes on after it could not read its changes")     \
+    X(disk_failure_blames_entry, "cluster", "an entry counts as fatal if disks fail during it")    \
     X(fatal_command_repeated, "cluster", "a command that kills leaders is always run")             \
     X(refusal_keeps_effects, "cluster", "a refused command keeps its timers and events")           \
     X(refusal_not_remembered, "cluster", "a key's refusal is repeated as a success")               \

@@ -35,6 +35,17 @@ std::optional<wire::cluster::NewLeadershipTermEvent> term_event_of(ConstBytes en
     return event ? std::optional(*event) : std::nullopt;
 }
 
+/// Call it in a handler. Some of the store's changes may be lost, so the member must not go on.
+[[noreturn]] void stop_after_failure(std::string_view action, std::int64_t position) try {
+    throw;
+} catch (const AgentTermination&) {
+    throw;
+} catch (const std::exception& error) {
+    throw AgentTermination(
+        fmt::format("cannot {} the changes at log position {}: {}", action, position, error.what()),
+        false);
+}
+
 }  // namespace
 
 bool ChangeFlow::is_first_entry(ConstBytes entry) {
@@ -73,12 +84,8 @@ client::ControlledAction ChangeFlow::read(ConstBytes entry, const client::Header
             const auto changes = wire::decode<ChangeEntry>(entry);
             if (!changes) throw Error("it is malformed");
             runs_.empty() ? on_changes(*changes) : on_own_changes(*changes, entry.size());
-        } catch (const AgentTermination&) {
-            throw;
-        } catch (const Error& error) {
-            throw AgentTermination(fmt::format("cannot apply the changes at log position {}: {}",
-                                               read_position_, error.what()),
-                                   false);
+        } catch (const std::exception&) {
+            stop_after_failure("apply", read_position_);
         }
         applier_.end_callback();
         return client::ControlledAction::continue_;
@@ -191,7 +198,7 @@ bool ChangeFlow::read_ahead(ConstBytes entry, const client::Header& header) {
     return true;
 }
 
-bool ChangeFlow::run() {
+bool ChangeFlow::run() try {
     if (waiting_.empty() || unsent_ || stage_ == Stage::awaiting_format ||
         uncommitted_length_ >= kMaxUncommittedLength || applier_.outcomes_->has_diverged())
         return false;
@@ -230,9 +237,11 @@ bool ChangeFlow::run() {
         std::exchange(run.effects, {}).release(applier_, [](ConstBytes) {});
     runs_.push_back(std::move(run));
     return true;
+} catch (const std::exception&) {
+    stop_after_failure("compute", applier_.log_position());
 }
 
-ConstBytes ChangeFlow::next_entry(std::size_t max_length) {
+ConstBytes ChangeFlow::next_entry(std::size_t max_length) try {
     if (!encoded_.empty() || !unsent_ || uncommitted_length_ >= kMaxUncommittedLength)
         return encoded_;
     ChangeEntry entry = *unsent_;
@@ -251,6 +260,9 @@ ConstBytes ChangeFlow::next_entry(std::size_t max_length) {
     uncommitted_length_ += encoded_.size();
     if (!unsent_ && outcomes_.size() > kMaxUncommittedLength) std::string().swap(outcomes_);
     return encoded_;
+} catch (const std::exception&) {
+    if (planted(Fault::lost_patches_ignored)) return {};
+    stop_after_failure("log", applier_.log_position());
 }
 
 /// No other member's changes can follow this member's runs, because a new term would come first.

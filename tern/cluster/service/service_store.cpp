@@ -96,7 +96,7 @@ void ServiceStore::run(FunctionRef<void()> entry) {
     if (rows_hash != 0) calls_.tables().outcomes().add_status(rows_hash);
 }
 
-/// The note stays if the entry ends the member.
+/// The note stays if the entry may have ended the member.
 std::uint64_t ServiceStore::transact(FunctionRef<void()> entry) {
     const Database::Moment now = moment();
     if (outcomes_.recorded == nullptr || !fatal_) return database_->transact(now, entry);
@@ -111,6 +111,8 @@ std::uint64_t ServiceStore::transact(FunctionRef<void()> entry) {
     try {
         database_->transact(now, entry);
     } catch (const AgentTermination&) {
+        if (database_->has_faulty_disk() && !planted(Fault::disk_failure_blames_entry))
+            fatal_->end();
         throw;
     } catch (...) {
         if (!is_resource_failure(std::current_exception())) fatal_->end();

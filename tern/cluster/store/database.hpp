@@ -73,6 +73,9 @@ class Database : public Store {
     /// Its statements are neither counted nor hashed, and any failure is an AgentTermination.
     [[nodiscard]] virtual SqlExecutor& own_tables() noexcept = 0;
 
+    /// Whether it has ended with an I/O error or a damaged page, which no entry can cause.
+    [[nodiscard]] virtual bool has_faulty_disk() const noexcept = 0;
+
     [[nodiscard]] virtual StorePages& pages() = 0;
     [[nodiscard]] virtual std::int64_t page_count() = 0;
     /// Passes on the whole database, a few pages at a time. Together they are a plain SQLite file.

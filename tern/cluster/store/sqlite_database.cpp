@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <optional>
 #include <utility>
 
@@ -118,6 +119,8 @@ class SqliteDatabase final : public Database {
 
     SqlExecutor& own_tables() noexcept override { return own_tables_; }
 
+    bool has_faulty_disk() const noexcept override { return has_faulty_disk_; }
+
     StorePages& pages() override {
         return *checked([&] { return &system_.pages(); });
     }
@@ -226,7 +229,10 @@ class SqliteDatabase final : public Database {
             std::rethrow_exception(cause);
         } catch (const AgentTermination& termination) {
             failure_ = termination;
+            has_faulty_disk_ = termination.is_curable();
         } catch (const std::exception& error) {
+            const auto* const of_system = dynamic_cast<const SystemError*>(&error);
+            has_faulty_disk_ = of_system != nullptr && of_system->error_number() == EIO;
             failure_.emplace(
                 fmt::format(
                     "the service's store has failed: {}. This member stops so that its state "
@@ -245,6 +251,7 @@ class SqliteDatabase final : public Database {
     std::unique_ptr<SqlSession> session_;
     std::optional<AgentTermination> failure_;
     SqlMode mode_ = SqlMode::idle;
+    bool has_faulty_disk_ = false;
     bool is_plain_ = false;
     bool has_stale_pages_ = false;
     bool is_replaced_ = false;
