@@ -32,7 +32,7 @@ bool has_layout_of_store(ConstBytes page) {
 }
 
 /// Followers read the schema again only if its cookie has changed.
-void replace_pages(const WorkingFile& from, WorkingFile& to, FunctionRef<void()> progress) {
+void replace_pages(const WorkingFile& from, WorkingFile& to, FunctionRef<void()> progress) try {
     constexpr std::size_t kCookieOffset = 40;
     StorePage page;
     to.read_page_or_zeros(0, page);
@@ -47,6 +47,12 @@ void replace_pages(const WorkingFile& from, WorkingFile& to, FunctionRef<void()>
         to.write(number * WorkingFile::kPageLength, page);
         progress();
     }
+} catch (const std::exception& error) {
+    throw AgentTermination(
+        fmt::format("an import has failed while it replaced the store's pages: {}. Check this "
+                    "member's disk, and restart it",
+                    error.what()),
+        false);
 }
 
 }  // namespace
