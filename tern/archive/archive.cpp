@@ -48,6 +48,7 @@ std::string mark_file_path(const ArchiveContext& context) {
 memory::ArchiveMarkFile acquire_mark_file(const ArchiveContext& context,
                                           platform::Platform platform) {
     platform.storage.create_directories(context.archive_directory, platform::Visibility::shared);
+    platform.storage.make_private(context.archive_directory);
     platform.storage.create_directories(context.mark_file_directory, platform::Visibility::shared);
     memory::MarkFileAcquisition acquisition;
     acquisition.path = mark_file_path(context);

@@ -20,7 +20,9 @@ std::string created(platform::Storage& storage, const std::string& directory) {
 MarkFilePlaces::MarkFilePlaces(platform::Storage& storage, const std::string& cluster,
                                const std::string& mark_file)
     : cluster_directory(created(storage, cluster)),
-      mark_file_directory(mark_file.empty() ? cluster_directory : created(storage, mark_file)) {}
+      mark_file_directory(mark_file.empty() ? cluster_directory : created(storage, mark_file)) {
+    storage.make_private(cluster_directory);
+}
 
 void MarkFilePlaces::keep_previous_errors(platform::Storage& storage,
                                           const memory::ClusterMarkFile& mark_file,

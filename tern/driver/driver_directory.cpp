@@ -160,6 +160,7 @@ void take_over_directory(const DriverContext& context, const platform::Platform&
         storage.create_directories(platform::join_path(directory, part),
                                    platform::Visibility::shared);
     }
+    storage.make_private(directory);
 }
 
 void delete_own_files(const DriverContext& context, const platform::Mapping& cnc,

@@ -26,10 +26,11 @@ class StorageError : public SystemError {
 
 enum class Access : std::uint8_t { read_only, read_write };
 
-/// Permission bits; the process's umask applies to the first, the second is meant literally.
+/// Permission bits. The process's umask applies to all but `owner_only`.
 enum class Visibility : std::uint8_t {
-    shared,      ///< 0666 & ~umask, directories 0777 & ~umask: as upstream creates its files
+    shared,      ///< 0660, directories 0770: for the owner and its group
     owner_only,  ///< 0600, directories 0700
+    everyone,    ///< 0666, directories 0777
 };
 
 /// Who a file belongs to, and what others may do with it.
@@ -159,6 +160,9 @@ class Storage {
     /// is 0 if the storage has none.
     [[nodiscard]] virtual std::uint64_t file_identity(const std::string& path) = 0;
     virtual void create_directories(const std::string& path, Visibility visibility) = 0;
+    /// Takes all access to a directory from users outside its group, if this user may do that. A
+    /// sticky directory, such as /tmp, stays as it is.
+    virtual void make_private(const std::string& /*directory*/) {}
     /// Removes a file; returns false when there was none.
     virtual bool remove(const std::string& path) = 0;
     /// Removes an empty directory. False when it stays: it is not empty or not there, something is

@@ -112,6 +112,9 @@ class PrivateStorage final : public Storage {
     void create_directories(const std::string& path, Visibility visibility) override {
         if (!is_private(path)) real_.create_directories(path, visibility);
     }
+    void make_private(const std::string& directory) override {
+        if (!is_private(directory)) real_.make_private(directory);
+    }
     std::int64_t free_space(const std::string& path) override {
         return is_private(path) ? INT64_MAX : real_.free_space(path);
     }

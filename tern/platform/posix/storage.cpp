@@ -67,9 +67,14 @@ FileDescriptor open_existing(const std::string& path, Access access) {
     return fd;
 }
 
+mode_t directory_mode(Visibility visibility) {
+    if (visibility == Visibility::owner_only) return 0700;
+    return visibility == Visibility::shared ? 0770 : 0777;
+}
+
 FileDescriptor create_new(const std::string& path, const CreateOptions& options) {
     const bool owner_only = options.visibility == Visibility::owner_only;
-    const mode_t mode = owner_only ? 0600 : 0666;
+    const mode_t mode = directory_mode(options.visibility) & 0666;
     const int flags = O_RDWR | O_CREAT | O_CLOEXEC | (options.exclusive ? O_EXCL : O_TRUNC);
     FileDescriptor fd(::open(path.c_str(), flags, mode));
     if (!fd.valid()) fail("create", path, errno);
@@ -440,7 +445,7 @@ std::uint64_t PosixStorage::file_identity(const std::string& path) {
 
 void PosixStorage::create_directories(const std::string& path, Visibility visibility) {
     const bool owner_only = visibility == Visibility::owner_only;
-    const mode_t mode = owner_only ? 0700 : 0777;
+    const mode_t mode = directory_mode(visibility);
     for (std::size_t end = 0; end != std::string::npos;) {
         end = path.find('/', end + 1);
         const std::string prefix = path.substr(0, end);
@@ -453,6 +458,15 @@ void PosixStorage::create_directories(const std::string& path, Visibility visibi
         const int error = errno;
         if (!is_directory(prefix)) fail("create directory", prefix, error);
     }
+}
+
+void PosixStorage::make_private(const std::string& directory) {
+    struct stat info {};
+    if (::stat(directory.c_str(), &info) != 0) fail("stat", directory, errno);
+    if ((info.st_mode & S_IRWXO) == 0 || (info.st_mode & S_ISVTX) != 0) return;
+    if (::chmod(directory.c_str(), info.st_mode & 07770) != 0 && errno != EPERM && errno != EROFS &&
+        errno != EOPNOTSUPP)
+        fail("set mode of", directory, errno);
 }
 
 bool PosixStorage::remove(const std::string& path) {

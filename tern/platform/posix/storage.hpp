@@ -23,6 +23,7 @@ class PosixStorage final : public Storage {
     [[nodiscard]] std::int64_t allocated_size(const std::string& path) override;
     [[nodiscard]] std::uint64_t file_identity(const std::string& path) override;
     void create_directories(const std::string& path, Visibility visibility) override;
+    void make_private(const std::string& directory) override;
     bool remove(const std::string& path) override;
     bool remove_directory(const std::string& path) override;
     void remove_all(const std::string& path) override;

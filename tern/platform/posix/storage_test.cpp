@@ -77,6 +77,21 @@ TEST_F(Files, AFailedCreationLeavesNoFile) {
     EXPECT_FALSE(storage_.exists(path("huge")));
 }
 
+TEST_F(Files, AreKeptFromOtherUsersUnlessTheyAreForEveryone) {
+    const mode_t before = ::umask(0022);
+    (void)storage_.create(path("log"), {});
+    (void)storage_.create(path("page"), {.visibility = Visibility::everyone});
+    for (const char* name : {"old", "tmp"})
+        storage_.create_directories(path(name), Visibility::everyone);
+    ::umask(before);
+    ::chmod(path("tmp").c_str(), 01777);
+    for (const char* name : {"old", "tmp"}) storage_.make_private(path(name));
+    EXPECT_EQ(mode_of(path("log")), 0640U);
+    EXPECT_EQ(mode_of(path("page")), 0644U);
+    EXPECT_EQ(mode_of(path("old")), 0750U);
+    EXPECT_EQ(mode_of(path("tmp")) & 0777U, 0777U);
+}
+
 TEST_F(Files, ModesFollowTheUmaskUnlessMeantLiterally) {
     const mode_t before = ::umask(0027);
     (void)storage_.create(path("shared"), {});

@@ -23,8 +23,9 @@ void write_manual(const Command& tern, std::string_view version, const std::stri
     platform::Storage& storage = platform.storage;
     for (const ManualFile& file : manual_of(tern.app(), version, setting_names(platform))) {
         const std::string path = platform::join_path(share, file.path);
-        storage.create_directories(path.substr(0, path.rfind('/')), platform::Visibility::shared);
-        storage.create(path, {.exclusive = false})->write_at(0, as_bytes(file.text));
+        storage.create_directories(path.substr(0, path.rfind('/')), platform::Visibility::everyone);
+        storage.create(path, {.exclusive = false, .visibility = platform::Visibility::everyone})
+            ->write_at(0, as_bytes(file.text));
     }
     say("wrote the man pages and bash completion to {}", share);
 }
