@@ -39,6 +39,21 @@ TEST(ARestoredMember, WaitsAfterAPerfectRollbackIfEveryRestartNeedsAdmission) {
     expect_to_work([](sim::Run& run) { restore_one_follower(run, true); });
 }
 
+TEST(ARestoredMember, NoticesThatOlderFilesWereCopiedOverItsOwn) {
+    expect_to_depend_on(Fault::overwritten_member_votes, [](sim::Run& run) {
+        Trio trio(run, {.sync_level = 1});
+        auto& disk = trio.first->host->disk();
+        const auto copy = disk.keep("/tern");
+        trio.leave_second_behind();
+        trio.pass(2 * kNanosPerSecond);
+        trio.lose(*trio.leader, true);
+        trio.first->node->kill();
+        disk.copy_over("/tern", copy);
+        trio.expect_no_leader("without the acknowledged commands");
+        trio.end();
+    });
+}
+
 TEST(ARestoredCluster, ServesWhenAllDirectoriesHaveMoved) {
     expect_to_work([](sim::Run& run) {
         Trio trio(run);

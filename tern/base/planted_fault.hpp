@@ -254,6 +254,7 @@
     X(failed_allocation_skipped, "cluster", "one member skips a command after std::bad_alloc")     \
     X(replay_before_term_stored, "cluster", "services apply entries that can be truncated")        \
     X(lost_terms_unnoticed, "cluster", "a member whose recording.log lost terms votes")            \
+    X(overwritten_member_votes, "cluster", "a member votes after older files replaced its own")    \
     X(restored_copy_votes, "cluster", "a member that was restored from a copy votes")              \
     X(forked_history_accepted, "cluster", "a copy that ran elsewhere joins the cluster")           \
     X(founder_does_not_listen, "cluster", "an empty member founds a second cluster")               \
@@ -369,6 +370,8 @@
     X(query_answered_early, "cluster", "a query does not wait for its read index")                 \
     X(key_forgotten, "cluster", "a command is applied again despite its key")                      \
     X(keys_not_in_snapshot, "cluster", "a snapshot omits the idempotency keys")                    \
+    X(full_events_ignored, "cluster", "timers and plain messages go on while events are full")     \
+    X(timers_run_ahead, "cluster", "any number of timers is on the way to a service")              \
     X(unread_events_dropped, "cluster", "events are dropped before they are acknowledged")         \
     X(forwarding_unchecked, "cluster", "any client may name another principal")                    \
     X(member_identity_unchecked, "cluster", "any admitted peer may speak as a member")             \

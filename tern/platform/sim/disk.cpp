@@ -195,6 +195,12 @@ void Disk::bring_back(const std::string& path, const DiskCopy& copy) {
         require(normalise(path) + rest)->set_number(++last_inode_number_);
 }
 
+void Disk::copy_over(const std::string& path, const DiskCopy& copy) {
+    DiskCopy merged = copy;
+    merged.entries_.merge(keep(path).entries_);
+    roll_back(path, merged);
+}
+
 void Disk::roll_back(const std::string& given, const DiskCopy& copy) {
     const std::string path = normalise(given);
     require_parent(path);

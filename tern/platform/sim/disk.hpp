@@ -74,6 +74,8 @@ class Disk {
     void bring_back(const std::string& path, const DiskCopy& copy);
     /// The same, but as a block device returns to its snapshot: the files keep their identities.
     void roll_back(const std::string& path, const DiskCopy& copy);
+    /// The same, but as `cp -a` writes over what is there: files that the copy lacks stay.
+    void copy_over(const std::string& path, const DiskCopy& copy);
 
     /// Writes what processes see, but for shared memory, below a directory of the real machine.
     void save(const std::string& directory) const;

@@ -60,6 +60,7 @@ MemberStanding::MemberStanding(ReplicaState& replica)
         use_configuration();
     }
     file_->save(state_);
+    marker_->advance();
     // The state now reflects any terms that were lost, or that an operator has given up.
     if (terms_in(replica_.files.recording_log()).count < file_->terms().count) {
         file_->save(StoredTerms{});
@@ -70,7 +71,9 @@ MemberStanding::MemberStanding(ReplicaState& replica)
 
 void MemberStanding::open_file() {
     file_.emplace(replica_.platform.storage, replica_.files.directory());
-    auto start = assess_files(*file_, replica_.files, replica_.ctx, replica_.platform.storage);
+    marker_.emplace(replica_.platform.storage, replica_.files.directory());
+    auto start =
+        assess_files(*file_, *marker_, replica_.files, replica_.ctx, replica_.platform.storage);
     state_ = std::move(start.state);
     lost_terms_ = std::move(start.lost_terms);
     if (!start.damage.empty()) {
@@ -468,6 +471,7 @@ void MemberStanding::on_committed(rules::Position position,
                                   std::optional<std::int64_t> start_time_ms) {
     if (!file_ || position < committed_position()) return;
     const auto id = replica_.log_recording_id();
+    if (position > committed_position()) marker_->advance();
     const auto known = id == committed_recording_id() ? file_->committed().start_time : 0;
     file_->save(CommittedLog{id, position.value(),
                              static_cast<std::int32_t>(start_time_ms.value_or(known))});

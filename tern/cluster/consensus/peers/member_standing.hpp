@@ -13,6 +13,7 @@
 
 #include "tern/cluster/consensus/peers/identity_rules.hpp"
 #include "tern/cluster/consensus/replica_state.hpp"
+#include "tern/cluster/generation_marker.hpp"
 
 namespace tern::cluster {
 
@@ -132,7 +133,8 @@ class MemberStanding {
     void change(auto&& edit);
 
     ReplicaState& replica_;
-    std::optional<MemberStateFile> file_;  // empty in a single-member cluster
+    std::optional<MemberStateFile> file_;     // empty in a single-member cluster
+    std::optional<GenerationMarker> marker_;  // It exists with that file.
     MemberState state_;
     std::string lost_terms_;
     PeerTable peers_;

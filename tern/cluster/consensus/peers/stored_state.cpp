@@ -58,8 +58,9 @@ StoredTerms terms_in(const RecordingLog& log) {
             last == nullptr ? -1 : last->leadership_term_id};
 }
 
-StartState assess_files(const MemberStateFile& file, ModuleFiles& files,
-                        const ConsensusModuleContext& context, platform::Storage& storage) {
+StartState assess_files(const MemberStateFile& file, const GenerationMarker& marker,
+                        ModuleFiles& files, const ConsensusModuleContext& context,
+                        platform::Storage& storage) {
     using rules::Standing;
     const auto& log = files.recording_log();
     const auto& votes = files.node_state();
@@ -114,6 +115,9 @@ StartState assess_files(const MemberStateFile& file, ModuleFiles& files,
              "node-state.dat is missing, or older than its log");
     doubt_if(origin != 0 && origin != state.origin && !planted(Fault::restored_copy_votes),
              "its directory has been copied or restored");
+    doubt_if(marker.shows_copy() && !planted(Fault::overwritten_member_votes) &&
+                 !planted(Fault::restored_copy_votes),
+             "other files have been copied over its own");
     doubt_if(context.does_restart_need_admission, "tern.cluster.restart.needs.admission is set");
     return result;
 }

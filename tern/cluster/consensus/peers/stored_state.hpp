@@ -6,6 +6,7 @@
 #include <string>
 
 #include "tern/cluster/consensus/module_files.hpp"
+#include "tern/cluster/generation_marker.hpp"
 #include "tern/cluster/member_state_file.hpp"
 
 namespace tern::cluster {
@@ -19,8 +20,8 @@ struct StartState {
 };
 
 /// Compares the files with each other, and with the machine.
-[[nodiscard]] StartState assess_files(const MemberStateFile& file, ModuleFiles& files,
-                                      const ConsensusModuleContext& context,
+[[nodiscard]] StartState assess_files(const MemberStateFile& file, const GenerationMarker& marker,
+                                      ModuleFiles& files, const ConsensusModuleContext& context,
                                       platform::Storage& storage);
 
 [[nodiscard]] StoredTerms terms_in(const RecordingLog& log);
