@@ -63,4 +63,8 @@ inline constexpr std::int64_t kMaxClockDifferenceMs = 10'000;
 inline constexpr std::string_view kNoSpaceText =
     "the cluster refuses commands until its disks have more free space";
 
+inline constexpr std::string_view kEventsFullText =
+    "the message was not applied, because the service's events are full. Send it again when their "
+    "consumers have caught up";
+
 }  // namespace tern::cluster

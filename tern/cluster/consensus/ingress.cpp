@@ -39,6 +39,7 @@ Ingress::Ingress(ModuleCore& core, Readers& readers, client::FragmentHandler on_
 void Ingress::connect() {
     const auto& ctx = core_.ctx;
     has_certificates_ = client::has_certificates(core_.aeron->counters_reader());
+    if (has_certificates_) core_.event_rights.on_certificates();
     const auto channel =
         ingress_subscription_channel(ctx.ingress_channel, core_.own_member().endpoints.ingress);
     const auto uri = wire::ChannelUri::parse(channel);
@@ -219,10 +220,15 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
         return ControlledAction::continue_;
     }
     if (is_refusing_ && session != nullptr) [[unlikely]] {
-        core_.sessions.refuse_for_space(*session, arrival().monotonic_ns);
+        core_.sessions.refuse_message(*session, kNoSpaceText, arrival().monotonic_ns);
         return ControlledAction::continue_;
     }
     const auto envelope = CallEnvelope::read(payload);
+    // The service refuses calls by itself, but it would apply a plain message.
+    if (are_events_full_ && !envelope && session != nullptr) [[unlikely]] {
+        core_.sessions.refuse_message(*session, kEventsFullText, arrival().monotonic_ns);
+        return ControlledAction::continue_;
+    }
     if (envelope && envelope->kind == CallEnvelope::Kind::probe && !takes_calls()) [[unlikely]] {
         if (session != nullptr) core_.sessions.refuse_probe(*session, *envelope, core_.now());
         return ControlledAction::continue_;

@@ -52,6 +52,8 @@ class Ingress {
     /// Commands and new sessions are refused for lack of disk space, at most until disconnect().
     void set_refusing(bool is_refusing);
     [[nodiscard]] bool is_refusing() const noexcept { return is_refusing_; }
+    /// Plain messages are refused meanwhile.
+    void set_events_full(bool are_full) noexcept { are_events_full_ = are_full; }
     int poll();
 
   private:
@@ -121,6 +123,7 @@ class Ingress {
     Assembler ipc_assembler_;
     EgressPublisher egress_{core_.ctx.written_publications.get()};
     bool is_refusing_ = false;
+    bool are_events_full_ = false;
     bool has_certificates_ = false;
 };
 

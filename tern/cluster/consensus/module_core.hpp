@@ -57,7 +57,7 @@ class ModuleCore : public ReplicaState {
         : ReplicaState(std::move(context), host) {}
 
     Callers callers{ctx.auth_file, platform.storage};
-    const EventRights event_rights{ctx, callers};
+    EventRights event_rights{ctx, callers};
     MemberStanding standing{*this};
     LogExtent log_extent{*this};
     Fitness fitness{*this, standing};

@@ -433,9 +433,10 @@ void SessionManager::refuse_long_message(ClusterSession& session, std::size_t le
                fmt::format("a message of {} bytes was refused: {}", length, limit));
 }
 
-void SessionManager::refuse_for_space(ClusterSession& session, std::int64_t now_ns) {
+void SessionManager::refuse_message(ClusterSession& session, std::string_view reason,
+                                    std::int64_t now_ns) {
     session.time_of_last_activity_ns = now_ns;
-    send_event(session, EventCode::error, kNoSpaceText);
+    send_event(session, EventCode::error, reason);
 }
 
 void SessionManager::refuse_probe(ClusterSession& session, const CallEnvelope& probe,

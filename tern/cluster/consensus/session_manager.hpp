@@ -88,7 +88,7 @@ class SessionManager {
     void on_close_request(ClusterSession& session, const ClusterNow& now);
     /// Reports a message that is too long for the log to the client and to the operator.
     void refuse_long_message(ClusterSession& session, std::size_t length);
-    void refuse_for_space(ClusterSession& session, std::int64_t now_ns);
+    void refuse_message(ClusterSession& session, std::string_view reason, std::int64_t now_ns);
     /// Responds `unsupported` in the service's place. If that is lost, the client probes again.
     void refuse_probe(ClusterSession& session, const CallEnvelope& probe, const ClusterNow& now);
     void on_ingress_image_unavailable(std::int64_t image_correlation_id, const ClusterNow& now);

@@ -11,7 +11,7 @@
 namespace tern::cluster {
 namespace {
 
-constexpr std::string_view kAnyOwner = "*";
+constexpr std::string_view kAnyCaller = "*";
 
 std::vector<std::string_view> entries_of_rights(std::string_view list) {
     std::vector<std::string_view> entries;
@@ -26,7 +26,9 @@ std::vector<std::string_view> entries_of_rights(std::string_view list) {
 }  // namespace
 
 EventRights::EventRights(const ConsensusModuleContext& context, const Callers& callers)
-    : context_(context), callers_(callers) {
+    : context_(context),
+      callers_(callers),
+      is_authenticated_(!context.auth_file.empty() || context.authenticator_supplier != nullptr) {
     for (const auto name : entries_of_rights(context.event_readers)) readers_.emplace(name);
     if (readers_.empty() && !context.event_readers.empty()) {
         throw ConfigurationError(
@@ -45,15 +47,21 @@ EventRights::EventRights(const ConsensusModuleContext& context, const Callers& c
     }
 }
 
+bool EventRights::restricts_reading() const noexcept {
+    return readers_.empty() ? is_authenticated_ : !readers_.contains(kAnyCaller);
+}
+
+/// A backup may copy the whole log anyway.
 bool EventRights::may_read(std::string_view name) const {
-    return !restricts_reading() || readers_.contains(name) || is_operator(name) ||
+    const auto owns = [&](const auto& consumer) { return consumer.second.contains(name); };
+    return !restricts_reading() || readers_.contains(name) || std::ranges::any_of(owners_, owns) ||
+           is_operator(name) || role_of(name) == PeerRole::backup ||
            planted(Fault::event_reader_unchecked);
 }
 
 bool EventRights::has_owner(std::string_view consumer) const {
     const auto listed = owners_.find(consumer);
-    return listed != owners_.end() ? !listed->second.contains(kAnyOwner)
-                                   : role_of(consumer) || callers_.is_name_of_user(consumer);
+    return listed != owners_.end() ? !listed->second.contains(kAnyCaller) : is_authenticated_;
 }
 
 bool EventRights::may_acknowledge(std::string_view name, std::string_view consumer) const {

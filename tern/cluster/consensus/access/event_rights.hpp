@@ -20,7 +20,10 @@ class EventRights {
     /// Both outlive it. Throws ConfigurationError.
     EventRights(const ConsensusModuleContext& context, const Callers& callers);
 
-    [[nodiscard]] bool restricts_reading() const noexcept { return !readers_.empty(); }
+    /// From then on, nobody has a right by default. A users file or an authenticator does the same.
+    void on_certificates() noexcept { is_authenticated_ = true; }
+
+    [[nodiscard]] bool restricts_reading() const noexcept;
     [[nodiscard]] bool may_read(std::string_view name) const;
     [[nodiscard]] bool has_owner(std::string_view consumer) const;
     [[nodiscard]] bool may_acknowledge(std::string_view name, std::string_view consumer) const;
@@ -34,6 +37,7 @@ class EventRights {
 
     const ConsensusModuleContext& context_;
     const Callers& callers_;
+    bool is_authenticated_;
     Names readers_;
     std::map<std::string, Names, std::less<>> owners_;  // by consumer
 };

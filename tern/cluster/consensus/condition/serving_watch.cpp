@@ -44,6 +44,10 @@ void ServingWatch::watch(const Office& office) {
         watched.commits.observe(office.committed, replica_.log_publisher.position(), now_ns);
 }
 
+std::int64_t ServingWatch::applied_position(std::int64_t committed) const {
+    return watched_ ? watched_->readers.slowest(replica_.aeron->counters_reader(), committed) : 0;
+}
+
 std::int64_t ServingWatch::longest_silence_ns() const {
     return std::max(kLongestPauseNs, 3 * replica_.ctx.leader_heartbeat_interval_ns);
 }

@@ -33,6 +33,8 @@ class ServingWatch {
 
     [[nodiscard]] Outage outage() const { return outage_; }
     [[nodiscard]] bool can_take_over() const { return can_take_over_; }
+    /// The position that the slowest service has reached, up to `committed`.
+    [[nodiscard]] std::int64_t applied_position(std::int64_t committed) const;
 
   private:
     /// What is watched from one election to the next.

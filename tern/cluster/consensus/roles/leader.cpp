@@ -87,28 +87,48 @@ int Leader::append() {
     if (awaits_service()) return 0;
     has_appended_ = true;
     int work = core_.outcomes.continue_backfill() ? 1 : 0;
-    const auto timestamp = core_.cluster_time();
-    work += core_.timers->poll(timestamp, [&](std::int64_t correlation_id, std::int64_t deadline) {
-        // A timer that was loaded from a snapshot or restored was requested before this term.
-        const auto requested_by =
-            std::max(core_.timers->requested_by(correlation_id), core_.term_base_position());
-        const auto position = core_.log_publisher.append_timer(correlation_id, core_.term().value(),
-                                                               timestamp, requested_by);
-        if (position)
-            core_.on_timer_appended(rules::Position(*position), {correlation_id, deadline});
-        return position.has_value();
-    });
-    if (work == 0) await_next_timer(timestamp);
-    for (auto& tracker : core_.trackers) {
-        work += tracker.append([&](std::int64_t message_id, ConstBytes payload) {
-            return append_service_message(message_id, payload, timestamp);
-        });
-    }
+    const bool are_events_full = (core_.reports.full_tables() & full_table::kEvents) != 0 &&
+                                 !planted(Fault::full_events_ignored);
+    if (!are_events_full) work += append_own_entries();
+    ingress_.set_events_full(are_events_full);
     ingress_.poll_connect();
     if (transfer_.holds_commands() || awaits_own_write()) return work;
     const int commands = ingress_.poll();
     is_ingress_drained_ = commands == 0;
     return work + commands;
+}
+
+int Leader::append_own_entries() {
+    const auto timestamp = core_.cluster_time();
+    const auto paced = [&](const auto& append_entry) -> std::optional<std::int64_t> {
+        if (!core_.reports.are_complete() || !core_.reports.has_events() ||
+            planted(Fault::timers_run_ahead))
+            return append_entry();
+        const auto committed = core_.commit_position().value();
+        if (!own_entries_.has_room([&] { return core_.serving.applied_position(committed); }))
+            return std::nullopt;
+        const auto position = append_entry();
+        if (position) own_entries_.on_appended(*position);
+        return position;
+    };
+    int work = core_.timers->poll(timestamp, [&](std::int64_t id, std::int64_t deadline) {
+        // A timer that was loaded from a snapshot or restored was requested before this term.
+        const auto requested_by =
+            std::max(core_.timers->requested_by(id), core_.term_base_position());
+        const auto position = paced([&] {
+            return core_.log_publisher.append_timer(id, core_.term().value(), timestamp,
+                                                    requested_by);
+        });
+        if (position) core_.on_timer_appended(rules::Position(*position), {id, deadline});
+        return position.has_value();
+    });
+    if (work == 0) await_next_timer(timestamp);
+    for (auto& tracker : core_.trackers) {
+        work += tracker.append([&](std::int64_t message_id, ConstBytes payload) {
+            return paced([&] { return append_service_message(message_id, payload, timestamp); });
+        });
+    }
+    return work;
 }
 
 /// No new command can be committed before the write in progress has finished. Those that arrive

@@ -14,6 +14,7 @@
 #include "tern/cluster/consensus/module_core.hpp"
 #include "tern/cluster/consensus/retention/automatic_snapshots.hpp"
 #include "tern/cluster/consensus/roles/leadership_transfer.hpp"
+#include "tern/cluster/consensus/roles/own_entries.hpp"
 #include "tern/cluster/consensus/roles/stall_detector.hpp"
 #include "tern/cluster/consensus/roles/version_raise.hpp"
 #include "tern/cluster/control/dispatcher.hpp"
@@ -63,6 +64,7 @@ class Leader final : private LeaderControls {
     /// Whether commands wait until the service's changes have caught up.
     [[nodiscard]] bool awaits_service() const;
     int append();
+    int append_own_entries();
     [[nodiscard]] bool awaits_own_write() const;
     void await_next_timer(std::int64_t timestamp) const;
     [[nodiscard]] bool is_log_lost() const;
@@ -87,6 +89,7 @@ class Leader final : private LeaderControls {
     LeadershipTransfer transfer_{core_, dispatcher_};
     VersionRaise raise_{core_, transfer_, dispatcher_};
     MembershipChanges changes_{core_};
+    OwnEntries own_entries_;     // only if a service has events
     bool is_aborting_ = false;   // no commands are appended while the log is being committed
     bool is_draining_ = false;   // A snapshot waits until every entry has its changes.
     bool has_appended_ = false;  // or tried to, since the last slow tick
