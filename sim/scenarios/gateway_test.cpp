@@ -362,10 +362,12 @@ TEST(Gateway, OnlyAnOwnerAcknowledgesForAConsumer) {
         const auto check = [&](SimulatedGateway& as_shop) {
             as_shop.acknowledge("warehouse", kForbidden);
             as_shop.acknowledge("audit", kDone);
-            as_shop.acknowledge("spare", kDone);
+            as_shop.acknowledge("spare", kForbidden);
         };
         edge.acknowledge("warehouse", kDone);
         edge.as("warehouse").acknowledge("warehouse", kDone);
+        edge.as_itself().acknowledge("spare", kDone);
+        edge.as("warehouse");
         edge.acknowledge("audit", kForbidden);
         check(edge.as("shop"));
         check(shop.as_itself());
@@ -385,6 +387,16 @@ TEST(Gateway, OnlyListedCallersReadEvents) {
         edge.as("shop").expect(kEvents, "-", kForbidden);
         shop.as_itself().expect(kEvents, "-", kForbidden);
         shop.expect(kQuery, "-", "shop:0");
+    });
+}
+
+TEST(Gateway, NoClientReadsEventsUntilItIsGrantedThat) {
+    expect_to_work([](sim::Run& run) {
+        CountingCluster members(run, 1, kUsers, {{"tern.cluster.consumer.owners", "audit=shop"}});
+        SimulatedGateway edge(members, "edge", "edge:s1");
+        members.start();
+        edge.as("warehouse").expect(kEvents, "-", kForbidden);
+        edge.as("shop").expect(kEvents, "-", "200 OK");
     });
 }
 

@@ -187,6 +187,10 @@ void Exchange::respond(Response response) {
     // With a new connection, a caller's retry can reach another gateway behind the same name.
     const bool keeps_alive = request_.keeps_alive && !site_.is_stopping && response.status != 503 &&
                              response.status != 421;
+    // curl and proxies repeat a request after a 5xx status, and that would be a second command.
+    if (response.status >= 500 && response.outcome != "not_applied" &&
+        request_.path == "/v1/call" && !request_.key)
+        response.status = 424;
     send_head(response, keeps_alive);
     if (request_.method != "HEAD") send(response.body);
     enter(keeps_alive ? State::writing : State::closing);
