@@ -1,7 +1,7 @@
 // A clustered service in a process of its own: it greets whoever sends a name, and counts the
 // visitors. Every member runs it, and all of them count the same, because they see the same log.
 //
-//   tern node --data DIR &                   # on each member
+//   tern node --data DIR --members LIST &    # on each member
 //   example_greeting_service --data DIR      # beside each node
 
 #include <fmt/format.h>

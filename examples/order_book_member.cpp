@@ -1,6 +1,6 @@
 // The order book as a whole cluster member. `./dev example` runs three of them.
 //
-//   example_order_book_member --data DIR --http localhost:8081
+//   example_order_book_member --data DIR --members localhost:9000 --http localhost:8081
 //   curl -d 'ada buy 100 at 250' localhost:8081/v1/call
 
 #include "examples/order_book.hpp"

@@ -1,7 +1,7 @@
 // A cluster member and its client in C, on libtern.so. The service counts its visitors, and writes
 // the same snapshot as visitors_member.cpp.
 //
-//   visitors --data DIR [--members alpha:9000,beta:9000,gamma:9000]
+//   visitors --data DIR --members localhost:9000
 //   visitors greet alpha:9000,beta:9000,gamma:9000 NAME
 
 #include <inttypes.h>

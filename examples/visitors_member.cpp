@@ -1,6 +1,6 @@
 // A whole cluster member in one process, with a service that counts its visitors.
 //
-//   example_visitors_member --data DIR [--members alpha:9000,beta:9000,gamma:9000]
+//   example_visitors_member --data DIR --members localhost:9000
 
 #include <fmt/format.h>
 

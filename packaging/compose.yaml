@@ -11,7 +11,7 @@ x-member: &member
   # Each member finds its own entry by its host name.
   # HTTP admits everybody, so its ports are published only to this machine (docs/http.md).
   command: [node, --data, /var/lib/tern, --members, "alpha:9000,beta:9000,gamma:9000", --service, kv,
-    --http, "0.0.0.0:8080", --http-insecure]
+    --trusted-network, --http, "0.0.0.0:8080", --http-insecure]
   healthcheck:
     test: [CMD, tern, health, /var/lib/tern]
     interval: 10s

@@ -76,7 +76,7 @@ spec:
             - --data=/var/lib/tern
             - --members=tern-0.tern.$(NAMESPACE).svc:9000,tern-1.tern.$(NAMESPACE).svc:9000,tern-2.tern.$(NAMESPACE).svc:9000
             - --service=kv
-            - --join
+            - --trusted-network
             # Every pod that can reach the port may call. docs/http.md shows how to restrict that.
             - --http=0.0.0.0:8080
             - --http-insecure

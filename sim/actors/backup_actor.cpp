@@ -15,6 +15,7 @@ void BackupActor::live(platform::Platform platform) {
     Properties properties = options_.layout.properties();
     properties.set("aeron.threading.mode", "INVOKER");
     properties.set("aeron.archive.threading.mode", "INVOKER");
+    properties.set("aeron.archive.file.sync.level", "0");
     for (const auto& [name, value] : options_.settings) properties.set(name, value);
     node::BackupNode* closing = nullptr;
     const auto node = launch([&] {

@@ -55,6 +55,7 @@ class NodeActor::Turn final : public Agent {
 
 node::NodeContext NodeActor::make_context(platform::Platform platform) {
     Properties properties = options_.layout.properties();
+    properties.set("aeron.archive.file.sync.level", "0");
     for (const auto& [name, value] : options_.settings) properties.set(name, value);
     auto context =
         node::plan_member(properties, {.has_data_directory = options_.has_data_defaults}, platform)

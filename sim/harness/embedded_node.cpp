@@ -12,6 +12,8 @@ void EmbeddedNode::start() {
     }
     const platform::Platform platform = begin_process();
     Properties properties = options_.layout.properties();
+    properties.set("aeron.archive.file.sync.level",
+                   properties.get("aeron.archive.file.sync.level", "0"));
     node::NodeContext context = node::plan_member(properties, {}, platform).context;
     context.container->service = node::make_builtin_service("counter");
     context.threading = options_.threading;

@@ -4,6 +4,7 @@
 
 #include "tern/driver/configuration.hpp"
 #include "tern/node/security_settings.hpp"
+#include "tern/node/sync_default.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::node {
@@ -13,6 +14,7 @@ BackupNodeContext BackupNodeContext::from_properties(const Properties& propertie
     BackupNodeContext context{.driver = driver::driver_context_from(properties, platform),
                               .archive = archive::ArchiveContext::from_properties(properties),
                               .backup = cluster::BackupContext::from_properties(properties)};
+    context.backup.file_sync_level = sync_by_default(context.archive, properties);
     read_credentials(context.backup.credentials, properties, platform.storage);
     context.driver.spies_simulate_connection = true;  // as upstream
     return context;

@@ -15,6 +15,7 @@
 #include "tern/node/damaged_files.hpp"
 #include "tern/node/member_schedule.hpp"
 #include "tern/node/shared_event_log.hpp"
+#include "tern/node/sync_default.hpp"
 #include "tern/platform/idle_strategy.hpp"
 #include "tern/platform/scheduler.hpp"
 #include "tern/platform/stop_flag.hpp"
@@ -225,6 +226,7 @@ NodeContext NodeContext::from_properties(const Properties& properties,
             "tern.archive.auth.file is supported only by `tern archive`, because a cluster's "
             "members and services connect to its archives without credentials");
     }
+    context.module.file_sync_level = sync_by_default(context.archive, properties);
     context.threading = parse_threading(properties.get("tern.node.threading", "shared"));
     warn_of_upstreams_threading(properties, context.threading);
     context.idle_strategy = properties.get("tern.node.idle.strategy", context.module.idle_strategy);

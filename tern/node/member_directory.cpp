@@ -162,6 +162,11 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
         directory.security_file_.empty() && platform.storage.exists(file)) {
         directory.security_file_ = platform::read_property_text(file, platform.storage);
     }
+    if (const auto file = join_path(*path, kGuardsFileName); platform.storage.exists(file))
+        recall_guards(platform::read_property_text(file, platform.storage), file, properties);
+    directory.guards_file_ = format_guards(properties);
+    require_private_network(directory.member_, properties);
+    derive_founding(request, properties);
     return directory;
 }
 
@@ -210,12 +215,17 @@ void MemberDirectory::restore_files() const { write_files(false); }
 void MemberDirectory::write_files(bool is_first) const {
     platform::Storage& storage = platform_.storage;
     create_durably(found_.path, storage);
-    const auto security = join_path(found_.path, kSecurityFileName);
-    if (!security_file_.empty() &&
-        (!storage.exists(security) ||
-         (is_first && platform::read_property_text(security, storage) != security_file_))) {
-        cluster::replace_whole_file(storage, found_.path, security, as_bytes(security_file_));
-    }
+    const auto write = [&](std::string_view name, const std::string& text) {
+        const auto path = join_path(found_.path, name);
+        if (!text.empty() && (!storage.exists(path) ||
+                              (is_first && platform::read_property_text(path, storage) != text)))
+            cluster::replace_whole_file(storage, found_.path, path, as_bytes(text));
+    };
+    write(kSecurityFileName, security_file_);
+    // A member without guards must be able to start on a full disk.
+    if (guards_file_ != format_guards({}) ||
+        storage.exists(join_path(found_.path, kGuardsFileName)))
+        write(kGuardsFileName, guards_file_);
     if (is_first ? found_.record == member_ : is_data_directory(found_.path, storage)) return;
     for (const std::string& part : parts_) create_durably(storage.absolute(part), storage);
     try {

@@ -10,6 +10,7 @@
 #include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/service/program_arguments.hpp"
 #include "tern/node/member_settings.hpp"
+#include "tern/node/remembered_guards.hpp"
 #include "tern/platform/platform.hpp"
 
 namespace tern::node {
@@ -17,7 +18,6 @@ namespace tern::node {
 inline constexpr cluster::SettingFlag kDataFlag{"--data", cluster::kDataDirectorySetting};
 inline constexpr cluster::SettingFlag kIdFlag{"--id", "tern.node.id"};
 inline constexpr cluster::SettingFlag kMembersFlag{"--members", "tern.node.members"};
-inline constexpr cluster::SettingFlag kJoinFlag{"--join", "tern.cluster.join", true};
 
 class MemberDirectory {
   public:
@@ -48,6 +48,7 @@ class MemberDirectory {
     MemberRecord member_;
     std::vector<std::string> parts_;  // the cluster and archive directories
     std::string security_file_;       // empty if there is none
+    std::string guards_file_;
     platform::Platform platform_;
 };
 

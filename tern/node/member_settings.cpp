@@ -7,7 +7,10 @@
 #include <vector>
 
 #include "tern/base/duration.hpp"
+#include "tern/node/remembered_guards.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
+#include "tern/platform/socket_address.hpp"
 #include "tern/platform/storage.hpp"
 
 namespace tern::node {
@@ -76,7 +79,29 @@ void set_default(Properties& properties, std::string_view name, const std::strin
     if (!properties.find(name)) properties.set(name, value);
 }
 
+/// Any other name can resolve to another address tomorrow.
+bool is_on_loopback(const ListedMember& member) {
+    const auto address = platform::SocketAddress::parse(member.endpoint());
+    return address ? address->is_loopback() : member.host == "localhost";
+}
+
 }  // namespace
+
+void require_private_network(const MemberRecord& member, const Properties& properties) {
+    if (is_on_loopback(member.own()) || properties.find(kCertsFlag.setting) ||
+        properties.get_bool(kTrustedNetworkFlag.setting, false))
+        return;
+    throw ConfigurationError(fmt::format(
+        "every host that reaches {} could read and change this cluster. Give the member "
+        "certificates with --certs (docs/security.md). If a firewall or a tunnel admits only hosts "
+        "that you trust, add --trusted-network instead. Nothing was changed",
+        member.own().endpoint()));
+}
+
+void derive_founding(const MemberRequest& request, Properties& properties) {
+    if (!request.members || !std::ranges::all_of(*request.members, is_on_loopback))
+        set_default(properties, kJoinFlag.setting, "true");
+}
 
 void derive_endpoints(const MemberRecord& member, Properties& properties) {
     const auto set_identity = [&](std::string_view name, const std::string& value) {
@@ -104,9 +129,6 @@ void derive_endpoints(const MemberRecord& member, Properties& properties) {
 
 /// A member checksums its recordings without any setting.
 void derive_safe_defaults(Properties& properties) {
-    set_default(properties, "aeron.archive.file.sync.level", "1");
-    set_default(properties, "aeron.archive.catalog.file.sync.level",
-                properties.get("aeron.archive.file.sync.level", ""));
     set_default(properties, "tern.cluster.founding.needs.all", "true");
     set_default(properties, "aeron.dir.delete.on.shutdown", "true");
     set_default(properties, "tern.cluster.lean.sessions", "true");
@@ -157,9 +179,14 @@ MemberRecord choose_member(const MemberRequest& request, const DataDirectoryStat
                         "once with --members and its service",
                         directory.path, kMemberFileName));
     }
+    if (!stored && !request.members) {
+        throw ConfigurationError(fmt::format(
+            "{} holds no member to restart. If it should, check the path, and that its volume is "
+            "mounted. To start a new cluster with one member, add --members {}",
+            directory.path, kSingleMemberList));
+    }
     MemberRecord member;
-    member.members =
-        request.members.value_or(stored ? stored->members : parse_member_list(kSingleMemberList));
+    member.members = request.members ? *request.members : stored->members;
     member.service =
         request.service.value_or(stored ? stored->service : std::string(kExternalService));
     if (request.id) {

@@ -13,7 +13,7 @@
 
 namespace tern::node {
 
-/// The list of a cluster that is started without one.
+/// The list that messages suggest for a first try.
 inline constexpr std::string_view kSingleMemberList = "localhost:9000";
 
 /// What the user has given. Anything else comes from the data directory, or has a default.
@@ -45,10 +45,15 @@ struct ThisMachine {
                                          const DataDirectoryState& directory,
                                          const ThisMachine& machine);
 
-// In both, properties that are already set keep their values.
+/// Throws ConfigurationError if other machines could reach the cluster, and nothing protects it.
+void require_private_network(const MemberRecord& member, const Properties& properties);
+
+// In these, properties that are already set keep their values.
 
 /// Throws ConfigurationError if the properties name another id or member list.
 void derive_endpoints(const MemberRecord& member, Properties& properties);
+/// Without `bootstrap`, only an explicit list of loopback addresses founds a cluster.
+void derive_founding(const MemberRequest& request, Properties& properties);
 void derive_safe_defaults(Properties& properties);
 
 }  // namespace tern::node

@@ -8,6 +8,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
+#include "tern/node/sync_default.hpp"
 
 namespace tern::node {
 namespace {
@@ -95,7 +96,6 @@ TEST(MemberProperties, TheDefaultsAreSafeAndThePortsAreTheDocumentedOnes) {
     EXPECT_EQ(module.cluster_members,
               "0,alpha:9000,alpha:9001,alpha:9002,alpha:9003,alpha:9004|"
               "1,beta:7000,beta:7001,beta:7002,beta:7003,beta:7004");
-    EXPECT_EQ(module.file_sync_level, 1);
     EXPECT_TRUE(module.does_founding_need_all);
     EXPECT_EQ(module.leader_heartbeat_timeout_ns, 2 * kNanosPerSecond);
     EXPECT_EQ(properties.find("tern.node.source.port.range"), "7005 7029");
@@ -103,15 +103,33 @@ TEST(MemberProperties, TheDefaultsAreSafeAndThePortsAreTheDocumentedOnes) {
 
 TEST(MemberProperties, AnOverrideWinsAndTheSettingsThatDependOnItFollow) {
     Properties properties;
-    properties.set("AERON_ARCHIVE_FILE_SYNC_LEVEL", "2");
     properties.set("aeron.cluster.leader.heartbeat.timeout", "40s");
     derive_endpoints(second_of_two(), properties);
     derive_safe_defaults(properties);
     const auto module = cluster::ConsensusModuleContext::from_properties(properties);
-    EXPECT_EQ(module.file_sync_level, 2);
-    EXPECT_EQ(properties.find("aeron.archive.catalog.file.sync.level"), "2");
     EXPECT_EQ(module.leader_heartbeat_timeout_ns, 40 * kNanosPerSecond);
     EXPECT_NO_THROW(module.validate());
+}
+
+TEST(MemberProperties, OnlyAnExplicitListOfLoopbackAddressesFoundsACluster) {
+    const auto joins = [](std::optional<MemberList> members) {
+        Properties properties;
+        derive_founding({.members = std::move(members)}, properties);
+        return properties.get_bool("tern.cluster.join", false);
+    };
+    EXPECT_FALSE(joins(parse_member_list("LocalHost:9000,127.0.0.2:9000,[::1]:9000")));
+    EXPECT_TRUE(joins(parse_member_list("localhost:9000,alpha:9000")));
+    EXPECT_TRUE(joins(std::nullopt));
+}
+
+TEST(MemberProperties, TheLogIsSyncedUnlessLevelZeroIsSet) {
+    for (const auto& [given, level] : {std::pair("", 1), std::pair("0", 0), std::pair("2", 2)}) {
+        Properties properties;
+        properties.set("AERON_ARCHIVE_FILE_SYNC_LEVEL", given);
+        auto archive = archive::ArchiveContext::from_properties(properties);
+        EXPECT_EQ(sync_by_default(archive, properties), level);
+        EXPECT_EQ(archive.catalog_file_sync_level, level);
+    }
 }
 
 }  // namespace

@@ -23,20 +23,21 @@
 namespace tern::node {
 namespace {
 
-constexpr std::array kMemberFlags{kDataFlag,         kIdFlag,         kMembersFlag, kCertsFlag,
-                                  kUsersFlag,        kJoinFlag,       kHttpFlag,    kHttpOriginFlag,
-                                  kHttpInsecureFlag, kCredentialsFlag};
+constexpr std::array kMemberFlags{
+    kDataFlag, kIdFlag,         kMembersFlag,      kCertsFlag,       kUsersFlag,         kJoinFlag,
+    kHttpFlag, kHttpOriginFlag, kHttpInsecureFlag, kCredentialsFlag, kTrustedNetworkFlag};
 
 constexpr std::string_view kMemberUsage =
     "Runs one member of a Tern cluster.\n\n"
     "Options:\n"
-    "  --data DIR       Directory for the member's data. By itself, it restarts the member in DIR\n"
-    "                   or starts a single-member cluster at localhost:9000.\n"
-    "  --members LIST   All members, such as alpha:9000,beta:9000,gamma:9000\n"
+    "  --data DIR       Directory for the member's data. By itself, it restarts the member in "
+    "DIR.\n"
+    "  --members LIST   All members, such as localhost:9000 or alpha:9000,beta:9000,gamma:9000.\n"
+    "                   Beyond loopback, `tern cluster-tool DIR bootstrap` founds the cluster.\n"
     "  --id N           This member's position in the list, from 0; default: this machine's entry\n"
-    "  --join           Never found a cluster, unless `tern cluster-tool DIR bootstrap` asks for "
-    "it\n"
+    "  --join           Wait for `bootstrap` on loopback too\n"
     "  --certs DIR      This member's certificate directory, from `tern certs issue`\n"
+    "  --trusted-network  Run beyond loopback without certificates, which admits every host\n"
     "  --users FILE     Names, secrets and roles of clients that have no certificate\n"
     "  --http ADDRESS   Serve the HTTP API on HOST:PORT, or on a port of 127.0.0.1\n"
     "  --http-origin LIST  Origins of the web pages that may use it, separated by commas\n"

@@ -81,9 +81,6 @@ void derive_backup_settings(Properties& properties, const std::string& endpoints
                              "aeron.archive.replication.channel"})
         set_default(name, "aeron:udp?endpoint=" + own);
     set_default("aeron.cluster.backup.cool.down.interval", "1s");
-    set_default("aeron.archive.file.sync.level", "1");
-    set_default("aeron.archive.catalog.file.sync.level",
-                properties.get("aeron.archive.file.sync.level", ""));
     set_default("aeron.dir.delete.on.shutdown", "true");
 }
 

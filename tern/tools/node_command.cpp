@@ -25,6 +25,7 @@ struct NodeOptions {
     std::optional<std::string> id;
     std::optional<std::string> members;
     bool only_joins = false;
+    bool trusts_network = false;
     std::optional<std::string> service;
     HttpOptions http;
 };
@@ -34,6 +35,8 @@ Properties read_node_configuration(const NodeOptions& options, const platform::P
     if (options.id) cluster::set_from_flag(properties, node::kIdFlag, *options.id);
     if (options.members) cluster::set_from_flag(properties, node::kMembersFlag, *options.members);
     if (options.only_joins) cluster::set_from_flag(properties, node::kJoinFlag, "true");
+    if (options.trusts_network)
+        cluster::set_from_flag(properties, node::kTrustedNetworkFlag, "true");
     options.http.apply(properties);
     return properties;
 }
@@ -55,8 +58,8 @@ std::string node_help() {
         "snapshots, deletes old data, and suspects a silent leader after 0.5 s.\n"
         "Properties override these defaults.\n"
         "DIR remembers the id, the members and the service, so --data alone restarts a\n"
-        "member. With a new DIR it starts a single-member cluster at {}. Without\n"
-        "--data, properties configure everything.\n\n"
+        "member. Members on loopback, such as {}, found their cluster by themselves,\n"
+        "and others wait for `bootstrap`. Without --data, properties configure everything.\n\n"
         "{}\n\n"
         "Tern's own settings:\n"
         "  tern.node.data, tern.node.id, tern.node.members\n"
@@ -88,9 +91,9 @@ std::string node_help() {
         "  aeron.event.log=admin         Driver events.\n\n"
         "A node exits when the cluster is shut down or aborted.\n\n"
         "Examples:\n"
-        "  tern node --data data --service kv\n"
+        "  tern node --data data --members localhost:9000 --service kv\n"
         "  tern node --data /var/lib/tern --members alpha:9000,beta:9000,gamma:9000 --service kv "
-        "--join\n"
+        "--certs certs\n"
         "  tern cluster-tool /var/lib/tern bootstrap     # once, to found that cluster\n"
         "  tern node --data /var/lib/tern     # restart that member\n"
         "  tern node node.properties          # then attach your own service container\n",
@@ -122,8 +125,10 @@ void add_node_command(Command& tern) {
                     "Default: the one that DIR remembers, or none")
         .one_of({"none", "echo", "counter", "kv", "sql"});
     command.add_flag("--join", options->only_joins,
-                     "Never found a cluster, unless `tern cluster-tool DIR bootstrap` asks for it");
+                     "Wait for `tern cluster-tool DIR bootstrap` on loopback too");
     add_certs_option(command, options->configuration.certs);
+    command.add_flag("--trusted-network", options->trusts_network,
+                     "Run beyond loopback without certificates, which admits every host");
     command
         .add_option("--users", options->configuration.users,
                     "Names, secrets and roles of clients that have no certificate")

@@ -152,6 +152,7 @@ class NetworkCluster:
             flags = [
                 *("--data", rig.directory / name, "--id", n, "--members", self.endpoints),
                 *("--http", f"{host}:8080", "--http-insecure"),
+                *("--trusted-network", "-Dtern.cluster.join=false"),
                 "-Daeron.cluster.log.channel=aeron:udp?term-length=256k",
                 "-Daeron.archive.segment.file.length=256k",
                 "-Dtern.cluster.snapshot.log.length=256k",

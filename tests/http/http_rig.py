@@ -27,6 +27,11 @@ def until(condition: Callable[[], Any]) -> Any:
     return wait_for("the condition", condition)
 
 
+def with_members(flags: str) -> str:
+    """Without another list, the member is alone on the usual port."""
+    return flags if "--members" in flags else f"--members localhost:9000 {flags}"
+
+
 def enter_test_machine() -> None:
     enter_own_machine()
     subprocess.run(["mount", "-t", "tmpfs", "tmpfs", "/dev/shm"], check=True)

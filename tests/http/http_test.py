@@ -20,7 +20,7 @@ import unittest
 
 from access_files_test import AccessFilesTest
 from events_test import EventsTest
-from http_rig import BATCH, OPENAPI, Caller, Server, enter_test_machine, until
+from http_rig import BATCH, OPENAPI, Caller, Server, enter_test_machine, until, with_members
 from operations_test import OperationsTest
 from proxies_test import ProxiesTest
 from repair_test import RepairTest
@@ -78,7 +78,7 @@ class HttpTest(unittest.TestCase):
         return server
 
     def member(self, words: str = "", files: int = 4096) -> Server:
-        server = self.start("http_member", f"--data d --http 0 {words}", files)
+        server = self.start("http_member", f"--data d --http 0 {with_members(words)}", files)
         server.await_log(": ready")
         return server
 
@@ -95,7 +95,8 @@ class HttpTest(unittest.TestCase):
         for _ in range(2):
             self.assertEqual(api.call(b"a", idempotency_key="k").body, b":1")
         self.assertEqual(api.call(b"b", idempotency_key="k").error, "422 key_reused not_applied")
-        self.assertEqual(api.call(b"throw").error, "500 failed failed")
+        self.assertEqual(api.call(b"throw").error, "424 failed failed")
+        self.assertEqual(api.call(b"throw", idempotency_key="t").error, "500 failed failed")
         for _ in range(2):
             batch = api.batch("call", [b"a", b"throw", b""], idempotency_key="s", tern_sequence="2")
             self.assertEqual(batch.results[::2], [(200, b":2"), (200, b":3")])
@@ -255,7 +256,7 @@ class HttpTest(unittest.TestCase):
 
     def test_a_member_that_joins_serves_a_built_in_service(self) -> None:
         node = "node --service echo --http 0"
-        self.start("tern", f"{node} --data d0").await_log(": ready")
+        self.start("tern", f"{node} --data d0 --members localhost:9000").await_log(": ready")
         listed = "localhost:9000,localhost:9100"
         api = Caller(self.start("tern", f"{node} --data d1 --id 1 --members {listed} --join").port)
         until(lambda: api.call(b"Ada").body == b"Ada")
@@ -309,9 +310,13 @@ class HttpTest(unittest.TestCase):
         for member in members:
             member.kill()
         unfinished = gateway.raw(POST + b"Idempotency-Key: c\r\n\r\n")
+        without_key = gateway.raw(POST + b"\r\n")
         until(lambda: api.send("GET /v1/status").status == 503)
         gateway.stop()
         self.assertRegex(unfinished.makefile().read(), "(?s)^HTTP/1.1 503.*outcome_unknown")
+        # Only a call that is certainly not applied may have a status that curl repeats.
+        either = "(?s)^HTTP/1.1 (424.*outcome_unknown|503.*not_applied)"
+        self.assertRegex(without_key.makefile().read(), either)
 
     def await_leader(self, api: Caller) -> int:
         """A gateway's status can be half a second old."""
@@ -439,13 +444,13 @@ class HttpTest(unittest.TestCase):
         tern("certs init c")
         tern("certs issue c web client")
         for words, advice in [
-            ("node --data d --http 0.0.0.0:0", "--http-insecure"),
-            ("node --data d --http 0 --users users", "--credentials"),
+            ("node --data d --members localhost:9000 --http 0.0.0.0:0", "--http-insecure"),
+            ("node --data d --members localhost:9000 --http 0 --users users", "--credentials"),
             ("gateway --listen 0 --credentials boss", "--users"),
             ("gateway --listen 0 --certs c/web", "operator's certificate"),
             ("gateway --listen 0 --http-origin *", "wildcard"),
-            ("node --data d --http http://localhost:8080", "HOST:PORT"),
-            ("node --data d -Dtern.cluster.consumer.owners=db", "CONSUMER=NAME"),
+            ("node --data d --members localhost:9000 --http http://localhost:8080", "HOST:PORT"),
+            ("node --data d --members localhost:9000 -Dtern.cluster.consumer.owners=db", "CONSUMER=NAME"),
             ("gateway --listen 0 -Dtern.http.cert.file=c/web/cert.pem", "tern.http.key.file"),
             (
                 "gateway --listen 0.0.0.0:0 -Dtern.http.cert.file=c/web/cert.pem -Dtern.http.key.file=c/web/key.pem",

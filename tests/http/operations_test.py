@@ -10,7 +10,7 @@ import tempfile
 import unittest
 
 from events_test import BIN, run
-from http_rig import PATIENCE, Caller, Server, until
+from http_rig import PATIENCE, Caller, Server, until, with_members
 
 TRIO = "--members localhost:9000,localhost:9100,localhost:9200 --join"
 
@@ -27,7 +27,7 @@ class Operations(unittest.TestCase):
         return server
 
     def member(self, words: str = "", data: str = "d") -> Server:
-        server = self.start(f"http_member --data {data} --http 0 {words}")
+        server = self.start(f"http_member --data {data} --http 0 {with_members(words)}")
         server.await_log(": ready")
         return server
 
@@ -73,7 +73,7 @@ class OperationsTest(Operations):
 
         variables = [f"NOTIFY_SOCKET={os.getcwd()}/notify", "WATCHDOG_USEC=30000000"]
         for by_exec in ["true", "false"]:
-            words = f"http_member --data {by_exec} -Dtern.node.restart.exec={by_exec}"
+            words = f"http_member --data {by_exec} --members localhost:9000 -Dtern.node.restart.exec={by_exec}"
             member = self.start(words, *variables)
             heard_until(b"READY=1")
             member.await_log(": ready")

@@ -50,7 +50,7 @@ class PowerCutTest(unittest.TestCase):
 
     def start(self, is_direct: bool) -> Server:
         subprocess.run(["mount", "-o", "loop", "image", "disk"], check=True)
-        flags = f"--data disk/d --http 0 -Dtern.archive.direct.writes={str(is_direct).lower()}"
+        flags = f"--data disk/d --members localhost:9000 --http 0 -Dtern.archive.direct.writes={str(is_direct).lower()}"
         member = Server(f"{self.program} {flags}".split(), pathlib.Path(f"{self.cut}.log"))
         self.addCleanup(member.kill)
         member.await_log(": ready")

@@ -14,7 +14,7 @@ import time
 import unittest
 
 from events_test import BIN, run
-from http_rig import OPENAPI, Caller, Server, until
+from http_rig import OPENAPI, Caller, Server, until, with_members
 
 STREAM = "text/event-stream"
 OWN = "-Dtern.http.cert.file=own.pem -Dtern.http.key.file=own.key"
@@ -51,7 +51,7 @@ class ProxiesTest(unittest.TestCase):
         return server
 
     def member(self, words: str = "", data: str = "d") -> Server:
-        server = self.start(f"http_member --data {data} --http 0 {words}")
+        server = self.start(f"http_member --data {data} --http 0 {with_members(words)}")
         server.await_log(": ready")
         return server
 

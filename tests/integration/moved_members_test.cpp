@@ -68,6 +68,8 @@ TEST_F(MovedMembers, TwoThatExchangeTheirAddressesRejoin) {
                              std::to_string(id),
                              "--members",
                              "m0:9000,m1:9000,m2:9000",
+                             "--trusted-network",
+                             "-Dtern.cluster.join=false",
                              "--service",
                              "counter"};
         options.output = platform::posix::Output::pipe;

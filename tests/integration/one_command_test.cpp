@@ -81,8 +81,8 @@ TEST_F(OneCommand, MembersFailOverCatchUpAndRejoinWithinTheirPortRange) {
     expect_nothing_refused();
 }
 
-TEST_F(OneCommand, ADirectoryAloneIsAClusterThatToolsFindAndThatRestarts) {
-    start(0, {"--service", "kv"});
+TEST_F(OneCommand, ToolsFindAMemberByItsDirectoryWhichAloneRestartsIt) {
+    start(0, {"--members", "localhost:9000", "--service", "kv"});
     await_health(0);
     EXPECT_EQ(run_on(0, {"tern", "kv", "put", "colour", "green"}), "done\n");
     EXPECT_THAT(run({"tern", "health", data(0) + "/"}),
@@ -118,8 +118,10 @@ TEST_F(OneCommand, MistakesAtTheFirstStartCreateNothing) {
     EXPECT_THAT(refusal({"--members", "127.0.0.1:9000,10.77.0.2:9000"}, 1),
                 HasSubstr("loopback address"));
     EXPECT_THAT(refusal({"--members", ""}, 2), HasSubstr("--members needs a value"));
-    EXPECT_THAT(refusal({"-Daeron.cluster.member.id=1"}, 2), HasSubstr("use --id and --members"));
-    EXPECT_THAT(refusal({"-Dtern.node.member=x"}, 2), HasSubstr("is not a setting"));
+    EXPECT_THAT(refusal({"--members", kList, "-Daeron.cluster.member.id=1"}, 2),
+                HasSubstr("use --id and --members"));
+    EXPECT_THAT(refusal({"--members", kList, "-Dtern.node.member=x"}, 2),
+                HasSubstr("is not a setting"));
     EXPECT_THAT(run_on(0, {"tern", "node", "--members", kList}, 2), HasSubstr("add --data"));
 }
 

@@ -4,6 +4,7 @@
 #include <fmt/format.h>
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <optional>
@@ -75,6 +76,8 @@ class MemberHosts : public ::testing::Test {
 
     void start(int host, const Words& flags, Words program = {"tern", "node"}) {
         program.insert(program.end(), {"--data", data(host)});
+        if (std::ranges::any_of(flags, [](auto& flag) { return flag.starts_with("--members"); }))
+            program.insert(program.end(), network_flags_.begin(), network_flags_.end());
         program.insert(program.end(), flags.begin(), flags.end());
         members_[host] = spawn_on(host, program);
     }
@@ -102,6 +105,8 @@ class MemberHosts : public ::testing::Test {
         throw Error("no member is the leader");
     }
 
+    /// They go with `--members`. With these, empty members found their cluster by themselves.
+    Words network_flags_{"--trusted-network", "-Dtern.cluster.join=false"};
     int hosts_;
     platform::Platform platform_ = platform::posix::make_platform();
     ScratchDirectory scratch_{platform_};

@@ -1,4 +1,4 @@
-"""A member that echoes each message: python echo.py --data DIR [--members LIST] [--id N]"""
+"""A member that echoes each message: python echo.py --data DIR --members LIST [--id N]"""
 
 import tern_cluster as tern
 

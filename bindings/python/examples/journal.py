@@ -1,6 +1,6 @@
 """A member that emits each note as an event, and answers the query "count".
 
-python journal.py --data DIR --http 8080
+python journal.py --data DIR --members localhost:9000 --http 8080
 """
 
 from collections.abc import Iterator

@@ -1,6 +1,6 @@
 // A member that sends every message back, for benchmarks. It allocates nothing per message.
 //
-//     echo --data DIR [--members alpha:9000,beta:9000,gamma:9000]
+//     echo --data DIR --members localhost:9000
 
 struct Echo;
 

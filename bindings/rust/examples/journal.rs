@@ -1,6 +1,6 @@
 // A member that emits each note as an event, and answers the query "count".
 //
-//     journal --data DIR --http 8080
+//     journal --data DIR --members localhost:9000 --http 8080
 
 #[derive(Default)]
 struct Journal(u64);

@@ -23,6 +23,7 @@ constexpr std::array kCommonSettings{
     "-Daeron.cluster.leader.heartbeat.timeout=1s",
     "-Daeron.cluster.leader.heartbeat.interval=100ms",
     "-Daeron.cluster.startup.canvass.timeout=20s",
+    "-Daeron.archive.file.sync.level=0",
 };
 
 }  // namespace

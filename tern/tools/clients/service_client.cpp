@@ -22,7 +22,7 @@ namespace tern::tools {
 namespace {
 
 constexpr const char* kEndpointsSetting = "aeron.cluster.ingress.endpoints";
-/// The port of `tern node --data DIR`, and the usual one of a member with a property file.
+/// The usual port of a member.
 constexpr const char* kDefaultEndpoints = "localhost:9000,localhost:9002";
 
 constexpr std::int64_t kNamedDriverTimeoutMs = 10'000;

@@ -158,8 +158,9 @@ std::vector<KnownSetting> asked_settings(const platform::Platform& platform) {
     Properties properties;
     (void)node::GatewaySettings::of_member(
         properties, node::NodeContext::from_properties(properties, platform), platform);
-    for (const std::string_view name : {node::kDataFlag.setting, node::kIdFlag.setting,
-                                        node::kMembersFlag.setting, node::kSourcePortsSetting}) {
+    for (const std::string_view name :
+         {node::kDataFlag.setting, node::kIdFlag.setting, node::kMembersFlag.setting,
+          node::kTrustedNetworkFlag.setting, node::kSourcePortsSetting}) {
         (void)properties.get(name, "");
     }
     (void)properties.get_bool(node::kRestartExecSetting, true);

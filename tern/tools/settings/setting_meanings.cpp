@@ -78,7 +78,11 @@ constexpr SettingMeaning kThreads[] = {
     {"tern.node.members",
      "Lists all members, as --members does: alpha:9000,beta:9000,gamma:9000. It needs "
      "tern.node.data.",
-     "the list in the data directory, or localhost:9000"},
+     "the list in the data directory"},
+    {"tern.node.trusted.network",
+     "If true, a member with tern.node.data may run beyond loopback without certificates, which "
+     "admits every host that reaches it. The option is `--trusted-network`.",
+     "false"},
     {"tern.node.id", "Sets this member's id, as --id does. It needs tern.node.data.",
      "the id in the data directory, or that of this machine's entry"},
     {"tern.node.restart.exec",
@@ -452,10 +456,11 @@ constexpr SettingMeaning kArchive[] = {
     {"aeron.archive.file.sync.level",
      "Controls whether recorded data is synced to disk before it is acknowledged: 0 (no), 1 "
      "(fdatasync) or 2 (fsync). At level 0, a power failure can lose acknowledged data (see "
-     "docs/durability.md). With `--data`, the default is 1."},
+     "docs/durability.md). In a member or a backup, the default is 1."},
     {"aeron.archive.catalog.file.sync.level",
      "Controls whether changes to the catalog are synced to disk: 0 (no), or 1 or 2 (yes). It must "
-     "be at least aeron.archive.file.sync.level. With `--data`, the default is that level."},
+     "be at least aeron.archive.file.sync.level. In a member or a backup, the default is that "
+     "level."},
     {"aeron.archive.record.checksum",
      "Selects one of Aeron's checksums, CRC-32 or CRC-32C, to store with each recorded frame. They "
      "cover payloads only. If it is unset, tern.archive.frame.checksums applies."},
@@ -576,7 +581,8 @@ constexpr SettingMeaning kCluster[] = {
      "found a new one. Keep it above twice the leader heartbeat interval."},
     {"tern.cluster.join",
      "If true, an empty member never founds a cluster, unless `cluster-tool bootstrap` asks for "
-     "it. `--join` sets it."},
+     "it. `--join` sets it. With `--data`, the default is true, unless `--members` lists only "
+     "loopback addresses."},
     {"tern.cluster.restart.needs.admission",
      "If true, a member does not vote after any start until the others have admitted it. This "
      "protects against a rollback of its disk that cannot be detected. With one of three members "
@@ -643,10 +649,13 @@ constexpr SettingMeaning kCluster[] = {
      "none"},
     {"tern.cluster.consumer.owners",
      "Lists who may acknowledge events for a consumer, as in `warehouse=etl,relay=archiver`. A "
-     "consumer that is not listed belongs to the peer or user of the same name, if there is one.",
+     "consumer that is not listed belongs to the caller of the same name. Owners may also read "
+     "events.",
      "none"},
     {"tern.cluster.event.readers",
-     "Lists the callers that may read events, besides members and operators.", "any caller"},
+     "Lists who may read events in a cluster that authenticates its callers, besides members, "
+     "operators, backups and the listed owners of consumers. * admits every caller.",
+     "none"},
     {"tern.cluster.credentials.file",
      "Names a file with the NAME:SECRET that a tool, a backup or a client with an embedded driver "
      "sends to a cluster with a users file. The option is `--credentials`.",
