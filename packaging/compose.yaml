@@ -1,17 +1,17 @@
-# A cluster of three on one machine, with a key-value store: docker compose --file packaging/compose.yaml up
+# A secured cluster of three on one machine, with a key-value store. docs/install.md has the
+# commands that create its secret, found it, and grant a caller's file.
 #
 # On three machines, and for a service of your own: docs/cluster.md.
 name: tern
 
 x-member: &member
   image: tern
-  build:
+  build: &image
     context: ..
     dockerfile: packaging/Dockerfile
   # Each member finds its own entry by its host name.
-  # HTTP admits everybody, so its ports are published only to this machine (docs/http.md).
   command: [node, --data, /var/lib/tern, --members, "alpha:9000,beta:9000,gamma:9000", --service, kv,
-    --trusted-network, --http, "0.0.0.0:8080", --http-insecure]
+    --certs, /mnt/cluster.pem, --http, "0.0.0.0:8080"]
   healthcheck:
     test: [CMD, tern, health, /var/lib/tern]
     interval: 10s
@@ -21,23 +21,30 @@ x-member: &member
   stop_grace_period: 60s
 
 services:
+  certs:
+    image: tern
+    build: *image
+    profiles: [setup]
+    entrypoint: [tern, certs]
+    volumes: ["secret:/var/lib/tern"]
   alpha:
     <<: *member
     hostname: alpha
     ports: ["127.0.0.1:8080:8080"]
-    volumes: [alpha:/var/lib/tern]
+    volumes: ["alpha:/var/lib/tern", "secret:/mnt:ro"]
   beta:
     <<: *member
     hostname: beta
     ports: ["127.0.0.1:8081:8080"]
-    volumes: [beta:/var/lib/tern]
+    volumes: ["beta:/var/lib/tern", "secret:/mnt:ro"]
   gamma:
     <<: *member
     hostname: gamma
     ports: ["127.0.0.1:8082:8080"]
-    volumes: [gamma:/var/lib/tern]
+    volumes: ["gamma:/var/lib/tern", "secret:/mnt:ro"]
 
 volumes:
+  secret:
   alpha:
   beta:
   gamma:

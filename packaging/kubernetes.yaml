@@ -1,5 +1,8 @@
-# A cluster of three with a key-value store: kubectl apply --filename packaging/kubernetes.yaml
-# Then found it, once: kubectl exec tern-0 -- tern cluster-tool /var/lib/tern bootstrap
+# A secured cluster of three with a key-value store:
+#   tern certs secret cluster.pem
+#   kubectl create secret generic tern --from-file cluster.pem
+#   kubectl apply --filename packaging/kubernetes.yaml
+#   kubectl exec tern-0 -- tern cluster-tool /var/lib/tern bootstrap    # only once
 #
 # Build the image from packaging/Dockerfile, push it to your registry, and put its name below.
 # This manifest has not been run on real Kubernetes. See docs/operations.md.
@@ -76,11 +79,10 @@ spec:
             - --data=/var/lib/tern
             - --members=tern-0.tern.$(NAMESPACE).svc:9000,tern-1.tern.$(NAMESPACE).svc:9000,tern-2.tern.$(NAMESPACE).svc:9000
             - --service=kv
-            - --trusted-network
-            # Every pod that can reach the port may call. docs/http.md shows how to restrict that.
+            - --certs=/mnt/cluster.pem
+            # Callers use HTTPS, with a file from `tern certs grant`.
             - --http=0.0.0.0:8080
-            - --http-insecure
-            - -Dtern.http.host.names=tern-http,tern-http.$(NAMESPACE),*.svc,*.svc.cluster.local
+            - -Dtern.http.host.names=tern-http,tern-http.$(NAMESPACE),tern-http.$(NAMESPACE).svc,tern-http.$(NAMESPACE).svc.cluster.local
           env:
             - name: NAMESPACE
               valueFrom:
@@ -96,6 +98,7 @@ spec:
           volumeMounts:
             - {name: data, mountPath: /var/lib/tern}
             - {name: shared-memory, mountPath: /dev/shm}
+            - {name: secret, mountPath: /mnt, readOnly: true}
           # A member without a quorum is alive, because a restart would not help it.
           startupProbe:
             exec:
@@ -118,6 +121,8 @@ spec:
       volumes:
         - name: shared-memory # 512 MiB, and 96 MiB for each client
           emptyDir: {medium: Memory, sizeLimit: 1Gi}
+        - name: secret
+          secret: {secretName: tern, defaultMode: 256} # 0400
   volumeClaimTemplates:
     - metadata:
         name: data

@@ -23,6 +23,8 @@ inline constexpr std::string_view kPeerNameRule =
     "a name has 1 to 255 letters, digits, dots, hyphens and underscores, in a URI also colons and "
     "slashes, and begins with a letter "
     "or a digit";
+/// The name of a process that has a cluster's secret, unless it is a member.
+inline constexpr std::string_view kSecretHolderName = "secret.operator";
 [[nodiscard]] bool is_peer_name(std::string_view text) noexcept;
 
 struct PeerIdentity {

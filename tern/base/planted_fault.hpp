@@ -370,6 +370,7 @@
     X(query_answered_early, "cluster", "a query does not wait for its read index")                 \
     X(key_forgotten, "cluster", "a command is applied again despite its key")                      \
     X(keys_not_in_snapshot, "cluster", "a snapshot omits the idempotency keys")                    \
+    X(revocation_kept_quiet, "cluster", "only a leader tells the others of revocations")           \
     X(full_events_ignored, "cluster", "timers and plain messages go on while events are full")     \
     X(timers_run_ahead, "cluster", "any number of timers is on the way to a service")              \
     X(unread_events_dropped, "cluster", "events are dropped before they are acknowledged")         \

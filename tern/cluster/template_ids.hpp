@@ -31,6 +31,7 @@ inline constexpr std::uint16_t kCallBatch = 30033;
 inline constexpr std::uint16_t kChangeEntry = 30034;
 inline constexpr std::uint16_t kSuspectNotice = 30035;
 inline constexpr std::uint16_t kCallerNotice = 30040;
+inline constexpr std::uint16_t kRevokedNames = 30041;
 inline constexpr std::uint16_t kLogRangeRequest = 30050;
 inline constexpr std::uint16_t kLogRangeReply = 30051;
 inline constexpr std::uint16_t kPageRequest = 30060;

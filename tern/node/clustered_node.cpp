@@ -14,6 +14,7 @@
 #include "tern/memory/written_publications.hpp"
 #include "tern/node/damaged_files.hpp"
 #include "tern/node/member_schedule.hpp"
+#include "tern/node/security_settings.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/node/sync_default.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -262,6 +263,9 @@ void ClusteredNode::share_directories() {
         const auto peer = policy->find(name);
         return peer ? std::optional(peer->role) : std::nullopt;
     };
+    context_.driver.security =
+        security_of_member(context_.driver.security, context_.module.member_id,
+                           context_.module.cluster_directory, platform_.storage);
     context_.driver.serves_member = true;
     context_.module.unread_images = context_.driver.unread_images =
         std::make_shared<memory::UnreadImages>();

@@ -92,8 +92,9 @@ void require_private_network(const MemberRecord& member, const Properties& prope
         properties.get_bool(kTrustedNetworkFlag.setting, false))
         return;
     throw ConfigurationError(fmt::format(
-        "every host that reaches {} could read and change this cluster. Give the member "
-        "certificates with --certs (docs/security.md). If a firewall or a tunnel admits only hosts "
+        "every host that reaches {} could read and change this cluster. Create a secret with "
+        "`tern certs secret FILE`, and give it to every member with --certs. If a firewall or a "
+        "tunnel admits only hosts "
         "that you trust, add --trusted-network instead. Nothing was changed",
         member.own().endpoint()));
 }

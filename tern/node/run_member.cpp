@@ -36,7 +36,7 @@ constexpr std::string_view kMemberUsage =
     "                   Beyond loopback, `tern cluster-tool DIR bootstrap` founds the cluster.\n"
     "  --id N           This member's position in the list, from 0; default: this machine's entry\n"
     "  --join           Wait for `bootstrap` on loopback too\n"
-    "  --certs DIR      This member's certificate directory, from `tern certs issue`\n"
+    "  --certs PATH     The file from `tern certs secret`, or a certificate directory\n"
     "  --trusted-network  Run beyond loopback without certificates, which admits every host\n"
     "  --users FILE     Names, secrets and roles of clients that have no certificate\n"
     "  --http ADDRESS   Serve the HTTP API on HOST:PORT, or on a port of 127.0.0.1\n"

@@ -8,6 +8,7 @@
 
 #include "tern/base/byte_order_mark.hpp"
 #include "tern/cluster/consensus/access/callers.hpp"
+#include "tern/cluster/revoked_names_file.hpp"
 #include "tern/driver/security/certificates.hpp"
 #include "tern/platform/property_text.hpp"
 
@@ -73,6 +74,16 @@ std::string recall_security_settings(const std::string& data_directory, Properti
         (void)driver::read_certificate_files(*certs, storage);
     (void)cluster::Callers(properties.get(kUsersFlag.setting, ""), storage);
     return text;
+}
+
+driver::SecurityOptions security_of_member(driver::SecurityOptions options, std::int32_t member_id,
+                                           const std::string& cluster_directory,
+                                           platform::Storage& storage) {
+    options.own_name = fmt::format("member-{}", member_id);
+    options.read_revoked = [&storage, cluster_directory] {
+        return cluster::read_revoked_names(storage, cluster_directory);
+    };
+    return options;
 }
 
 std::vector<std::byte> read_credentials_file(const std::string& path, platform::Storage& storage) {

@@ -10,6 +10,7 @@
 #include "tern/archive/client/archive_client_context.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/service/program_arguments.hpp"
+#include "tern/driver/security_options.hpp"
 #include "tern/platform/storage.hpp"
 
 namespace tern::node {
@@ -25,6 +26,13 @@ inline constexpr std::string_view kSecurityFileName = "security.conf";
 [[nodiscard]] std::string recall_security_settings(const std::string& data_directory,
                                                    Properties& properties,
                                                    platform::Storage& storage);
+
+/// Adds a member's name, and the revocations in its cluster directory. `storage` outlives the
+/// result.
+[[nodiscard]] driver::SecurityOptions security_of_member(driver::SecurityOptions options,
+                                                         std::int32_t member_id,
+                                                         const std::string& cluster_directory,
+                                                         platform::Storage& storage);
 
 /// Returns the first line, which must be `name:secret`.
 [[nodiscard]] std::vector<std::byte> read_credentials_file(const std::string& path,

@@ -45,8 +45,10 @@ void add_configuration_arguments(Command& command, ConfigurationArguments& argum
 }
 
 void add_certs_option(Command& command, std::optional<std::string>& directory) {
-    command.add_option("--certs", directory, "Certificate directory, from `tern certs issue`")
-        .value_name("DIR");
+    command
+        .add_option("--certs", directory,
+                    "A secret, a granted file or a directory, from `tern certs`")
+        .value_name("PATH");
 }
 
 void add_credentials_option(Command& command, std::optional<std::string>& file) {

@@ -93,7 +93,7 @@ std::string node_help() {
         "Examples:\n"
         "  tern node --data data --members localhost:9000 --service kv\n"
         "  tern node --data /var/lib/tern --members alpha:9000,beta:9000,gamma:9000 --service kv "
-        "--certs certs\n"
+        "--certs cluster.pem\n"
         "  tern cluster-tool /var/lib/tern bootstrap     # once, to found that cluster\n"
         "  tern node --data /var/lib/tern     # restart that member\n"
         "  tern node node.properties          # then attach your own service container\n",

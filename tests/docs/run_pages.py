@@ -7,9 +7,10 @@
 Of each page all blocks of the language "bash" run in order, in one shell, in an empty directory. The
 page has a machine of its own: network, processes, /dev/shm, /run and /var/lib are private (unshare),
 so that ports and directories may be those that readers use. By "ssh HOST COMMAND" it reaches others:
-alpha, beta, gamma and delta have a name, a home, /dev/shm and /var/lib of their own. What a block of
-the language "output" says has to be in the output of the block before it, line by line in this order;
-"..." stands for anything. If a page needs something that it does not start itself, such as a running
+alpha, beta, gamma and delta have a name, a home, /dev/shm and /var/lib of their own, and "scp FILE HOST:"
+copies a file there. What a block of the language "output" says has to be in the output of the block
+before it, line by line in this order; "..." stands for anything.
+If a page needs something that it does not start itself, such as a running
 cluster, the script tests/docs/setup/PAGE.sh runs before its first block.
 
 With --as-reader, the pages run one after another in the checkout itself, without namespaces or setup
@@ -86,7 +87,11 @@ cat >bin/ssh <<EOF
 host=\\$1; shift
 exec nsenter --mount --root --uts -t \\$(cat $PWD/\\$host.pid) sh -c "cd $PWD/\\$host || exit; \\$*"
 EOF
-chmod +x bin/ssh
+cat >bin/scp <<EOF
+#!/bin/sh
+exec cp "\\$1" $PWD/\\${2%:}/
+EOF
+chmod +x bin/ssh bin/scp
 PATH=$PWD/bin:$PATH
 until [ -s alpha.pid -a -s beta.pid -a -s gamma.pid -a -s delta.pid ]; do sleep 0.01; done
 logged() { local file; for file in "${@:2}"; do grep -q -- "$1" "$file" || return; done; }

@@ -1,5 +1,7 @@
-// The peers file and a channel's `peers` parameter. Revoking a listed name must always work.
+// The peers file, an identity file and a channel's `peers` parameter. Revoking a listed name must
+// always work.
 
+#include "tern/driver/security/identity_file.hpp"
 #include "tern/driver/security/peers_file.hpp"
 #include "tests/fuzz/target.hpp"
 
@@ -8,6 +10,7 @@ using namespace tern;
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
     const std::string_view text = as_text(fuzz::input(data, size));
     fuzz::allow_errors([&] { (void)Admission::parse(text); });
+    fuzz::allow_errors([&] { (void)driver::IdentityFile(text, "input").files_for("member-0"); });
     std::optional<driver::PeersFile> file;
     fuzz::allow_errors([&] { file = driver::PeersFile::parse(text, "input"); });
     if (!file) return 0;

@@ -321,8 +321,7 @@ def start_member(
     network: Network,
     disk: pathlib.Path,
 ) -> Container:
-    (volume,) = member["volumes"]
-    place = volume.split(":")[1]
+    place, secret_place = (volume.split(":")[1] for volume in member["volumes"])
     run("cp", "--archive", f"{root}{place}", disk)  # as an engine does with an empty volume
     user = image.instructions["USER"]
     naming = f'echo {member["hostname"]} >/proc/sys/kernel/hostname && exec "$@"'
@@ -338,7 +337,7 @@ def start_member(
         command,
         network=network,
         shm=member["shm_size"],
-        volumes={disk: place},
+        volumes={disk: place, disk.parent / "secret": secret_place},
         environment=image.environment(),
     )
 
@@ -346,11 +345,21 @@ def start_member(
 def run_cluster(root: pathlib.Path, image: Image, scratch: pathlib.Path) -> None:
     """The members of compose.yaml."""
     members: dict[str, Any] = yaml.safe_load((PACKAGING / "compose.yaml").read_text())["services"]
+    certs = members.pop("certs")
+    place = certs["volumes"][0].split(":")[1]
+    run("cp", "--archive", f"{root}{place}", scratch / "secret")
+    user = image.instructions["USER"]
+    command = ["setpriv", f"--reuid={user}", f"--regid={user}", "--init-groups"]
+    command += ["env", f"--chdir={image.instructions['WORKDIR']}", *certs["entrypoint"]]
+    run_inside(root, [*command, "secret", "cluster.pem"], volumes={scratch / "secret": place})
     with Network() as network, contextlib.ExitStack() as stack:
         containers = {
             name: stack.enter_context(start_member(root, image, member, network, scratch / name))
             for name, member in members.items()
         }
+        for container in containers.values():
+            container.execute(["tern", "health", "--alive", place, "--wait"])
+        containers["alpha"].execute(["tern", "cluster-tool", place, "bootstrap"])
         for name, container in containers.items():
             for check in (image.health_check(), members[name]["healthcheck"]["test"][1:]):
                 container.execute([*check, "--wait", f"--timeout={PATIENCE_S}"])

@@ -12,6 +12,8 @@ import pathlib
 import shlex
 import shutil
 import signal
+import socket
+import ssl
 import subprocess
 import sys
 import time
@@ -25,6 +27,8 @@ from link_test import PATIENCE_S, ROOT, run
 ISOLATED = ["unshare", "--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"]
 NAMESPACE = "shop"
 SCRATCH = pathlib.Path("/run")  # a private tmpfs
+SECRET = SCRATCH / "cluster.pem"
+CALLER = SCRATCH / "web.pem"
 MANIFEST: dict[str, Any] = {
     document["kind"] + document["metadata"]["name"].removeprefix("tern"): document
     for document in yaml.safe_load_all((ROOT / "packaging/kubernetes.yaml").read_text())
@@ -57,7 +61,7 @@ def container_command() -> list[str]:
 
 def mount_commands(pod: str) -> list[str]:
     """An emptyDir is new for each pod, and a claimed volume outlives it."""
-    memory = {volume["name"]: volume["emptyDir"]["sizeLimit"] for volume in POD["volumes"]}
+    volumes = {volume["name"]: volume for volume in POD["volumes"]}
     claims = [claim["metadata"]["name"] for claim in STATEFUL_SET["volumeClaimTemplates"]]
     commands = ["mount -t tmpfs tmpfs /var/lib"]
     for mount in CONTAINER["volumeMounts"]:
@@ -68,8 +72,15 @@ def mount_commands(pod: str) -> list[str]:
             os.chown(volume, 0, POD["securityContext"]["fsGroup"])
             volume.chmod(0o2770)
             commands.append(f"mkdir -p {path}; mount --bind {volume} {path}")
+        elif "secret" in volumes[name]:
+            mode = volumes[name]["secret"]["defaultMode"] | 0o040  # as fsGroup makes it
+            owner = f"-o 0 -g {POD['securityContext']['fsGroup']} -m {mode:o}"
+            commands.append(f"mount -t tmpfs tmpfs {path}; mkdir {path}/..data")
+            commands.append(f"install {owner} {SECRET} {path}/..data")
+            commands.append(f"ln -s ..data/{SECRET.name} {path}")
         else:
-            commands.append(f"mount -t tmpfs -o size={memory[name].removesuffix('i')} tmpfs {path}")
+            size = volumes[name]["emptyDir"]["sizeLimit"].removesuffix("i")
+            commands.append(f"mount -t tmpfs -o size={size} tmpfs {path}")
     return commands
 
 
@@ -151,6 +162,9 @@ def prepare_machine(tern: str) -> None:
         run("mount", "-t", "tmpfs", "tmpfs", path)
     shutil.copy(tern, SCRATCH / "tern")  # where any user can run it
     os.environ["PATH"] = f"{SCRATCH}:{os.environ['PATH']}"
+    os.chdir(SCRATCH)
+    run("tern", "certs", "secret", SECRET)
+    run("tern", "certs", "grant", SECRET, CALLER.stem)
     publish([])
     run("mount", "--bind", SCRATCH / "hosts", "/etc/hosts")
     run("ip", "link", "set", "lo", "up")
@@ -178,13 +192,17 @@ def main(tern: str) -> None:
     for pod in pods:
         pod.await_probe("readinessProbe")
     endpoints = ",".join(f"{pod.dns_name}:9000" for pod in pods)
-    run("tern", "kv", "put", "colour", "green", "--endpoints", endpoints)
+    run("tern", "kv", "put", "colour", "green", "--endpoints", endpoints, "--certs", CALLER)
+    tls = ssl.create_default_context(cafile=CALLER)
+    tls.load_cert_chain(CALLER)
     (port,) = MANIFEST["Service-http"]["spec"]["ports"]
     for pod, host in zip(
         pods, ["tern-http", f"tern-http.{NAMESPACE}.svc", pods[2].dns_name], strict=True
     ):
-        api = http.client.HTTPConnection(pod.address, port["port"], timeout=PATIENCE_S)
-        api.request("POST", "/v1/call", b"\x02\x06\x00colour", {"Host": host})  # get
+        api = http.client.HTTPConnection(host)
+        connection = socket.create_connection((pod.address, port["port"]), PATIENCE_S)
+        api.sock = tls.wrap_socket(connection, server_hostname=host)
+        api.request("POST", "/v1/call", b"\x02\x06\x00colour")  # get
         assert api.getresponse().read().endswith(b"green")
 
     # A rolling update gives each pod a new address.
@@ -194,7 +212,7 @@ def main(tern: str) -> None:
         pods.insert(ordinal, Pod(ordinal))
         publish(pods)
         pods[ordinal].await_probe("readinessProbe")
-    assert run("tern", "kv", "get", "colour", "--endpoints", endpoints) == "green\n"
+    assert run("tern", "kv", "get", "colour", "--endpoints", endpoints, "--certs", CALLER) == "green\n"
 
     # Without a quorum, a member is not ready, but it must not be restarted. One that hangs must.
     for pod in pods[1:]:

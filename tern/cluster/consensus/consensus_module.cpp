@@ -188,7 +188,7 @@ ModuleConnection::Handlers ConsensusModule::Impl::handlers() {
                 peer.describe()));
         }
         if (exchange_.on_message(message) || configurations_.on_message(message) ||
-            pages_.on_message(message))
+            pages_.on_message(message) || core_.revocations.on_message(message))
             return;
         if (!core_.is_single_member()) member_messages_.on_message(message);
     };
@@ -451,6 +451,7 @@ void ConsensusModule::Impl::report_each_second() {
     if (core_.now_ns() < mark_file_deadline_ns_) return;
     mark_file_deadline_ns_ = core_.now_ns() + kMarkFileUpdateIntervalNs;
     core_.files.update_activity();
+    core_.revocations.announce();
     if (const auto problem = core_.callers.reload(); !problem.empty()) core_.errors.event(problem);
     const bool is_faulty =
         core_.callers.has_faulty_file() ||

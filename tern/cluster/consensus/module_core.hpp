@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "tern/cluster/consensus/access/event_rights.hpp"
+#include "tern/cluster/consensus/access/revocations.hpp"
 #include "tern/cluster/consensus/condition/serving_watch.hpp"
 #include "tern/cluster/consensus/election/election_memory.hpp"
 #include "tern/cluster/consensus/fitness/fitness.hpp"
@@ -68,6 +69,7 @@ class ModuleCore : public ReplicaState {
     rules::TermState terms;  ///< set when the recovery plan is known
     ElectionMemory elections{ctx, is_single_member()};
     std::unique_ptr<MemberLinks> links;  ///< once there is a client
+    Revocations revocations{*this, standing, links};
 
     // These exist from the election in which the member takes a role until the next one begins.
     std::optional<LogRecording> recording;

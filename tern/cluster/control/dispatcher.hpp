@@ -30,6 +30,7 @@ class LeaderControls {
     virtual ChangeAnswer transfer(std::int32_t member_id) = 0;
     virtual ChangeAnswer raise_version(const ControlRequest& request) = 0;
     virtual ChangeAnswer set_limit(const ControlRequest& request) = 0;
+    virtual ChangeAnswer revoke(const std::string& name) = 0;
     virtual void log(const std::string& line) = 0;
 };
 

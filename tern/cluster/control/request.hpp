@@ -27,7 +27,8 @@ enum class Operation : std::uint8_t {
     raise_version,
     move,
     set_limit,
-    try_version  ///< a dry run of the schema scripts up to a service version
+    try_version,  ///< a dry run of the schema scripts up to a service version
+    revoke
 };
 
 [[nodiscard]] constexpr bool stops_cluster(Operation operation) {
@@ -38,7 +39,7 @@ enum class Operation : std::uint8_t {
 struct ControlRequest {
     Operation operation = Operation::snapshot;
     std::int32_t number = -1;  ///< a member's id, a service version, or an index of kLimits
-    std::string endpoints{};   ///< of a member to add, or a limit's new value
+    std::string endpoints{};   ///< of a member to add, a limit's new value, or a name to revoke
     std::int64_t id = -1;      ///< random, and the same in each repetition
 };
 

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "tern/base/peer.hpp"
+#include "tern/driver/security/identity_file.hpp"
 #include "tern/driver/security/openssl.hpp"
 #include "tern/platform/socket_address.hpp"
 
@@ -53,6 +54,22 @@ std::string alternative_names(const std::vector<std::string>& hosts) {
     return names;
 }
 
+void sign_certificate(X509* certificate, Issuer issuer, Extensions extensions) {
+    openssl::check(
+        X509_set_issuer_name(certificate, X509_get_subject_name(issuer.certificate)) == 1,
+        "name a certificate's issuer");
+    X509V3_CTX context{};
+    X509V3_set_ctx(&context, issuer.certificate, certificate, nullptr, nullptr, 0);
+    for (const auto& [id, value] : extensions) {
+        if (*value == '\0') continue;
+        const openssl::Owned<X509_EXTENSION, X509_EXTENSION_free> extension(
+            X509V3_EXT_conf_nid(nullptr, &context, id, value));
+        openssl::check(extension && X509_add_ext(certificate, extension.get(), -1) == 1,
+                       "add an extension to a certificate");
+    }
+    openssl::check(X509_sign(certificate, issuer.key, EVP_sha256()) > 0, "sign a certificate");
+}
+
 CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer issuer,
                              Extensions extensions, OSSL_LIB_CTX* library) {
     openssl::reseed(library);
@@ -71,19 +88,9 @@ CertifiedKey certify_new_key(std::string_view name, Validity validity, Issuer is
                                        MBSTRING_UTF8,
                                        reinterpret_cast<const unsigned char*>(name.data()),
                                        static_cast<int>(name.size()), -1, 0) == 1 &&
-            X509_set_issuer_name(certificate, X509_get_subject_name(issuer.certificate)) == 1 &&
             X509_set_pubkey(certificate, key.get()) == 1,
         "fill in a certificate");
-    X509V3_CTX context{};
-    X509V3_set_ctx(&context, issuer.certificate, certificate, nullptr, nullptr, 0);
-    for (const auto& [id, value] : extensions) {
-        if (*value == '\0') continue;
-        const openssl::Owned<X509_EXTENSION, X509_EXTENSION_free> extension(
-            X509V3_EXT_conf_nid(nullptr, &context, id, value));
-        openssl::check(extension && X509_add_ext(certificate, extension.get(), -1) == 1,
-                       "add an extension to a certificate");
-    }
-    openssl::check(X509_sign(certificate, issuer.key, EVP_sha256()) > 0, "sign a certificate");
+    sign_certificate(certificate, issuer, extensions);
     return {pem_written_by([&](BIO* bio) { return PEM_write_bio_X509(bio, certificate); }),
             pem_written_by([&](BIO* bio) {
                 return PEM_write_bio_PrivateKey_ex(bio, key.get(), nullptr, nullptr, 0, nullptr,
@@ -123,14 +130,26 @@ std::string read_pem_file(const std::string& path, bool is_key, platform::Storag
     return text;
 }
 
-CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library) {
+CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library, bool may_have_successor) {
     // Distinct names let a refusal say "unknown authority" instead of "bad signature".
-    return certify_new_key(fmt::format("Tern CA {:016x}", random_serial_number(library)), validity,
-                           {},
-                           {{NID_basic_constraints, "critical,CA:TRUE,pathlen:0"},
-                            {NID_key_usage, "critical,keyCertSign"},
-                            {NID_subject_key_identifier, "hash"}},
-                           library);
+    return certify_new_key(
+        fmt::format("Tern CA {:016x}", random_serial_number(library)), validity, {},
+        {{NID_basic_constraints,
+          may_have_successor ? "critical,CA:TRUE,pathlen:1" : "critical,CA:TRUE,pathlen:0"},
+         {NID_key_usage, "critical,keyCertSign"},
+         {NID_subject_key_identifier, "hash"}},
+        library);
+}
+
+std::string cross_sign(std::string_view authority, const CertifiedKey& predecessor,
+                       ossl_lib_ctx_st* library) {
+    const auto signed_ones = openssl::read_certificates(authority, "the new CA", library);
+    const auto signers = openssl::read_certificates(predecessor.certificate, "the CA", library);
+    const auto key = openssl::read_key(predecessor.key, "the CA's key", library);
+    X509* const certificate = signed_ones.front().get();
+    sign_certificate(certificate, {signers.front().get(), key.get()},
+                     {{NID_authority_key_identifier, "keyid"}});
+    return pem_written_by([&](BIO* bio) { return PEM_write_bio_X509(bio, certificate); });
 }
 
 CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
@@ -178,7 +197,19 @@ std::vector<std::string> hosts_of_certificate(std::string_view pem, std::string_
     return hosts;
 }
 
+bool is_identity_file(const std::string& path, platform::Storage& storage) {
+    return storage.exists(path) && !storage.is_directory(path);
+}
+
 CertificateFiles read_certificate_files(const std::string& directory, platform::Storage& storage) {
+    if (!storage.exists(directory)) {
+        throw ConfigurationError(fmt::format(
+            "{} is missing. Name a file from `tern certs secret` or `tern certs grant`, or a "
+            "directory from `tern certs issue`",
+            directory));
+    }
+    if (is_identity_file(directory, storage))
+        return IdentityFile::read(directory, storage).files_for(kSecretHolderName);
     return {.authority = read_certificate_file(directory, kAuthorityFileName, storage),
             .certificate = read_certificate_file(directory, kCertificateFileName, storage),
             .key = read_certificate_file(directory, kKeyFileName, storage),

@@ -29,7 +29,11 @@ struct Validity {
     std::int64_t until_s = 0;
 };
 
-[[nodiscard]] CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library = nullptr);
+[[nodiscard]] CertifiedKey make_authority(Validity validity, ossl_lib_ctx_st* library = nullptr,
+                                          bool may_have_successor = false);
+/// Returns a certificate with which `predecessor` vouches for another authority.
+[[nodiscard]] std::string cross_sign(std::string_view authority, const CertifiedKey& predecessor,
+                                     ossl_lib_ctx_st* library);
 /// `hosts` are the names and addresses at which HTTPS clients may reach the holder.
 [[nodiscard]] CertifiedKey issue_certificate(const CertifiedKey& authority, std::string_view name,
                                              Validity validity, ossl_lib_ctx_st* library = nullptr,
@@ -42,6 +46,9 @@ struct Validity {
                                         platform::Storage& storage);
 [[nodiscard]] std::string read_certificate_file(const std::string& directory, std::string_view name,
                                                 platform::Storage& storage);
+/// Whether `path` names an IdentityFile instead of a certificate directory.
+[[nodiscard]] bool is_identity_file(const std::string& path, platform::Storage& storage);
+/// It takes either.
 [[nodiscard]] CertificateFiles read_certificate_files(const std::string& directory,
                                                       platform::Storage& storage);
 

@@ -75,6 +75,19 @@ PeerIdentity parse_peer_with_role(std::string_view text) {
     return {.role = *role, .member_id = *id, .archive_rights = rights};
 }
 
+PeerIdentity peer_by_name(std::string_view name) {
+    constexpr std::string_view kMemberPrefix = "member-";
+    const auto id = name.starts_with(kMemberPrefix)
+                        ? parse_natural_number(name.substr(kMemberPrefix.size()))
+                        : std::nullopt;
+    PeerIdentity peer = parse_peer_with_role(id ? fmt::format("member:{}", *id)
+                                             : name.ends_with(".operator") ? "operator"
+                                             : name.ends_with(".backup")   ? "backup"
+                                                                           : "client");
+    peer.name = name;
+    return peer;
+}
+
 }  // namespace
 
 std::string_view to_string(SecurityMode mode) noexcept {
@@ -112,6 +125,9 @@ void PeersFile::restrict_to(std::string_view text, std::string_view own_name) {
             if (words.size() > 1) on_bad_lines.insert(words[1]);
         }
     }
+    for (const auto& [name, peer] : listed.peers_) {
+        if (has_roles_by_name_ && listed.is_revoked(name)) peers_.emplace(name, peer);
+    }
     for (auto& [name, peer] : peers_) {
         const auto now = listed.find(name, own_name);
         const bool is_unchanged = now && now->is_same_as(peer) && !on_bad_lines.contains(name);
@@ -141,9 +157,12 @@ void PeersFile::read_line(const Words& words) {
         mode_ = static_cast<SecurityMode>(found - kSecurityModeNames.begin() + 1);
     } else if (words == Words{"default", "any"}) {
         admits_any_ = true;
+    } else if (words == Words{"roles", "by-name"}) {
+        has_roles_by_name_ = has_members_ = true;
     } else {
         throw ConfigurationError(
-            "expected 'mode MODE', 'peer NAME ROLE [RIGHTS]', 'clear NETWORK' or 'default any'");
+            "expected 'mode MODE', 'peer NAME ROLE [RIGHTS]', 'clear NETWORK', 'roles by-name' or "
+            "'default any'");
     }
 }
 
@@ -183,8 +202,10 @@ void PeersFile::read_clear_network(std::string_view text) {
 std::optional<PeerIdentity> PeersFile::find(std::string_view name,
                                             std::string_view own_name) const {
     const auto found = peers_.find(name);
-    if (found == peers_.end() || !found->second.is_checked()) return std::nullopt;
-    PeerIdentity peer = found->second;
+    PeerIdentity peer = found != peers_.end()                      ? found->second
+                        : has_roles_by_name_ && is_peer_name(name) ? peer_by_name(name)
+                                                                   : PeerIdentity();
+    if (!peer.is_checked()) return std::nullopt;
     peer.is_self = name == own_name;
     peer.is_admitted_by_default = admits_any_ || peer.is_self || peer.role == PeerRole::member;
     return peer;

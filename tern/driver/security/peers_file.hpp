@@ -33,7 +33,9 @@ class PeersFile {
     void restrict_to(std::string_view text, std::string_view own_name);
 
     [[nodiscard]] SecurityMode mode() const noexcept { return mode_; }
-    /// Returns nothing if the name is revoked or not listed.
+    /// Whether a name that is not listed has the role that it spells.
+    [[nodiscard]] bool has_roles_by_name() const noexcept { return has_roles_by_name_; }
+    /// Returns nothing if the name is revoked or has no role.
     [[nodiscard]] std::optional<PeerIdentity> find(std::string_view name,
                                                    std::string_view own_name) const;
     [[nodiscard]] bool is_revoked(std::string_view name) const;
@@ -61,6 +63,7 @@ class PeersFile {
     bool has_version_ = false;
     bool has_members_ = false;
     bool admits_any_ = false;
+    bool has_roles_by_name_ = false;
     std::map<std::string, PeerIdentity, std::less<>> peers_;  // A revoked one has no role.
     std::vector<Subnet> clear_networks_;
     PeerIdentity clear_peer_{.role = PeerRole::client};

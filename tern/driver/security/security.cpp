@@ -8,6 +8,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/base/planted_fault.hpp"
 #include "tern/driver/security/certificates.hpp"
+#include "tern/driver/security/identity_file.hpp"
 #include "tern/driver/security/tls.hpp"
 #include "tern/memory/counter_types.hpp"
 
@@ -32,14 +33,43 @@ Security::Security(SecurityOptions options, const platform::Platform& platform)
     : options_(std::move(options)),
       clock_(platform.clock),
       storage_(platform.storage),
-      files_(read_files()),
+      files_(with_revocations(read_files())),
       policy_(std::make_shared<SecurityPolicy>(
           SecurityPolicy{std::make_shared<TlsContext>(files_, options_.directory, options_.library),
                          parse_peers_of(files_, options_.directory)})) {}
 
-CertificateFiles Security::read_files() const {
-    return options_.read_files ? options_.read_files()
-                               : read_certificate_files(options_.directory, storage_);
+CertificateFiles Security::read_files() {
+    if (options_.read_files) return options_.read_files();
+    return is_identity_file(options_.directory, storage_)
+               ? read_identity_file()
+               : read_certificate_files(options_.directory, storage_);
+}
+
+/// The certificate is issued again only when the file changes.
+CertificateFiles Security::read_identity_file() {
+    std::string text = read_pem_file(options_.directory, true, storage_);
+    if (text.empty() || text != identity_text_) {
+        identity_files_ = IdentityFile(text, options_.directory, options_.library)
+                              .files_for(options_.own_name, options_.own_hosts);
+        identity_text_ = std::move(text);
+    }
+    return identity_files_;
+}
+
+/// A running driver keeps the previous revocations if it cannot read them.
+CertificateFiles Security::with_revocations(CertificateFiles files) {
+    try {
+        std::string lines;
+        for (const auto& name :
+             options_.read_revoked ? options_.read_revoked() : std::set<std::string>())
+            lines += fmt::format("\npeer {} revoked", name);
+        revocations_ = std::move(lines);
+    } catch (const Error& error) {
+        if (!on_warning_) throw;
+        warn(fmt::format("keeping the previous revocations: {}", error.what()));
+    }
+    files.peers += revocations_;
+    return files;
 }
 
 void Security::attach(memory::CountersManager& counters,
@@ -72,7 +102,7 @@ void Security::poll(std::int64_t now_ns) {
     if (now_ns < next_read_ns_) return;
     next_read_ns_ = now_ns + kCertificateReadIntervalNs;
     try {
-        reload(reread_files());
+        reload(with_revocations(reread_files()));
     } catch (const Error& error) {
         warn(fmt::format("keeping the previous certificates and peers: {}", error.what()));
     }
@@ -82,6 +112,14 @@ void Security::poll(std::int64_t now_ns) {
 /// others. The files that say who has access count as empty.
 CertificateFiles Security::reread_files() {
     if (options_.read_files) return options_.read_files();
+    try {
+        if (is_identity_file(options_.directory, storage_) ||
+            (!identity_text_.empty() && !storage_.exists(options_.directory)))
+            return read_identity_file();
+    } catch (const Error& error) {
+        warn(fmt::format("keeping the previous certificate and peers: {}", error.what()));
+        return {"", identity_files_.certificate, identity_files_.key, identity_files_.peers};
+    }
     const auto read = [&](std::string_view name, const std::string& otherwise) {
         try {
             return read_certificate_file(options_.directory, name, storage_);

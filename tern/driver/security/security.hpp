@@ -75,8 +75,10 @@ class Security {
     void warn(std::string text);
 
   private:
-    [[nodiscard]] CertificateFiles read_files() const;
+    [[nodiscard]] CertificateFiles read_files();
     [[nodiscard]] CertificateFiles reread_files();
+    [[nodiscard]] CertificateFiles read_identity_file();
+    [[nodiscard]] CertificateFiles with_revocations(CertificateFiles files);
     void reload(const CertificateFiles& files);
     void reload_peers(SecurityPolicy& next);
     void reload_tls(SecurityPolicy& next);
@@ -88,6 +90,9 @@ class Security {
     platform::Storage& storage_;
     std::function<void(std::string_view)> on_warning_;
     SecurityCounters counters_;
+    std::string identity_text_;        // of an identity file; empty with a directory
+    CertificateFiles identity_files_;  // what that text has given
+    std::string revocations_;          // from read_revoked, as lines of a peers file
     CertificateFiles files_;
     CertificateFiles used_ = files_;  // its certificate and key
     /// A renewal that peers would refuse. Time or a new peers file can make it valid.

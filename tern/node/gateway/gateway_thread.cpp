@@ -47,13 +47,28 @@ Access access_for(const GatewaySettings& settings, platform::Storage& storage) {
     return access;
 }
 
+/// A certificate from a secret is valid for the gateway's names, except for patterns.
+driver::DriverContext with_https_hosts(const GatewaySettings& settings) {
+    driver::DriverContext driver = settings.driver;
+    auto& hosts = driver.security.own_hosts;
+    hosts.insert(hosts.end(), {"localhost", "127.0.0.1", "::1"});
+    for (const std::string& name : settings.host_names) {
+        if (name.starts_with('[') && !name.contains('%')) {
+            hosts.push_back(name.substr(1, name.size() - 2));
+        } else if (is_peer_name(name) && !name.contains(':')) {
+            hosts.push_back(name);
+        }
+    }
+    return driver;
+}
+
 class GatewayThread final : private Agent {
   public:
     GatewayThread(const GatewaySettings& settings, const platform::SocketAddress& address,
                   GatewayCounters& counters, const platform::Platform& platform)
         : clock_(platform.clock),
           errors_(platform.clock, fallback_logger(Properties())),
-          driver_(settings.driver, client_context(), platform),
+          driver_(with_https_hosts(settings), client_context(), platform),
           certificate_(settings.certificate_paths, platform.storage),
           budget_{.limit = static_cast<std::size_t>(settings.max_buffered_bytes)},
           site_{access_for(settings, platform.storage),
@@ -107,6 +122,12 @@ class GatewayThread final : private Agent {
     void set_up_tls(const GatewaySettings& settings, const platform::SocketAddress& address) {
         if (settings.driver.security.is_enabled())
             site_.policy = [this] { return driver_.driver().security_policy(); };
+        if (site_.policy && site_.policy()->peers.has_roles_by_name() &&
+            !settings.certificate_paths.authority.empty()) {
+            throw ConfigurationError(
+                "tern.http.client.ca.file cannot be used with a cluster's secret, because every "
+                "name belongs to that. Grant the callers' files, or use a certificate directory");
+        }
         site_.own_tls = certificate_.context();
         if (!settings.uses_tls()) return;
         site_.accepts_plain = [this, is_local = address.is_loopback()] {

@@ -109,7 +109,9 @@ GatewaySettings GatewaySettings::of_member(const Properties& properties, const N
     settings.is_in_member = true;
     // The member's other driver settings name ports, files and CPUs that two drivers cannot share.
     settings.driver = driver::driver_context_from(Properties(), platform);
-    settings.driver.security = member.driver.security;
+    settings.driver.security =
+        security_of_member(member.driver.security, member.module.member_id,
+                           member.module.cluster_directory, platform.storage);
     settings.driver.mtu_length = member.driver.mtu_length;
     settings.client.ingress_stream_id = member.module.ingress_stream_id;
     settings.consensus_stream_id = member.module.consensus_stream_id;

@@ -17,7 +17,9 @@ using platform::Visibility;
 constexpr std::string_view kAuthorityKeyFileName = "ca-key.pem";
 constexpr std::int64_t kSecondsPerCertificateDay = 86'400;
 
-void require_peer_name(const std::string& name) {
+}  // namespace
+
+void require_certificate_name(const std::string& name) {
     if (!is_peer_name(name))
         throw ConfigurationError(fmt::format("'{}' cannot be used: {}", name, kPeerNameRule));
     constexpr std::size_t kMaxCommonNameLength = 64;
@@ -29,13 +31,26 @@ void require_peer_name(const std::string& name) {
     }
 }
 
-}  // namespace
+void write_certs_file(platform::Storage& storage, const std::string& path, std::string_view text,
+                      Visibility visibility) {
+    const std::string temporary = path + "~";
+    storage.remove(temporary);
+    const auto file = storage.create(temporary, {.visibility = visibility});
+    file->write_at(0, as_bytes(text));
+    file->sync(true);
+    storage.rename(temporary, path);
+    storage.sync_directory(path.contains('/') ? path.substr(0, path.rfind('/') + 1) : ".");
+}
 
 std::string AuthorityDirectory::path_of(std::string_view name) const {
     return join_path(path_, name);
 }
 
 std::string AuthorityDirectory::read(std::string_view name) const {
+    if (driver::is_identity_file(path_, storage_)) {
+        throw ConfigurationError(fmt::format(
+            "{} is a file. With a secret, use `tern certs grant` and `tern admin revoke`", path_));
+    }
     if (!storage_.exists(path_of(name))) {
         throw ConfigurationError(fmt::format(
             "{} is missing. Name the directory that `tern certs init` has created", path_of(name)));
@@ -43,18 +58,11 @@ std::string AuthorityDirectory::read(std::string_view name) const {
     return std::string(as_text(cluster::read_whole_file(storage_, path_of(name))));
 }
 
-/// A driver that reads the file meanwhile sees either the old text or the new one.
 void AuthorityDirectory::write(std::string_view name, std::string_view text,
                                Visibility visibility) {
     const std::string path = path_of(name);
     if (storage_.exists(path) && read(name) == text) return;
-    const std::string temporary = path + "~";
-    storage_.remove(temporary);
-    const auto file = storage_.create(temporary, {.visibility = visibility});
-    file->write_at(0, as_bytes(text));
-    file->sync(true);
-    storage_.rename(temporary, path);
-    storage_.sync_directory(path.substr(0, path.rfind('/')));
+    write_certs_file(storage_, path, text, visibility);
 }
 
 driver::PeersFile AuthorityDirectory::peers() const {
@@ -100,7 +108,7 @@ std::vector<std::string> AuthorityDirectory::previous_hosts(const std::string& n
 std::string AuthorityDirectory::issue(const std::string& name, std::string_view role,
                                       std::string_view rights, int days,
                                       std::vector<std::string> hosts) {
-    require_peer_name(name);
+    require_certificate_name(name);
     if (storage_.exists(path_of(name)) && !storage_.is_directory(path_of(name)))
         throw ConfigurationError(fmt::format("{} is a file; choose another name", path_of(name)));
     if (peers().is_revoked(name) || role == "revoked") {
@@ -134,7 +142,7 @@ std::string AuthorityDirectory::issue(const std::string& name, std::string_view 
 }
 
 void AuthorityDirectory::revoke(const std::string& name) {
-    require_peer_name(name);
+    require_certificate_name(name);
     if (!peers().find(name, {}) && !peers().is_revoked(name)) {
         throw Error(
             fmt::format("{} does not list {}; nothing was changed", path_of(kPeersFileName), name));

@@ -14,6 +14,13 @@
 
 namespace tern::tools {
 
+inline constexpr int kMaxCertificateDays = 36'500;
+
+void require_certificate_name(const std::string& name);
+/// A driver that reads the file meanwhile sees either the old text or the new one.
+void write_certs_file(platform::Storage& storage, const std::string& path, std::string_view text,
+                      platform::Visibility visibility);
+
 class AuthorityDirectory {
   public:
     AuthorityDirectory(std::string path, const platform::Platform& platform)

@@ -9,20 +9,21 @@
 #include "tern/observe/text.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/certs/authority_directory.hpp"
+#include "tern/tools/certs/secret_commands.hpp"
 #include "tern/tools/command.hpp"
 #include "tern/tools/json.hpp"
 
 namespace tern::tools {
 namespace {
 
-constexpr int kMaxCertificateDays = 36'500;
-
 constexpr std::string_view kCertsHelp =
-    "DIR holds the authority's key, the peers file, and a directory for each peer. Keep DIR off "
-    "the\n"
+    "For most clusters, `secret` and `grant` are enough. The other way is an offline authority:\n"
+    "DIR holds its key, the peers file, and a directory for each peer. Keep DIR off the\n"
     "cluster's machines. Copy DIR/NAME to the machine that it is for, and name the copy with\n"
     "--certs. Running drivers read a changed copy within a second.\n\n"
     "Examples:\n"
+    "  tern certs secret cluster.pem\n"
+    "  tern certs grant cluster.pem web\n"
     "  tern certs init certs\n"
     "  tern certs issue certs alpha member:0\n"
     "  tern certs issue certs reports client --archive read\n"
@@ -44,9 +45,12 @@ struct CertsOptions {
 using AuthorityChange = std::function<std::string(AuthorityDirectory&, const CertsOptions&)>;
 
 void change_authority(const CertsOptions& options, const AuthorityChange& change) {
-    AuthorityDirectory authority(options.directory, platform::posix::make_platform());
+    const auto platform = platform::posix::make_platform();
+    AuthorityDirectory authority(options.directory, platform);
     std::string text = printable(change(authority, options));
-    const auto names = authority.sync();
+    const auto names = driver::is_identity_file(options.directory, platform.storage)
+                           ? std::vector<std::string>()
+                           : authority.sync();
     if (options.json) {
         text = to_line({{"directory", options.directory}, {"peers", names}});
     } else if (!names.empty()) {
@@ -122,6 +126,7 @@ void add_certs_command(Command& tern) {
     Command certs = tern.add_command("certs", "Create and manage the certificates of drivers");
     certs.require_command();
     certs.footer(std::string(kCertsHelp));
+    add_secret_commands(certs);
 
     CertsCommand init(certs, "init", "Create a certificate authority",
                       [](AuthorityDirectory& authority, const CertsOptions& options) {
@@ -160,9 +165,14 @@ void add_certs_command(Command& tern) {
                      return fmt::format("Marked {} as revoked.", options.name);
                  })
         .add_name();
-    CertsCommand(certs, "mode", "Set the mode in the peers file",
+    CertsCommand(certs, "mode", "Set the mode in the peers file, a secret or a granted file",
                  [](AuthorityDirectory& authority, const CertsOptions& options) {
-                     authority.set_mode(options.mode);
+                     if (driver::is_identity_file(options.directory,
+                                                  platform::posix::make_platform().storage)) {
+                         set_mode_of_identity(options.directory, options.mode);
+                     } else {
+                         authority.set_mode(options.mode);
+                     }
                      return fmt::format("Set the mode to {}.", options.mode);
                  })
         .add_mode("MODE")
@@ -172,7 +182,7 @@ void add_certs_command(Command& tern) {
                             [](AuthorityDirectory& /*authority*/, const CertsOptions& /*options*/) {
                                 return std::string("Every peer's directory has the current files.");
                             });
-    const CertsCommand check(certs, "check", "Check a peer's certificate directory", {});
+    const CertsCommand check(certs, "check", "Check a peer's certificate directory or file", {});
 }
 
 }  // namespace tern::tools

@@ -102,6 +102,7 @@ void add_admin_command(Command& tern) {
             if (std::string_view(each.arguments[i]) == "VERSION") description = "The version";
             if (each.steps.front() == cluster::Operation::set_limit)
                 description = i == 0 ? "The limit" : "Its new value";
+            if (each.steps.front() == cluster::Operation::revoke) description = "The peer's name";
             command.add_option(each.arguments[i], options->arguments[i], description).required();
         }
         add_service_options(command, options->service, "Seconds to wait for the result");

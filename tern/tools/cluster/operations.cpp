@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "tern/base/duration.hpp"
+#include "tern/base/peer.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/cluster_member.hpp"
 #include "tern/cluster/log/typed_number.hpp"
@@ -93,6 +94,11 @@ std::span<const ClusterOperation> cluster_operations() {
          "Change a limit of calls, keys or events that `tern status` shows",
          {"NAME", "VALUE"},
          {Operation::set_limit}},
+        {"revoke",
+         "Refuse every certificate with a name on all members, for good",
+         {"NAME"},
+         {Operation::revoke},
+         60},
         {"raise-level",
          "Store the member list, as the first change does. Aeron then refuses the directories",
          {},
@@ -138,6 +144,9 @@ std::vector<cluster::ControlRequest> ClusterOperation::requests(
             request.operation = step;
         } else if (step == Operation::set_limit) {
             request = parse_limit(given.front(), given.back());
+        } else if (step == Operation::revoke) {
+            if (!is_peer_name(given.front())) throw ConfigurationError(std::string(kPeerNameRule));
+            request.endpoints = given.front();
         } else if (step == Operation::promote && !result.empty()) {
             request.number = result.back().number;
         } else if (!given.empty()) {
@@ -202,6 +211,13 @@ std::string describe_result(const cluster::ControlRequest& request, const std::s
                                    ? ""
                                    : ", because a lower limit would drop unacknowledged events");
         }
+        case Operation::revoke:
+            json["revoked"] = request.endpoints;
+            json["is_confirmed_by_all"] = answer.empty();
+            if (answer.empty()) return fmt::format("Every member refuses {}.", request.endpoints);
+            return fmt::format(
+                "A quorum refuses {}. These members will too when they reach the others: {}",
+                request.endpoints, printable(answer));
         case Operation::try_version:
             json["tried_version"] = request.number;
             return fmt::format("The schema script of version {} succeeds. Nothing was changed.",

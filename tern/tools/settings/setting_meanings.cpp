@@ -245,8 +245,8 @@ constexpr SettingMeaning kStreams[] = {
 
 constexpr SettingMeaning kNetwork[] = {
     {"tern.driver.certs",
-     "Names the certificate directory with which the driver authenticates its peers and encrypts "
-     "its UDP traffic (see docs/security.md). The option is `--certs`.",
+     "Names the secret, granted file or certificate directory with which the driver authenticates "
+     "its peers and encrypts its UDP traffic (see docs/security.md). The option is `--certs`.",
      "none"},
     {"tern.driver.ipsec.mb",
      "If true, the driver encrypts with Intel's ipsec-mb library where that is installed, which is "

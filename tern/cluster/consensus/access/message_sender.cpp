@@ -1,6 +1,7 @@
 #include "tern/cluster/consensus/access/message_sender.hpp"
 
 #include "tern/base/planted_fault.hpp"
+#include "tern/cluster/consensus/access/revocations.hpp"
 #include "tern/cluster/consensus/membership/membership_messages.hpp"
 #include "tern/cluster/consensus/outcomes/outcome_vote.hpp"
 #include "tern/cluster/consensus/peers/peer_messages.hpp"
@@ -31,7 +32,8 @@ bool is_own_message(ConstBytes message, const PeerIdentity& peer) {
                                msg::CatchupPosition, msg::TerminationAck, StatusQuery, StatusReply,
                                ConfigurationMessage, ChangeRequest, ReadProbe, ReadConfirmation,
                                OutcomeVote, LogRangeRequest, LogRangeReply, PageRequest, PageReply,
-                               StoreNotice>(message, header->template_id, peer.member_id);
+                               StoreNotice, RevokedNames>(message, header->template_id,
+                                                          peer.member_id);
 }
 
 }  // namespace tern::cluster

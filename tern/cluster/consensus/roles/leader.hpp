@@ -56,6 +56,7 @@ class Leader final : private LeaderControls {
         return raise_.on_request(request);
     }
     ChangeAnswer set_limit(const ControlRequest& request) override;
+    ChangeAnswer revoke(const std::string& name) override { return core_.revocations.revoke(name); }
     void log(const std::string& line) override { core_.notify(line); }
 
     [[nodiscard]] bool may_log_outcomes() const;
