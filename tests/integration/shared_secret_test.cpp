@@ -8,6 +8,7 @@
 namespace tern::integration::shared_secret {
 namespace {
 
+using support::kPatienceNs;
 using ::testing::HasSubstr;
 
 class SharedSecret : public support::CertifiedHosts {

@@ -88,6 +88,7 @@ bool CallDispatcher::are_events_full() {
                                                                attributes.cursor));
     }
     if (!attributes.key.empty()) {
+        tables_.make_room_for_keys();
         const auto [refusal, earlier] = tables_.keys().decide(
             attributes.principal.value_or(as_text(caller_->encoded_principal())), call_,
             tables_.age_clock_ns(now_ns()), tables_.forgotten_until_ns());

@@ -18,7 +18,8 @@ struct ExactlyOnceLimits {
     /// envelope of 32 bytes, so these also limit the number of replies.
     std::size_t max_bytes_per_client = std::size_t{8} << 20;
     std::size_t max_bytes = std::size_t{256} << 20;
-    /// An idempotency key is kept for this long after its last use.
+    /// An idempotency key is kept for at least this long after its last use. With ten minutes or
+    /// more, it stays for a day while the table has room.
     std::int64_t key_timeout_ns = 600 * kNanosPerSecond;
     /// While the keys and their replies take this much, new commands with keys are refused.
     std::size_t max_key_bytes = std::size_t{256} << 20;

@@ -37,6 +37,7 @@ class LoggedTables : public ServiceTables {
     KeyTable::Decision use(const std::string& key, std::int64_t wall_ns = 0,
                            std::string_view reply = "done") {
         keys().expire(age_clock_ns(wall_ns));
+        make_room_for_keys();
         const auto decision = keys().decide("", {{.key = key}, false, {}}, age_clock_ns(wall_ns));
         if (decision.refusal == CallRefusal::none && decision.earlier == nullptr)
             keys().store(false, as_bytes(reply));
@@ -113,6 +114,60 @@ TEST(LoggedLimits, RefuseTheSameKeysInServicesWhoseRepliesDiffer) {
     EXPECT_EQ(talkative.use("20").refusal, CallRefusal::keys_full);
     EXPECT_FALSE(talkative.use("0").earlier->is_reply_lost);
     EXPECT_TRUE(talkative.use("5").earlier->is_reply_lost);
+}
+
+TEST(LoggedLimits, KeepAnOperatorsValueUntilAProgramChangesThatLimit) {
+    CallLimits program{{}, {{.max_bytes = 500}}};
+    LoggedTables saved(program);
+    saved.begin_format_4(program);
+    for (const std::int64_t value : {7000, 9000}) {
+        for (const int limit : {5, 6})
+            saved.log(OutcomeEntry::Kind::limit_change,
+                      {.value = value, .detail = static_cast<std::uint8_t>(limit)});
+    }
+    LoggedTables tables({});
+    for (const auto& record : saved.records()) EXPECT_TRUE(tables.load(0, as_bytes(record)));
+    program.calls.max_clients = 3;
+    tables.log_limits(program);
+    EXPECT_EQ(tables.limits().max_clients, 3U);
+    EXPECT_EQ(tables.limits().max_key_bytes, 9000U);
+    EXPECT_EQ(tables.events(0)->max_bytes(), 9000U);
+    program.calls.max_key_bytes = 100;
+    tables.log_limits(program);
+    EXPECT_EQ(tables.limits().max_key_bytes, 100U);
+    EXPECT_EQ(tables.events(0)->max_bytes(), 9000U);
+}
+
+TEST(Keys, LastADayUnlessTheirRoomIsNeeded) {
+    LoggedTables tables({});
+    tables.begin_format_4({});
+    tables.use("first");
+    tables.use("second");
+    tables.pass_seconds(86'400);
+    EXPECT_NE(tables.use("first").earlier, nullptr);
+    tables.pass_seconds(1);
+    EXPECT_EQ(tables.use("second").earlier, nullptr);
+}
+
+TEST(Keys, GiveWayFromTheOldestButNotWithinTheirTimeout) {
+    const auto database = make_database({});
+    LoggedTables tables({});
+    tables.use_store(database->own_tables());
+    tables.begin_format_4({{.max_key_bytes = 1 << 20}});
+    int count = 0;
+    for (int minute = 0; minute < 200; ++minute) {  // The table holds those of 45 minutes.
+        for (int i = 0; i < 100; ++i) {
+            tables.move_to_store();
+            ASSERT_EQ(tables.use(std::to_string(count++)).refusal, CallRefusal::none) << minute;
+            ASSERT_EQ(tables.progress(0).full_tables, 0);
+        }
+        tables.pass_seconds(60);
+    }
+    EXPECT_NE(tables.use(std::to_string(count - 3'500)).earlier, nullptr);
+    const auto young = std::to_string(count - 950);
+    while (tables.use(std::to_string(count++)).refusal == CallRefusal::none) tables.move_to_store();
+    EXPECT_NE(tables.progress(0).full_tables, 0);
+    EXPECT_NE(tables.use(young).earlier, nullptr);
 }
 
 TEST(BoundedWork, RemovesDueKeysAFewAtATimeButForgetsThemAtOnce) {

@@ -16,6 +16,11 @@ constexpr std::uint32_t kLoggedTablesVersion = 3;
 /// About 146 years. Sums of two such durations do not overflow.
 constexpr std::int64_t kLongestAgeNs = INT64_MAX / 2;
 
+/// From log format 4 on, keys with at least this timeout stay for a day while there is room.
+constexpr std::int64_t kLingeringTimeoutNs = 600 * kNanosPerSecond;
+constexpr std::int64_t kKeyLingerNs = 86'400 * kNanosPerSecond;
+constexpr std::int64_t kStepsOfGivingWay = 16;
+
 /// A call can be a step later than the logged time, so everything is kept a step longer.
 std::int64_t with_margin(std::int64_t timeout_ns) {
     return std::min(timeout_ns, kLongestAgeNs) + kElapsedStepNs;
@@ -82,14 +87,45 @@ void ServiceTables::take_limits(PackedReader& reader, std::int32_t service_id,
         if (logged_.service_count == service_id) own = std::move(each);
     }
     reader.require(own.has_value(), "it has no limits for this service's id");
+    keep_changed_limits(*own, service_version);
     put_in_force(own->calls);
     events_.replace_options(std::move(own->events), service_version, !outcomes_.is_on());
     events_.use_store(store_);
     use_current_rules();
 }
 
+/// An operator's value stays until a program has another one than that which it has replaced.
+void ServiceTables::keep_changed_limits(CallLimits& program, std::int32_t service_version) {
+    if (replaced_limits_.empty()) return;
+    EventOptions* options = nullptr;
+    for (EventOptions& each : program.events) {
+        if (each.since_version <= service_version &&
+            (options == nullptr || options->since_version < each.since_version))
+            options = &each;
+    }
+    LimitValues values = values_of(program.calls);
+    if (options != nullptr) values[kEventBytesLimit] = limit_value(options->max_bytes);
+    std::erase_if(replaced_limits_, [&](const auto& replaced) {
+        return values.at(replaced.first) != replaced.second;
+    });
+    const LimitValues in_force = values_in_force(service_version);
+    for (const auto& replaced : replaced_limits_)
+        values.at(replaced.first) = in_force.at(replaced.first);
+    program.calls = limits_from(values);
+    if (options != nullptr) options->max_bytes = static_cast<std::size_t>(values[kEventBytesLimit]);
+}
+
+LimitValues ServiceTables::values_in_force(std::int32_t service_version) {
+    LimitValues values = values_of(limits_);
+    if (const EventTable* const table = events(service_version))
+        values[kEventBytesLimit] = limit_value(table->max_bytes());
+    return values;
+}
+
 void ServiceTables::change_limit(std::size_t limit, std::int64_t value,
                                  std::int32_t service_version) {
+    if (format_ >= kBoundedWorkFormat)
+        replaced_limits_.emplace(limit, values_in_force(service_version).at(limit));
     if (limit == kEventBytesLimit) {
         if (EventTable* const table = events(service_version))
             table->set_max_bytes(static_cast<std::size_t>(value));
@@ -107,13 +143,35 @@ void ServiceTables::put_in_force(const ExactlyOnceLimits& limits) {
     keys_.set_limits(with_margin(limits_.key_timeout_ns), limits_.max_key_bytes, is_shared);
 }
 
+std::int64_t ServiceTables::timed_out_until_ns() const {
+    return logged_.elapsed_ns - with_margin(limits_.key_timeout_ns);
+}
+
+void ServiceTables::make_room_for_keys() {
+    std::int64_t& until_ns = logged_.forgotten_until_ns;
+    const std::int64_t last_ns = timed_out_until_ns();
+    if (format_ < kBoundedWorkFormat || until_ns < -1) return;
+    const std::int64_t step_ns = ((last_ns - until_ns) / kStepsOfGivingWay) + 1;
+    while (until_ns < last_ns && keys_.is_full()) {
+        until_ns = std::min(until_ns + step_ns, last_ns);
+        keys_.set_due(until_ns);
+    }
+}
+
 void ServiceTables::add_elapsed(std::int64_t duration_ns) {
     logged_.elapsed_ns += std::min(duration_ns, kLongestAgeNs - logged_.elapsed_ns);
-    logged_.forgotten_until_ns = std::max(logged_.forgotten_until_ns,
-                                          logged_.elapsed_ns - with_margin(limits_.key_timeout_ns));
+    std::int64_t until_ns = timed_out_until_ns();
+    // Several services' replies differ in length, so they could not agree on when to make room.
+    if (format_ >= kBoundedWorkFormat && limits_.key_timeout_ns >= kLingeringTimeoutNs &&
+        logged_.service_count == 1) {
+        until_ns = std::min(
+            until_ns, std::max<std::int64_t>(logged_.elapsed_ns - with_margin(kKeyLingerNs), -1));
+    }
+    logged_.forgotten_until_ns = std::max(logged_.forgotten_until_ns, until_ns);
     replies_.evict_idle(logged_.elapsed_ns, ReplyTable::kEvictionsPerSweep);
     if (format_ < kBoundedWorkFormat) return keys_.expire(logged_.elapsed_ns);
     keys_.set_due(logged_.forgotten_until_ns);
+    make_room_for_keys();
     keys_.sweep();
 }
 
@@ -127,11 +185,11 @@ void ServiceTables::begin_format(std::int32_t format) {
 OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
     const EventTable* const table = events(service_version);
     const OutcomeLedger::Windows& windows = outcomes_.windows();
-    LimitValues values = values_of(limits_);
-    if (table != nullptr) values[kEventBytesLimit] = limit_value(table->max_bytes());
+    const bool has_old_keys =
+        logged_.forgotten_until_ns >= -1 && logged_.forgotten_until_ns < timed_out_until_ns();
     return {.limits_digest = logged_.limits_digest,
             .limits_position = logged_.limits_position,
-            .limits = values,
+            .limits = values_in_force(service_version),
             .decided_end = windows.decided_end,
             .pending_end = windows.pending_end,
             .pending_failure = windows.pending_failure,
@@ -144,7 +202,7 @@ OutcomeProgress ServiceTables::progress(std::int32_t service_version) {
                 has_callers() || (table != nullptr && table->newest().sequence > 0)),
             .full_tables = static_cast<std::uint16_t>(
                 (table != nullptr && table->is_full() ? full_table::kEvents : 0) |
-                (keys_.is_full() ? full_table::kKeys : 0) |
+                (!has_old_keys && keys_.is_full() ? full_table::kKeys : 0) |
                 (replies_.is_refusing() ? full_table::kClients : 0)),
             .format = format_,
             .newest_format = kBoundedWorkFormat};
@@ -161,6 +219,11 @@ void ServiceTables::load_logged(PackedReader reader, std::uint32_t version) {
         keys_.restore_debt(reader.value<std::uint64_t>());
     }
     CallLimits limits = CallLimits::read(reader);
+    while (!reader.rest().empty()) {
+        const auto limit = reader.value<std::uint64_t>();
+        reader.require(limit < kLimits.size(), "a limit is unknown");
+        replaced_limits_[limit] = reader.value<std::int64_t>();
+    }
     put_in_force(limits.calls);
     events_ = EventTable(std::move(limits.events));
     events_.use_store(store_);
@@ -185,6 +248,10 @@ void ServiceTables::save(std::int32_t service_version,
             append_packed(first, outcomes_.windows());
             if (is_bounded) append_packed(first, keys_.debt());
             first += CallLimits{limits_, events_.all_options()}.encode();
+            for (const auto& [limit, value] : replaced_limits_) {
+                append_packed(first, limit);
+                append_packed(first, value);
+            }
         }
         write(as_bytes(first));
     }

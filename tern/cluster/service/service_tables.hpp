@@ -2,6 +2,8 @@
 // snapshot. Spec: chapter 54 ONC-5.
 #pragma once
 
+#include <map>
+
 #include "tern/cluster/log_fence.hpp"
 #include "tern/cluster/service/event_table.hpp"
 #include "tern/cluster/service/key_table.hpp"
@@ -67,6 +69,9 @@ class ServiceTables {
     [[nodiscard]] std::int64_t forgotten_until_ns() const noexcept {
         return logged_.forgotten_until_ns;
     }
+    /// Call it before a key is decided on. While the table is full, it gives up the oldest keys
+    /// that have outlived their timeout.
+    void make_room_for_keys();
     /// Its identity is 0 before log format 2.
     [[nodiscard]] ClusterStamp stamp() const noexcept {
         return {logged_.cluster, logged_.elapsed_ns / kNanosPerMilli};
@@ -115,6 +120,10 @@ class ServiceTables {
 
     void take_limits(PackedReader& reader, std::int32_t service_id, std::int32_t service_version);
     void change_limit(std::size_t limit, std::int64_t value, std::int32_t service_version);
+    void keep_changed_limits(CallLimits& program, std::int32_t service_version);
+    [[nodiscard]] LimitValues values_in_force(std::int32_t service_version);
+    /// Keys that were last used after this elapsed time must be kept.
+    [[nodiscard]] std::int64_t timed_out_until_ns() const;
     void put_in_force(const ExactlyOnceLimits& limits);
     void add_elapsed(std::int64_t duration_ns);
     void begin_format(std::int32_t format);
@@ -122,6 +131,8 @@ class ServiceTables {
 
     CallLimits program_;
     ExactlyOnceLimits limits_;
+    /// For each limit that an operator has changed in log format 4, the value that it had before.
+    std::map<std::uint64_t, std::int64_t> replaced_limits_;
     Logged logged_;
     std::int32_t format_ = 0;  // as in OutcomeProgress
     bool has_current_rules_ = false;
