@@ -85,7 +85,8 @@ class Changes(unittest.TestCase):
         run(TERN, "health", self.members[0].data, "--wait", "--timeout", str(PATIENCE_SECONDS))
 
     def switch_to_certificates(self):
-        self.restart_each(lambda it: it.command.extend(["--certs", f"{self.certs}/m{it.id}"]))
+        flags = ["-Dtern.cluster.event.readers=*", "--certs"]
+        self.restart_each(lambda it: it.command.extend([*flags, f"{self.certs}/m{it.id}"]))
         for mode in ["seal", "require"]:
             run(TERN, "certs", "mode", self.certs, mode)
             for member in self.members:
@@ -152,6 +153,7 @@ class Browser(unittest.TestCase):
             *MEMBER,
             "--users",
             "page-users",
+            "-Dtern.cluster.event.readers=page",
             "--credentials",
             "edge",
             "--http-origin",

@@ -23,7 +23,8 @@ using FileContent = std::vector<std::byte>;
 constexpr auto kMemberFileKinds = std::to_array<std::string_view>(
     {"recording.log", "node-state.dat", "tern-state.dat", "tern-history.dat", "tern-spare.dat",
      "cluster-mark.dat", "cluster-mark-service-0.dat", "archive-mark.dat", "archive.catalog",
-     "archive.catalog.checksums", "archive.zeros", "log segment", "snapshot segment"});
+     "archive.catalog.checksums", "archive.zeros", "generation-", "log segment",
+     "snapshot segment"});
 constexpr auto kFileDamages =
     std::to_array<std::string_view>({"deleted", "emptied", "cut short", "first sector zeroed",
                                      "last sector zeroed", "garbage", "older"});
@@ -36,6 +37,10 @@ bool leaves_valid_earlier_state(std::string_view kind, std::string_view damage) 
 
 std::string path_of_kind(StagedMember& member, platform::Storage& storage, std::string_view kind) {
     const auto& layout = member.node->layout();
+    for (const auto& name : storage.list(layout.cluster_directory())) {
+        if (kind == "generation-" && name.starts_with(kind))
+            return platform::join_path(layout.cluster_directory(), name);
+    }
     if (kind.starts_with("archive")) return platform::join_path(layout.archive_directory(), kind);
     if (!kind.ends_with("segment")) return platform::join_path(layout.cluster_directory(), kind);
     const cluster::RecordingLog log(storage, layout.cluster_directory(),
@@ -66,7 +71,8 @@ void expect_all_file_kinds_listed(StagedMember& member, platform::Storage& stora
     const auto& layout = member.node->layout();
     for (const auto& directory : {layout.cluster_directory(), layout.archive_directory()}) {
         for (const auto& name : storage.list(directory)) {
-            EXPECT_TRUE(name.ends_with(".rec") || std::ranges::count(kMemberFileKinds, name) == 1)
+            EXPECT_TRUE(name.ends_with(".rec") || name.starts_with("generation-") ||
+                        std::ranges::count(kMemberFileKinds, name) == 1)
                 << name;
         }
     }
@@ -82,7 +88,7 @@ void damage_one_file(sim::Run& run, std::string_view kind, std::string_view dama
     auto& victim = *trio.first;
     auto& storage = victim.host->start("accident").platform().storage;
     trio.snapshot(run);
-    const auto path = path_of_kind(victim, storage, kind);
+    auto path = path_of_kind(victim, storage, kind);
     const auto read = [&] {
         return storage.exists(path) ? cluster::read_whole_file(storage, path) : FileContent();
     };
@@ -95,6 +101,7 @@ void damage_one_file(sim::Run& run, std::string_view kind, std::string_view dama
     trio.lose(*trio.leader, true);
     victim.node->kill();
     expect_all_file_kinds_listed(victim, storage);
+    if (kind == "generation-" && damage != "older") path = path_of_kind(victim, storage, kind);
 
     if (damage == "deleted") {
         storage.remove(path);

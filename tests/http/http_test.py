@@ -400,7 +400,7 @@ class HttpTest(unittest.TestCase):
             "issue other ops operator",
         ]:
             tern(f"certs {words}")
-        member = self.member("--certs c/m --users users")
+        member = self.member("--certs c/m --users users -Dtern.cluster.event.readers=web")
         web, ops, nobody = (Caller(member.port, tls(each)) for each in ["c/web", "c/ops", ""])
         self.assertEqual(web.call(bytes(100000), host="api").body, b"web:1")
         self.assertEqual(len(web.send("POST /v1/query", b"900000").body), 900000)

@@ -162,7 +162,7 @@ class ProxiesTest(unittest.TestCase):
         self.assertEqual((reply.status, reply.headers["Connection"]), (503, "close"))
 
     def test_the_users_file_is_reloaded_and_ends_tickets(self) -> None:
-        member = self.member("--users users --credentials boss")
+        member = self.member("--users users --credentials boss -Dtern.cluster.event.readers=shop")
         api = Caller(member.port)
         ticket = api.send("POST /v1/ticket", authorization=basic("shop:s1")).json["ticket"]
         self.assertEqual(api.send(f"GET /v1/events?ticket={ticket}").status, 200)

@@ -67,7 +67,7 @@ TEST_F(RestoreCommand, RefusesMistakesAndPassesOverDamage) {
     shell("touch 1/data/cluster/restore.incomplete");
     EXPECT_THAT(run_on(1,
                        {"tern", "node", "--data", data(1), "--members", "10.77.0.2:9000",
-                        "--service", "counter"},
+                        "--service", "counter", "--trusted-network"},
                        2),
                 HasSubstr("has not finished"));
     shell("rm 1/data/cluster/restore.incomplete");

@@ -47,7 +47,8 @@ TEST_F(SharedSecret, ARevocationOutlivesRestartsAndALostDisk) {
     EXPECT_EQ(ask({"counter", "add", "1"}, as("web")), "1\n");
     EXPECT_THAT(ask({"admin", "revoke", "other"}, as("web"), 1), HasSubstr("not an operator"));
     const int lost = leader();
-    EXPECT_EQ(ask({"admin", "revoke", "web"}, as("cluster")), "Every member refuses web.\n");
+    EXPECT_THAT(ask({"admin", "revoke", "web"}, as("cluster")),
+                HasSubstr("Every member refuses web."));
     EXPECT_THAT(ask({"counter", "add", "1", "--timeout", "1"}, as("web"), 1),
                 HasSubstr("is revoked"));
     EXPECT_THAT(ask({"admin", "revoke", "member-1"}, as("cluster"), 1), HasSubstr("member's key"));

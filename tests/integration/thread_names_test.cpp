@@ -45,6 +45,8 @@ std::vector<std::string> names_in(node::NodeThreading threading, std::string_vie
     const auto platform = platform::posix::make_platform();
     support::TestNode node(platform, threading);
     node.properties().set("aeron.thread.naming", naming);
+    // A member that syncs runs its parts on one thread while it is idle.
+    node.properties().set("aeron.archive.file.sync.level", "0");
     node.start();
     node.await_leader();
     std::vector<std::string> names;

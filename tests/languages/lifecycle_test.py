@@ -23,7 +23,8 @@ def call(cluster):
 
 def refuses_a_misspelt_setting(command):
     with tempfile.TemporaryDirectory() as directory:
-        words = [*command, "--data", f"{directory}/data", "--members=localhost:9000", "-Dtern.node.threding=single"]
+        words = [*command, "--data", f"{directory}/data", "--members=localhost:9000"]
+        words.append("-Dtern.node.threding=single")
         result = subprocess.run(words, capture_output=True, text=True, check=False)
         assert result.returncode == 2
         assert "did you mean tern.node.threading?" in result.stderr

@@ -99,6 +99,7 @@ def main(commands):
         users.write_text("ada s3cret client\nbob s3cret client\nops s3cret operator\n")
         credentials.write_text("ops:s3cret\n")
         flags = ["--http", "127.0.0.1:0", "--users", users, "--credentials", credentials]
+        flags.append("-Dtern.cluster.event.readers=ada,bob")
         with running_cluster(*[[*command, *flags] for command in [[in_c], *commands]]) as cluster:
             check_cluster(cluster, in_c, credentials)
     print("1 passed, 0 failed")

@@ -29,8 +29,8 @@ class _BlockedStopError(Error):
 class Member:
     """A member that runs on background threads. Unlike run_service, it leaves signals alone.
 
-    `arguments` are those of run_service, such as ["--data", directory]. The constructor returns
-    once the service has been created on its own thread.
+    `arguments` are those of run_service, such as ["--data", directory, "--members", members].
+    The constructor returns once the service has been created on its own thread.
 
     It restarts inside the process with a new instance, so keep no state in globals or in class
     attributes.
