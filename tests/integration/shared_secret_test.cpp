@@ -54,6 +54,7 @@ TEST_F(SharedSecret, ARevocationOutlivesRestartsAndALostDisk) {
     EXPECT_THAT(ask({"admin", "revoke", "member-1"}, as("cluster"), 1), HasSubstr("member's key"));
 
     stop_all();
+    in_scratch("$tern restore 0/data copy && grep -x web copy/cluster/tern-revoked.txt");
     platform_.storage.remove_all(data(lost) + "/cluster");
     platform_.storage.remove_all(data(lost) + "/archive");
     for (const int host : {0, 1, 2}) start(host, {});
@@ -64,6 +65,8 @@ TEST_F(SharedSecret, ARevocationOutlivesRestartsAndALostDisk) {
 
 TEST_F(SharedSecret, IsReplacedWhileTheClusterServes) {
     EXPECT_EQ(ask({"counter", "add", "1"}, as("web")), "1\n");
+    for (const char* mistake : {"secret", "sync", "retire"})
+        EXPECT_NE(spawn({"tern", "certs", mistake, path("cluster.pem")})->wait(kPatienceNs), 0);
     in_scratch("cp cluster.pem stolen.pem && $tern certs rotate cluster.pem");
     for (const int host : {0, 1, 2}) {
         copy_secret_to(host);

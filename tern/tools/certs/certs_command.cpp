@@ -179,7 +179,8 @@ void add_certs_command(Command& tern) {
         .required();
     const CertsCommand sync(certs, "sync",
                             "Copy an edited ca.pem or peers file to all peers' directories",
-                            [](AuthorityDirectory& /*authority*/, const CertsOptions& /*options*/) {
+                            [](AuthorityDirectory& authority, const CertsOptions& /*options*/) {
+                                authority.sync();  // It refuses a file, which has no peers.
                                 return std::string("Every peer's directory has the current files.");
                             });
     const CertsCommand check(certs, "check", "Check a peer's certificate directory or file", {});

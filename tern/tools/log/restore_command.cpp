@@ -1,6 +1,8 @@
 // tern restore: a new cluster from a backup or a member's directory.
 
 #include "tern/cluster/restore/restore.hpp"
+#include "tern/cluster/revoked_names_file.hpp"
+#include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/whole_file.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/stored_member.hpp"
@@ -107,8 +109,14 @@ void run_restore(const RestoreOptions& options) {
         bar.set(done);
     };
     const auto plan = cluster::plan_restore(source, point, progress, options.accepts_loss);
-    // A restore must not switch certificates or users off.
+    // A restore must not switch certificates or users off, or admit a revoked name again.
+    const auto revoked = cluster::read_revoked_names(storage, source.directories().cluster);
     const auto identity = cluster::restore(platform, plan, options.target, progress, [&] {
+        if (!revoked.empty()) {
+            cluster::write_revoked_names(
+                storage, platform::join_path(options.target, cluster::kClusterSubdirectory),
+                revoked);
+        }
         const auto security =
             platform::join_path(source.directories().parent, node::kSecurityFileName);
         if (!storage.exists(security)) return;
