@@ -205,7 +205,9 @@ class EventsTest(unittest.TestCase):
     def test_kv_get_and_counter_read_write_nothing(self) -> None:
         for service, write, read in [("kv", "put k 5", "get k"), ("counter", "add 5", "read")]:
             self.member.stop()
-            self.member = self.start(f"tern node --service {service} --data {service} --members localhost:9000")
+            self.member = self.start(
+                f"tern node --service {service} --data {service} --members localhost:9000"
+            )
             self.member.await_log(": ready")
             run(f"tern {service} {write}")
             self.assertEqual(run(f"tern {service} {read}"), "5\n")

@@ -450,7 +450,10 @@ class HttpTest(unittest.TestCase):
             ("gateway --listen 0 --certs c/web", "operator's certificate"),
             ("gateway --listen 0 --http-origin *", "wildcard"),
             ("node --data d --members localhost:9000 --http http://localhost:8080", "HOST:PORT"),
-            ("node --data d --members localhost:9000 -Dtern.cluster.consumer.owners=db", "CONSUMER=NAME"),
+            (
+                "node --data d --members localhost:9000 -Dtern.cluster.consumer.owners=db",
+                "CONSUMER=NAME",
+            ),
             ("gateway --listen 0 -Dtern.http.cert.file=c/web/cert.pem", "tern.http.key.file"),
             (
                 "gateway --listen 0.0.0.0:0 -Dtern.http.cert.file=c/web/cert.pem -Dtern.http.key.file=c/web/key.pem",

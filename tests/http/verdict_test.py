@@ -191,7 +191,9 @@ class VerdictTest(unittest.TestCase):
         self.cluster(1, "--certs c/m", "certificate_expired")
 
     def test_the_metrics_show_latency_tables_and_the_services_own_numbers(self) -> None:
-        member = self.start("http_member --data d --members localhost:9000 --http 0 -Dtern.metrics.listen=0")
+        member = self.start(
+            "http_member --data d --members localhost:9000 --http 0 -Dtern.metrics.listen=0"
+        )
         member.await_log(": ready")
         api = Caller(member.port)
         for key in "abc":

@@ -212,7 +212,9 @@ def main(tern: str) -> None:
         pods.insert(ordinal, Pod(ordinal))
         publish(pods)
         pods[ordinal].await_probe("readinessProbe")
-    assert run("tern", "kv", "get", "colour", "--endpoints", endpoints, "--certs", CALLER) == "green\n"
+    assert (
+        run("tern", "kv", "get", "colour", "--endpoints", endpoints, "--certs", CALLER) == "green\n"
+    )
 
     # Without a quorum, a member is not ready, but it must not be restarted. One that hangs must.
     for pod in pods[1:]:

@@ -61,6 +61,14 @@ std::uint8_t parse_client_rights(std::string_view list) {
     return static_cast<std::uint8_t>(rights);
 }
 
+PeerIdentity peer_with_role(std::string_view name, PeerRole role, std::int32_t member_id = -1) {
+    const std::uint8_t rights = role == PeerRole::client   ? 0
+                                : role == PeerRole::backup ? kBackupArchiveRights
+                                                           : kFullArchiveRights;
+    return {
+        .name = std::string(name), .role = role, .member_id = member_id, .archive_rights = rights};
+}
+
 PeerIdentity parse_peer_with_role(std::string_view text) {
     const auto colon = text.find(':');
     const auto role = parse_peer_role(text.substr(0, colon));
@@ -69,23 +77,17 @@ PeerIdentity parse_peer_with_role(std::string_view text) {
     if (!role || !id || (role == PeerRole::member) != (*id >= 0)) {
         throw ConfigurationError("the role must be member:ID, backup, operator, client or revoked");
     }
-    const std::uint8_t rights = role == PeerRole::client   ? 0
-                                : role == PeerRole::backup ? kBackupArchiveRights
-                                                           : kFullArchiveRights;
-    return {.role = *role, .member_id = *id, .archive_rights = rights};
+    return peer_with_role({}, *role, *id);
 }
 
 PeerIdentity peer_by_name(std::string_view name) {
     constexpr std::string_view kMemberPrefix = "member-";
-    const auto id = name.starts_with(kMemberPrefix)
-                        ? parse_natural_number(name.substr(kMemberPrefix.size()))
-                        : std::nullopt;
-    PeerIdentity peer = parse_peer_with_role(id ? fmt::format("member:{}", *id)
-                                             : name.ends_with(".operator") ? "operator"
-                                             : name.ends_with(".backup")   ? "backup"
-                                                                           : "client");
-    peer.name = name;
-    return peer;
+    if (name.starts_with(kMemberPrefix)) {
+        if (const auto id = parse_natural_number(name.substr(kMemberPrefix.size())))
+            return peer_with_role(name, PeerRole::member, *id);
+    }
+    if (name.ends_with(".operator")) return peer_with_role(name, PeerRole::operator_);
+    return peer_with_role(name, name.ends_with(".backup") ? PeerRole::backup : PeerRole::client);
 }
 
 }  // namespace
