@@ -25,7 +25,7 @@ class Billing final : public cluster::StateMachine {
             return;
         }
         for (std::int64_t id = 0; std::cmp_less(id, kStatements); ++id)
-            cluster().schedule_timer(id, cluster().time() + 500);
+            cluster().schedule_timer(id, cluster().time() + 3000);
     }
     void on_timer_event(std::int64_t /*id*/, std::int64_t /*timestamp*/) override {
         emit(as_bytes(std::string(100, 's')));
@@ -36,7 +36,9 @@ class Billing final : public cluster::StateMachine {
 
 /// The services stall while the entries are due, so they report full events late.
 void consume_late(sim::Run& run, std::string_view command) {
+    // Short terms would hold the timers back by themselves.
     Trio trio(run, {.clients = 0,
+                    .settings = {{"aeron.cluster.log.channel", "aeron:udp?term-length=2m"}},
                     .wrap_service = [](auto, const auto&) { return std::make_shared<Billing>(); }});
     std::uint64_t handled = 0;
     CallingActor mailer(
@@ -47,9 +49,9 @@ void consume_late(sim::Run& run, std::string_view command) {
                     self.wait(client.poll());
             };
             client.call(command);
-            pause(400 * kNanosPerMilli);
-            for (auto& member : trio.members()) member.node->stall_container(400 * kNanosPerMilli);
             pause(2 * kNanosPerSecond);
+            for (auto& member : trio.members()) member.node->stall_container(2 * kNanosPerSecond);
+            pause(4 * kNanosPerSecond);
             for (std::optional<cluster::EventCursor> cursor; handled < kStatements;) {
                 const auto events = client.read_events(cursor);
                 if (events.empty()) continue;

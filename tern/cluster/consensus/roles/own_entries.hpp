@@ -13,8 +13,9 @@ namespace tern::cluster {
 
 class OwnEntries {
   public:
-    /// That many events of the greatest length are half of the default limit.
-    static constexpr std::size_t kMaxUnapplied = 512;
+    /// A service's position advances before its report arrives, so twice as many can follow the
+    /// entry that fills its events. Events of the greatest length then take half the default limit.
+    static constexpr std::size_t kMaxUnapplied = 256;
 
     /// `applied` returns the position that all services have reached.
     [[nodiscard]] bool has_room(FunctionRef<std::int64_t()> applied) {
