@@ -13,10 +13,6 @@
 namespace {
 
 class Visitors final : public tern::cluster::StateMachine {
-  public:
-    Visitors() { enable_exactly_once(); }
-
-  private:
     void on_message(tern::cluster::ClientSession* sender, tern::ConstBytes name) override {
         answer(sender, fmt::format("Hello {}, you are visitor {}", tern::as_text(name), ++count_));
     }

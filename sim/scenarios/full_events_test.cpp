@@ -10,12 +10,15 @@ namespace tern::sim::full_events_test {
 namespace {
 
 constexpr std::uint64_t kStatements = 6000;
+constexpr std::uint64_t kTwiceTheLimit = (256 << 10) / 140;
 
 /// Each timer and each offered message emits one event. A command starts all of them at once, or
 /// one after the other.
 class Billing final : public cluster::StateMachine {
   public:
-    Billing() { enable_events({.max_bytes = 128 << 10, .consumers = {"mailer"}}); }
+    explicit Billing(std::uint64_t& most_emitted) : most_emitted_(most_emitted) {
+        enable_events({.max_bytes = 128 << 10, .consumers = {"mailer"}});
+    }
 
   private:
     void on_message(cluster::ClientSession* sender, ConstBytes command) override {
@@ -29,17 +32,24 @@ class Billing final : public cluster::StateMachine {
     }
     void on_timer_event(std::int64_t /*id*/, std::int64_t /*timestamp*/) override {
         emit(as_bytes(std::string(100, 's')));
+        most_emitted_ = std::max(most_emitted_, ++emitted_);
     }
     void save(cluster::SnapshotWriter& /*snapshot*/) override {}
     void load(ConstBytes /*record*/) override {}
+
+    std::uint64_t& most_emitted_;
+    std::uint64_t emitted_ = 0;
 };
 
 /// The services stall while the entries are due, so they report full events late.
 void consume_late(sim::Run& run, std::string_view command) {
+    std::uint64_t emitted = 0;
     // Short terms would hold the timers back by themselves.
     Trio trio(run, {.clients = 0,
                     .settings = {{"aeron.cluster.log.channel", "aeron:udp?term-length=2m"}},
-                    .wrap_service = [](auto, const auto&) { return std::make_shared<Billing>(); }});
+                    .wrap_service = [&](auto, const auto&) {
+                        return std::make_shared<Billing>(emitted);
+                    }});
     std::uint64_t handled = 0;
     CallingActor mailer(
         run, trio.client_driver().host(), "mailer", trio.leader->node->layout().ingress_endpoint,
@@ -54,6 +64,8 @@ void consume_late(sim::Run& run, std::string_view command) {
             pause(4 * kNanosPerSecond);
             for (std::optional<cluster::EventCursor> cursor; handled < kStatements;) {
                 const auto events = client.read_events(cursor);
+                if (emitted - handled > kTwiceTheLimit)
+                    run.violation("the events have outgrown their limit");
                 if (events.empty()) continue;
                 if (events.front().cursor.sequence != handled + 1)
                     run.violation("the consumer has lost events");

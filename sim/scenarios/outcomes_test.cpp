@@ -208,6 +208,23 @@ TEST(LoggedLimits, ChangeOnlyWhenEveryVoterHasTheNewOnes) {
     });
 }
 
+TEST(LoggedLimits, KeepAnOperatorsChangeThroughABuildThatChangesAnother) {
+    expect_to_depend_on(Fault::new_build_resets_limits, [](sim::Run& run) {
+        Bank bank(run, {.limits = {.max_key_bytes = 1}});
+        bank.expect(bank.pay("1", "a"), "1");
+        bank.pass(kNanosPerSecond);
+        bank.expect(bank.pay("10", "b"), "refused");
+        bank.operate(set_limit("max_key_bytes", 9000));
+        if (run.seed() % 2 == 0) bank.operate({cluster::Operation::snapshot});
+        for (auto& member : bank.members()) {
+            bank.build_of(member).limits.max_clients = 1000;
+            bank.restart(member);
+        }
+        bank.pass(kNanosPerSecond);
+        bank.expect(bank.pay("10", "b"), "11");
+    });
+}
+
 TEST(LoggedLimits, KeepAnOperatorsChangeThroughASnapshotAndRestarts) {
     expect_to_work([](sim::Run& run) {
         Bank bank(run, {.limits = {.max_key_bytes = 1}});

@@ -371,6 +371,8 @@
     X(key_forgotten, "cluster", "a command is applied again despite its key")                      \
     X(keys_not_in_snapshot, "cluster", "a snapshot omits the idempotency keys")                    \
     X(revocation_kept_quiet, "cluster", "only a leader tells the others of revocations")           \
+    X(probe_before_calls_begin, "cluster", "a service that was offered calls applies a probe")     \
+    X(new_build_resets_limits, "cluster", "a build with other limits undoes an operator's")        \
     X(full_events_ignored, "cluster", "timers and plain messages go on while events are full")     \
     X(timers_run_ahead, "cluster", "any number of timers is on the way to a service")              \
     X(unread_events_dropped, "cluster", "events are dropped before they are acknowledged")         \

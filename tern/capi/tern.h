@@ -153,7 +153,8 @@ typedef struct tern_service {
     int32_t newest_version;
 
     /// Not 0: serve exactly-once clients too. `on_message` sees each of their commands once, and
-    /// its last answer to the sender is the reply.
+    /// its last answer to the sender is the reply. A member with --data and one service serves them
+    /// anyway, with the default limits.
     int32_t exactly_once;
     // The limits of the table of such clients. They must be the same on every member.
     int64_t client_timeout_ns;      ///< default: 10 minutes

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "tern/driver/configuration.hpp"
+#include "tern/node/profile.hpp"
 #include "tern/node/security_settings.hpp"
-#include "tern/node/sync_default.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
 namespace tern::node {

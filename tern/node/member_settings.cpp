@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "tern/base/duration.hpp"
+#include "tern/node/profile.hpp"
 #include "tern/node/remembered_guards.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/source_ports.hpp"
@@ -15,12 +15,6 @@
 
 namespace tern::node {
 namespace {
-
-constexpr std::int64_t kShortHeartbeatTimeoutNs = 2 * kNanosPerSecond;
-constexpr std::int64_t kShortHeartbeatIntervalNs = 100 * kNanosPerMilli;
-constexpr std::int64_t kSuspicionIntervals = 5;
-/// How many heartbeat timeouts a restarting majority waits for the remaining members.
-constexpr std::int64_t kStartupCanvassHeartbeats = 3;
 
 std::string first_label(std::string_view host) {
     return Properties::fold(host.substr(0, host.find('.')));
@@ -75,10 +69,6 @@ void require_same_member(const MemberRequest& request, const MemberRecord& store
     }
 }
 
-void set_default(Properties& properties, std::string_view name, const std::string& value) {
-    if (!properties.find(name)) properties.set(name, value);
-}
-
 /// Any other name can resolve to another address tomorrow.
 bool is_on_loopback(const ListedMember& member) {
     const auto address = platform::SocketAddress::parse(member.endpoint());
@@ -126,34 +116,6 @@ void derive_endpoints(const MemberRecord& member, Properties& properties) {
     set_default(
         properties, kSourcePortsSetting,
         fmt::format("{} {}", own.port(MemberPort::first_source), own.port(MemberPort::last)));
-}
-
-/// A member checksums its recordings without any setting.
-void derive_safe_defaults(Properties& properties) {
-    set_default(properties, "tern.cluster.founding.needs.all", "true");
-    set_default(properties, "aeron.dir.delete.on.shutdown", "true");
-    set_default(properties, "tern.cluster.lean.sessions", "true");
-    // Freeing a snapshot's log buffers blocks the driver, for about 100 ms with 64 MiB terms.
-    set_default(properties, "aeron.ipc.term.buffer.length", "8m");
-    // Deleting a segment can block every fsync, for about a millisecond for each MiB.
-    set_default(properties, "aeron.archive.segment.file.length", "16m");
-    set_default(properties, "tern.cluster.snapshot.log.length", "1g");
-    set_default(properties, "tern.cluster.snapshot.interval", "86400s");
-    set_default(properties, "tern.cluster.retention.snapshots", "3");
-
-    constexpr std::string_view kHeartbeatTimeout = "aeron.cluster.leader.heartbeat.timeout";
-    const std::int64_t heartbeat_ns = properties.get_duration_ns(
-        kHeartbeatTimeout, kShortHeartbeatTimeoutNs, 0, INT64_MAX / kStartupCanvassHeartbeats);
-    set_default(properties, kHeartbeatTimeout, format_duration_ns(heartbeat_ns));
-    set_default(properties, "aeron.cluster.startup.canvass.timeout",
-                format_duration_ns(kStartupCanvassHeartbeats * heartbeat_ns));
-    if (!properties.get_bool("tern.cluster.fast.failover", true)) return;
-    constexpr std::string_view kHeartbeatInterval = "aeron.cluster.leader.heartbeat.interval";
-    const std::int64_t interval_ns = properties.get_duration_ns(
-        kHeartbeatInterval, kShortHeartbeatIntervalNs, 0, INT64_MAX / kSuspicionIntervals);
-    set_default(properties, kHeartbeatInterval, format_duration_ns(interval_ns));
-    set_default(properties, "tern.cluster.suspicion.timeout",
-                format_duration_ns(std::max(heartbeat_ns / 4, kSuspicionIntervals * interval_ns)));
 }
 
 MemberRecord choose_member(const MemberRequest& request, const DataDirectoryState& directory,

@@ -54,6 +54,5 @@ void require_private_network(const MemberRecord& member, const Properties& prope
 void derive_endpoints(const MemberRecord& member, Properties& properties);
 /// Without `bootstrap`, only an explicit list of loopback addresses founds a cluster.
 void derive_founding(const MemberRequest& request, Properties& properties);
-void derive_safe_defaults(Properties& properties);
 
 }  // namespace tern::node

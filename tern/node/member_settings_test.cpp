@@ -8,7 +8,7 @@
 
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
-#include "tern/node/sync_default.hpp"
+#include "tern/node/profile.hpp"
 
 namespace tern::node {
 namespace {

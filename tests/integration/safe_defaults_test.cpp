@@ -39,6 +39,15 @@ TEST_F(SafeDefaults, AMemberThatOthersCanReachNeedsADecision) {
     EXPECT_THAT(run_on(0, node, 2), HasSubstr("--trusted-network"));
 }
 
+TEST_F(SafeDefaults, AMemberAloneHasAnIdentityAndCanGrow) {
+    start(0, {"--members", "10.77.0.1:9000", "--service", "counter"});
+    await_log(0, "is waiting");
+    tool(0, {"bootstrap"});
+    EXPECT_EQ(add(5), "5\n");
+    EXPECT_THAT(tool(0, {"member-state"}), ::testing::ContainsRegex("identity +[0-9a-f]{32}"));
+    EXPECT_THAT(tool(0, {"add-member", "1=10.77.0.2:9000"}), HasSubstr("has been added"));
+}
+
 TEST_F(SafeDefaults, EmptyVolumesFoundNoCluster) {
     found_three();
     EXPECT_EQ(add(5), "5\n");

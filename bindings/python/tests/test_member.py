@@ -186,7 +186,7 @@ def test_a_member_beside_other_code(tmp_path):
             member.stop()
 
 
-def test_a_service_gets_no_calls_unless_it_opts_in(tmp_path):
+def test_a_service_gets_calls_without_asking(tmp_path):
     class Plain(Visitors):
         exactly_once = tern.StateMachine.exactly_once
 
@@ -194,9 +194,8 @@ def test_a_service_gets_no_calls_unless_it_opts_in(tmp_path):
         reserved_endpoints(1) as endpoint,
         tern.Member(Plain, ["--data", tmp_path / "data", "--members", endpoint]),
         tern.Client(endpoint, timeout=PATIENCE_SECONDS) as client,
-        pytest.raises(tern.NotAppliedError, match="exactly"),
     ):
-        client.call("Ada")
+        assert client.call("Ada").endswith(b"visitor 1")
 
 
 def test_a_failure_is_raised_even_if_nobody_waits():

@@ -22,8 +22,9 @@ pub trait StateMachine: 'static {
     /// The versions of its behaviour that the service implements (`docs/service-versions.md`).
     const VERSIONS: RangeInclusive<u8> = 0..=0;
 
-    /// Whether to serve [`Client`](crate::Client), whose commands are applied exactly once. Plain
-    /// clients work either way. Every member must have the same value.
+    /// Asks for the calls of [`Client`](crate::Client), and puts `EXACTLY_ONCE_LIMITS` in force. A
+    /// member with `--data` and one service accepts calls anyway. Do not remove it from a service
+    /// that has run with it. Plain clients work either way.
     const EXACTLY_ONCE: bool = false;
 
     /// The limits for exactly-once clients. Every member must have the same value.

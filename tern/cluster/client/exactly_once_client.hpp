@@ -1,6 +1,6 @@
 #pragma once
 // A cluster client whose commands are applied exactly once, through failovers and lost sessions.
-// The service must have called StateMachine::enable_exactly_once().
+// The service must accept calls (StateMachine::enable_exactly_once).
 //
 //     ExactlyOnceClient client(context);
 //     const std::string reply = client.call("deposit 10");     // blocks

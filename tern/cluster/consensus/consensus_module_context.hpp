@@ -166,6 +166,10 @@ struct ConsensusModuleContext {
     std::int64_t founding_delay_ns = 500'000'000;
     /// An empty member founds a cluster only when `cluster-tool bootstrap` asks for it.
     bool only_joins = false;
+    /// A new cluster with one member gets an identity and membership level 1 in its first term.
+    bool raises_level_alone = false;
+    /// The service accepts calls even if it has not asked for them, once the log has begun them.
+    bool offers_calls = false;
     /// A member that has lost its data votes at once, as in Aeron. This can lose committed entries.
     bool does_recovering_member_vote = false;
     /// After every start, the member waits for admission as if it had been restored from a copy.

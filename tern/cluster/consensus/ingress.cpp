@@ -267,6 +267,8 @@ ControlledAction Ingress::on_session_message(ConstBytes message, const client::H
     if (core_.outcomes.is_logged() || core_.reports.is_used() ||
         planted(Fault::probe_reaches_plain_service))
         return true;
+    if (core_.ctx.offers_calls && core_.reports.are_complete())
+        return core_.outcomes.find_obstacle().empty();
     // Where only some of each member's services have calls, no peer reports them.
     return core_.versions.has_calls() &&
            (!core_.versions.have_all_calls() ||

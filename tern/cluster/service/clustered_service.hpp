@@ -132,6 +132,8 @@ class Cluster {
 
     /// During on_start(), it has the state of the instance that the new one replaces, if any.
     [[nodiscard]] virtual const ServiceInterfaces* predecessor() const { return nullptr; }
+    /// Whether a StateMachine gets calls without asking for them.
+    [[nodiscard]] virtual bool offers_calls() const { return false; }
     [[nodiscard]] virtual StorePlace store_place() const { return {}; }
     /// Until the next call with null, what the service sends or requests is only added to
     /// `effects`.

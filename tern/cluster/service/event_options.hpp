@@ -10,8 +10,8 @@ namespace tern::cluster {
 
 struct EventOptions {
     /// Beyond this, the oldest events that every consumer has acknowledged are dropped. If that
-    /// frees too little, calls are refused. At twice the limit, events are dropped regardless. Each
-    /// event counts with a header of 40 bytes.
+    /// frees too little, calls are refused and timers wait. Each event counts with a header of 40
+    /// bytes.
     std::size_t max_bytes = std::size_t{64} << 20;
     /// These consumers exist from the start, so they miss nothing.
     std::vector<std::string> consumers{};

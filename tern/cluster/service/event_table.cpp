@@ -110,7 +110,7 @@ void EventTable::append(ConstBytes data, std::int64_t log_position, std::int64_t
 bool EventTable::must_drop(std::uint64_t sequence, std::uint64_t length, bool may_overflow) const {
     const bool drops = options().drops_when_full || planted(Fault::unread_events_dropped);
     // Before log format 2, every change of the table drops what has overflowed.
-    const bool drops_overflow = may_overflow || !leaves_room_;
+    const bool drops_overflow = !keeps_overflow_ && (may_overflow || !leaves_room_);
     return length > max_bytes() &&
            (drops || sequence < acknowledged_ || (drops_overflow && overflows(length)));
 }

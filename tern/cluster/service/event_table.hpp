@@ -47,6 +47,9 @@ class EventTable {
     /// From here on, a new consumer holds back at most half of the limit. It is a rule of log
     /// format 2.
     void leave_room_beside_new_consumers() noexcept { leaves_room_ = true; }
+    /// From here on, no unacknowledged event is dropped at twice the limit. It is a rule of log
+    /// format 4, in which the leader holds back whatever could emit more.
+    void keep_overflow() noexcept { keeps_overflow_ = true; }
     /// Admits a command that acknowledges this cursor, and acknowledges it. Until end_result(), new
     /// events displace none that are unacknowledged.
     [[nodiscard]] CallRefusal begin_result(std::string_view consumer, EventCursor cursor);
@@ -84,6 +87,7 @@ class EventTable {
     std::vector<EventOptions> options_;  // in the order of their versions
     std::size_t used_ = 0;
     bool leaves_room_ = false;
+    bool keeps_overflow_ = false;
     bool is_in_result_ = false;
     EventQueue events_;
     std::map<std::string, EventCursor, std::less<>> consumers_;

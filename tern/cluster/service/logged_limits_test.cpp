@@ -138,6 +138,23 @@ TEST(LoggedLimits, KeepAnOperatorsValueUntilAProgramChangesThatLimit) {
     EXPECT_EQ(tables.events(0)->max_bytes(), 9000U);
 }
 
+TEST(Events, ThatWereAlreadyInTheLogDisplaceNoUnacknowledgedOnes) {
+    LoggedTables saved({});
+    saved.begin_format_4({{}, {{.max_bytes = 500, .consumers = {"audit"}}}});
+    LoggedTables loaded({});
+    for (const auto& record : saved.records()) EXPECT_TRUE(loaded.load(0, as_bytes(record)));
+    for (auto* const tables : {&saved, &loaded}) {
+        for (int i = 0; i < 100; ++i) tables->events(0)->append(as_bytes("event"), i, 0);
+        EXPECT_EQ(tables->events(0)->oldest().sequence, 0U);
+    }
+}
+
+TEST(OfferedCalls, RefuseALogInWhichCallsHaveBegunEarlier) {
+    LoggedTables tables({});
+    tables.make_dormant();
+    EXPECT_THROW(tables.log_limits({}), Error);
+}
+
 TEST(Keys, LastADayUnlessTheirRoomIsNeeded) {
     LoggedTables tables({});
     tables.begin_format_4({});

@@ -122,6 +122,8 @@ class OfflineHost::Impl final : public Applier {
         }
     }
 
+    [[nodiscard]] bool offers_calls() const override { return true; }
+
     void start(client::Image* snapshot) {
         if (is_started_) throw Error("the service has already been started");
         const ScopedValue<std::string_view> scope(silent_callback_, "on_start");

@@ -86,6 +86,8 @@ struct ServiceContainerContext {
     std::int64_t accepted_outcomes_position = 0;
     /// Every response waits until a quorum has computed the same outcomes.
     bool confirms_replies = false;
+    /// As in ConsensusModuleContext, with which it must agree.
+    bool offers_calls = false;
     /// The memory for the pages of the service's store, if it has one.
     std::int64_t store_cache_length = kDefaultStoreCacheLength;
     /// How long the SQL of one log entry or query may take.

@@ -63,6 +63,7 @@ class ServiceContainer::Impl final : public Applier, public SessionHost {
     std::int64_t offer(ConstBytes message) override;
     void idle(int work_count) override;
     bool wait_for(ClientSession& session) override;
+    [[nodiscard]] bool offers_calls() const override { return context_.offers_calls; }
     [[nodiscard]] const ServiceInterfaces* predecessor() const override {
         return interfaces_.store ? &interfaces_ : nullptr;
     }

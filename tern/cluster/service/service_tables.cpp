@@ -42,6 +42,8 @@ void ServiceTables::apply(ConstBytes bytes, std::int64_t position, std::int32_t 
     reader.require(kind == limits || outcomes_.is_on(), "no limits precede it");
     switch (kind) {
         case limits:
+            // Otherwise the service has just taken the earlier calls for plain messages.
+            if (is_dormant_ && entry.detail == 0) throw Error(std::string(kNeedsCallsText));
             take_limits(reader, service_id, service_version);
             logged_.limits_digest = entry.value;
             logged_.limits_position = position;
@@ -124,7 +126,7 @@ LimitValues ServiceTables::values_in_force(std::int32_t service_version) {
 
 void ServiceTables::change_limit(std::size_t limit, std::int64_t value,
                                  std::int32_t service_version) {
-    if (format_ >= kBoundedWorkFormat)
+    if (format_ >= kBoundedWorkFormat && !planted(Fault::new_build_resets_limits))
         replaced_limits_.emplace(limit, values_in_force(service_version).at(limit));
     if (limit == kEventBytesLimit) {
         if (EventTable* const table = events(service_version))
@@ -179,6 +181,7 @@ void ServiceTables::begin_format(std::int32_t format) {
     format_ = std::max(format_, format);
     if (format_ >= kChangesFormat) outcomes_.stop_hashing();
     replies_.evict_gradually();
+    events_.keep_overflow();
     keys_.set_due(logged_.forgotten_until_ns);
 }
 
@@ -262,6 +265,7 @@ void ServiceTables::save(std::int32_t service_version,
 
 bool ServiceTables::load(std::int32_t service_version, ConstBytes record) {
     if (!std::exchange(has_begun_loading_, true) && ReplyTable::is_first_record(record)) {
+        is_dormant_ = false;
         const ConstBytes rest = record.subspan(kReplyTableMark.size());
         const auto version =
             rest.size() < sizeof(Contents) ? 0 : tern::load<Contents>(rest.data()).version;

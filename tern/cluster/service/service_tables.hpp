@@ -36,6 +36,11 @@ class ServiceTables {
         return replies_.client_count() + keys_.size() > 0;
     }
 
+    /// A service that has not asked for calls takes every message for a plain one, as it always
+    /// has, until the log or a snapshot begins them (ONC-16).
+    void make_dormant() noexcept { is_dormant_ = true; }
+    [[nodiscard]] bool is_dormant() const noexcept { return is_dormant_; }
+
     [[nodiscard]] OutcomeLedger& outcomes() noexcept { return outcomes_; }
 
     /// The store holds the older keys and events. Where they are decides nothing.
@@ -62,7 +67,9 @@ class ServiceTables {
     /// where a new consumer begins. Log format 2 does so, because such a release cannot read it.
     void use_current_rules() noexcept {
         has_current_rules_ = true;
+        is_dormant_ = false;
         events_.leave_room_beside_new_consumers();
+        if (format_ >= kBoundedWorkFormat) events_.keep_overflow();
     }
     [[nodiscard]] bool has_current_rules() const noexcept { return has_current_rules_; }
     /// Keys that were last used at or before this elapsed time may have been forgotten.
@@ -136,6 +143,7 @@ class ServiceTables {
     Logged logged_;
     std::int32_t format_ = 0;  // as in OutcomeProgress
     bool has_current_rules_ = false;
+    bool is_dormant_ = false;
     SqlExecutor* store_ = nullptr;
     OutcomeLedger outcomes_;
     ReplyTable replies_;

@@ -114,8 +114,11 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
         store_ = predecessor->store;
         return;
     }
-    if (exactly_once_)
-        calls_ = std::make_shared<CallDispatcher>(cluster, *exactly_once_, event_options_);
+    if (exactly_once_ || cluster.offers_calls()) {
+        calls_ = std::make_shared<CallDispatcher>(
+            cluster, exactly_once_.value_or(ExactlyOnceLimits{}), event_options_);
+        if (!exactly_once_) calls_->tables().make_dormant();
+    }
     if (!schema_.empty()) {
         const std::int32_t last_step = static_cast<std::int32_t>(schema_.size()) - 1;
         if (last_step > implemented_versions().value_or(ServiceVersions{}).newest) {
@@ -149,7 +152,7 @@ void StateMachine::on_start(Cluster& cluster, client::Image* snapshot) {
 
 void StateMachine::on_session_message(ClientSession* session, std::int64_t /*timestamp*/,
                                       ConstBytes message, const client::Header& /*header*/) {
-    if (calls_) {
+    if (calls_ && !calls_->tables().is_dormant()) {
         const auto apply = [&](ConstBytes command) {
             if (!store_) return apply_refusably(session, command);
             if (calls_->is_import()) return store_->import_part(command);

@@ -66,8 +66,9 @@ class StateMachine : public ClusteredService {
     /// A service that has a store and returns false here is run only by the leader.
     [[nodiscard]] virtual bool saves_state() const { return true; }
 
-    /// Call it in the constructor to serve ExactlyOnceClient. on_message() then sees each of its
-    /// commands once, and the last answer() to the sender is the reply. Plain clients keep working.
+    /// Call it in the constructor to choose limits, or to serve ExactlyOnceClient in any member but
+    /// a native one with this service alone. on_message() sees each of its commands once, and the
+    /// last answer() to the sender is the reply. Plain clients keep working.
     void enable_exactly_once(const ExactlyOnceLimits& limits = {});
     /// Call it in the constructor to have on_query() called.
     void enable_queries();

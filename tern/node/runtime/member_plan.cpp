@@ -5,7 +5,7 @@
 
 #include "tern/cluster/store/checkpoint/store_directory.hpp"
 #include "tern/driver/log_store.hpp"
-#include "tern/node/member_settings.hpp"
+#include "tern/node/profile.hpp"
 #include "tern/node/runtime/buffer_room.hpp"
 #include "tern/node/runtime/thread_room.hpp"
 #include "tern/observe/driver_profile.hpp"
@@ -106,6 +106,7 @@ MemberPlan plan_member(Properties& properties, const MemberFacts& facts,
     // These are always read, because services in other processes may share the property file.
     auto container = cluster::ServiceContainerContext::from_properties(properties);
     if (facts.contains_service) context.container = std::move(container);
+    if (facts.has_data_directory) make_native(context);
     plan_sessions(context, properties, facts);
     plan_windows(context, properties, facts, platform.network);
     context.driver.frees_group_pages = context.module.has_lean_sessions;

@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "tern/memory/counter_types.hpp"
-#include "tern/node/member_settings.hpp"
+#include "tern/node/profile.hpp"
 #include "tern/platform/posix/platform.hpp"
 #include "tern/tools/bench/bench_directory.hpp"
 #include "tern/tools/bench/benches.hpp"

@@ -140,9 +140,10 @@ class StateMachine(abc.ABC):
     """
 
     exactly_once: ClassVar[bool | ExactlyOnceLimits] = False
-    """Whether to serve Client and AsyncClient, whose reply is the last answer to the sender.
+    """Asks for the calls of Client and AsyncClient, or gives their limits.
 
-    It must be the same on every member. PlainClient works either way.
+    A member with --data and one service accepts them anyway. Do not remove it from a service that
+    has run with it. PlainClient works either way.
     """
 
     answers_queries: ClassVar[bool] = False

@@ -38,8 +38,10 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
 /// Format 2 begins before the first call, so a cluster that has only plain clients never gets it.
 [[gnu::noinline]] bool OutcomeLog::log_elapsed(ConstBytes message, std::int64_t now_ns,
                                                std::int64_t timestamp) {
-    // A probe begins no format, because the service may be about to turn it down.
-    if (!is_logged() && CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe) return true;
+    // Only a service that has not asked for calls needs the format before a probe.
+    if (!is_logged() && CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe &&
+        (!replica_.ctx.offers_calls || planted(Fault::probe_before_calls_begin)))
+        return true;
     if (!is_logged()) return !find_obstacle().empty() || begin_format(timestamp);
     return append_elapsed(now_ns, timestamp);
 }
@@ -127,10 +129,13 @@ bool OutcomeLog::continue_backfill() {
 
 bool OutcomeLog::log_program_limits(std::int64_t timestamp) {
     const OutcomeReports& reports = replica_.reports;
-    term_.has_logged_program_limits =
-        append(OutcomeEntry::Kind::limits,
-               {.value = reports.vote().limits_digest, .data = reports.program_limits()}, timestamp)
-            .has_value();
+    const bool begins_calls = replica_.ctx.offers_calls && !is_logged() && !reports.is_used();
+    term_.has_logged_program_limits = append(OutcomeEntry::Kind::limits,
+                                             {.value = reports.vote().limits_digest,
+                                              .detail = static_cast<std::uint8_t>(begins_calls),
+                                              .data = reports.program_limits()},
+                                             timestamp)
+                                          .has_value();
     return term_.has_logged_program_limits;
 }
 

@@ -56,6 +56,9 @@ class OutcomeLog {
                log_elapsed(message, now_ns, timestamp);
     }
 
+    /// Says why the log cannot begin to record limits and outcomes. It is empty if it can.
+    [[nodiscard]] std::string_view find_obstacle() const;
+
     void on_vote(const OutcomeVote& vote);
     /// Makes the next poll() look at the time.
     void tick() noexcept { has_news_ = true; }
@@ -110,7 +113,6 @@ class OutcomeLog {
     [[nodiscard]] bool log_elapsed(ConstBytes message, std::int64_t now_ns, std::int64_t timestamp);
     [[nodiscard]] bool append_elapsed(std::int64_t now_ns, std::int64_t timestamp);
     /// Says why format 2 cannot begin. It is empty if it can.
-    [[nodiscard]] std::string_view find_obstacle() const;
     [[nodiscard]] bool begin_format(std::int64_t timestamp);
     /// Begins the newest format if that is due. Returns false under back pressure.
     [[nodiscard]] bool raise_format(std::int64_t timestamp);

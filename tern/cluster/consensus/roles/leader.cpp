@@ -198,6 +198,8 @@ int Leader::slow_tick(const ClusterNow& now) {
     if (!transfer_.is_handing_over()) raise_.poll();
     core_.outcomes.tick();
     if (transfer_.is_handing_over()) return 0;
+    if (core_.ctx.raises_level_alone && core_.is_single_member() && core_.term().value() == 0)
+        (void)changes_.on_request({.change = std::to_underlying(Operation::raise_level)});
     snapshots_.poll(now);
     if (core_.state() == ModuleState::active && core_.fitness.space().can_take_snapshot() &&
         !core_.awaits_checkpoint() && core_.outcomes.take_snapshot_request())
