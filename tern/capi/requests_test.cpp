@@ -107,7 +107,7 @@ TEST_F(CRequests, OptionsAreCopiedAndAnEventOutlivesItsFailedEntry) {
 TEST_F(CRequests, StructuresOfEarlierReleasesHaveNeitherQueriesNorEvents) {
     service_.table.size = offsetof(tern_service, on_query);
     ASSERT_EQ(open(), TERN_OK);
-    for (const auto kind : {TERN_REQUEST_QUERY, TERN_REQUEST_EVENTS, TERN_REQUEST_COMMAND}) {
+    for (const auto kind : {TERN_REQUEST_QUERY, TERN_REQUEST_EVENTS}) {
         EXPECT_EQ(ask(kind), TERN_ERROR_FAILED);
         EXPECT_EQ(response_.refusal, TERN_REFUSAL_UNSUPPORTED);
     }

@@ -524,6 +524,8 @@ void RecordingLog::write_entry(const RecordingLogEntry& entry) {
                     entry.archive_endpoint.size());
     } else if (are_checksums_written_) {
         seal_entry(Bytes(buffer).first(kSlotLength), entry.file_offset);
+    } else {
+        unchecked_offsets_.push_back(entry.file_offset);
     }
     write_field(entry.file_offset,
                 ConstBytes(buffer.data(), static_cast<std::size_t>(entry_length(entry))));
@@ -538,6 +540,7 @@ void RecordingLog::write_field(std::int64_t offset, ConstBytes bytes) {
 void RecordingLog::add_checksums() {
     are_checksums_written_ = true;
     if (unchecked_offsets_.empty()) return;
+    std::ranges::sort(unchecked_offsets_);
     for (const auto& entry : entries_) {
         const bool is_known = entry.type == Type::term || entry.type == Type::snapshot;
         if (is_known && std::ranges::binary_search(unchecked_offsets_, entry.file_offset)) {

@@ -45,6 +45,12 @@ TEST_F(SafeDefaults, AMemberAloneHasAnIdentityAndCanGrow) {
     tool(0, {"bootstrap"});
     EXPECT_EQ(add(5), "5\n");
     EXPECT_THAT(tool(0, {"member-state"}), ::testing::ContainsRegex("identity +[0-9a-f]{32}"));
+    members_.erase(0);
+    EXPECT_THAT(run({"tern", "log", data(0)}), ::testing::Not(HasSubstr("not known to be")));
+    shell("printf damage | dd of=0/data/cluster/recording.log conv=notrunc status=none");
+    start(0, {});
+    await_log(0, "has been restored from tern-spare.dat");
+    EXPECT_EQ(add(1), "6\n");
     EXPECT_THAT(tool(0, {"add-member", "1=10.77.0.2:9000"}), HasSubstr("has been added"));
 }
 

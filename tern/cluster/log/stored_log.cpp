@@ -94,8 +94,14 @@ StoredLog::StoredLog(platform::Storage& storage, MemberDirectories directories,
             "damaged, unless checksums were off when it was recorded",
             recording_->segment_path(*gap), *gap));
     }
-    if (directories_.is_single_member && !stores_commit_position()) committed_ = recording_->end;
     if (state.committed().recording_id == term->recording_id) adopt(state.committed());
+    const auto is_alone = [&](const Configuration& configuration) {
+        return configuration.id.is_set() && configuration.contains(member_id_) &&
+               configuration.members().size() == 1;
+    };
+    if (directories_.is_single_member &&
+        (!stores_commit_position() || is_alone(state.state().value().configuration)))
+        committed_ = std::max(committed_, recording_->end);
     if (const auto snapshot = index.latest_snapshots(0); !snapshot.empty()) {
         committed_ = std::max(committed_, snapshot.front().log_position);
     }
