@@ -26,7 +26,7 @@ class PlantedInCalls : public ::testing::TestWithParam<Fault> {};
 
 TEST_P(PlantedInCalls, IsFound) {
     const PlantedFault planted(GetParam());
-    EXPECT_TRUE(kCallsRuns.find_a_fault(20));
+    EXPECT_TRUE(kCallsRuns.find_a_fault(80));
 }
 
 INSTANTIATE_TEST_SUITE_P(

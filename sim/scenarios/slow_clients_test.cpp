@@ -23,6 +23,11 @@ class BurstService final : public cluster::StateMachine {
     explicit BurstService(sim::Run& run) : run_(run) {}
 
   private:
+    /// Otherwise the answers would be held until the callback ends, and sent without a pause.
+    void on_session_message(cluster::ClientSession* sender, std::int64_t /*timestamp*/,
+                            ConstBytes message, const client::Header& /*header*/) override {
+        on_message(sender, message);
+    }
     void on_message(cluster::ClientSession* sender, ConstBytes /*message*/) override {
         for (int number = 0; number < kRepliesInBurst; ++number) {
             answer(sender, burst_message(number));

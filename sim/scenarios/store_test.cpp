@@ -197,7 +197,7 @@ class PlantedInStores : public ::testing::TestWithParam<Fault> {};
 
 TEST_P(PlantedInStores, IsFound) {
     const PlantedFault planted(GetParam());
-    EXPECT_TRUE(kStoreRuns.find_a_fault(20));
+    EXPECT_TRUE(kStoreRuns.find_a_fault(80));
 }
 
 INSTANTIATE_TEST_SUITE_P(

@@ -70,7 +70,8 @@ def node_keeps_acknowledged_commands(root: pathlib.Path) -> None:
         return run(tern, "counter", *words, "--endpoints", "localhost:9000").strip()
 
     settings.write_text(packaged)
-    with started([*node, "--members=localhost:9000"], ": ready") as (process, _):
+    with started(node, "is waiting") as (process, _):
+        run(tern, "cluster-tool", DISK, "bootstrap")
         assert counter("add", "5") == "5"
         process.send_signal(signal.SIGSTOP)
         disk = os.open(DISK, os.O_RDONLY)
