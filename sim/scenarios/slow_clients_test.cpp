@@ -23,10 +23,12 @@ class BurstService final : public cluster::StateMachine {
     explicit BurstService(sim::Run& run) : run_(run) {}
 
   private:
-    /// Otherwise the answers would be held until the callback ends, and sent without a pause.
-    void on_session_message(cluster::ClientSession* sender, std::int64_t /*timestamp*/,
-                            ConstBytes message, const client::Header& /*header*/) override {
-        on_message(sender, message);
+    /// A StateMachine holds its answers until the callback ends. With odd seeds they go out at
+    /// once, as a ClusteredService's do, so that the window can move on between them.
+    void on_session_message(cluster::ClientSession* sender, std::int64_t timestamp,
+                            ConstBytes message, const client::Header& header) override {
+        if (run_.seed() % 2 == 1) return on_message(sender, message);
+        StateMachine::on_session_message(sender, timestamp, message, header);
     }
     void on_message(cluster::ClientSession* sender, ConstBytes /*message*/) override {
         for (int number = 0; number < kRepliesInBurst; ++number) {

@@ -23,8 +23,7 @@ struct OutcomeEntry {
     /// The values are logged.
     enum class Kind : std::uint8_t {
         /// `data` has the CallLimits of each service, and `value` their digest. A `detail` of 1
-        /// says
-        /// that no call precedes it.
+        /// says that no call precedes it.
         limits = 1,
         limit_change,  ///< The limit with the index `detail` becomes `value`.
         elapsed,       ///< At least `value` more nanoseconds have passed.

@@ -96,7 +96,7 @@ void ServiceTables::take_limits(PackedReader& reader, std::int32_t service_id,
     use_current_rules();
 }
 
-/// An operator's value stays until a program has another one than that which it has replaced.
+/// A limit that an operator has set stays in force until a new build changes that same limit.
 void ServiceTables::keep_changed_limits(CallLimits& program, std::int32_t service_version) {
     if (replaced_limits_.empty()) return;
     EventOptions* options = nullptr;

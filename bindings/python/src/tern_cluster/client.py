@@ -85,7 +85,7 @@ class _BlockingClient(abc.ABC):
 class Client(_BlockingClient, Reader):
     """A client whose commands are applied exactly once, through failovers and lost sessions.
 
-    The service must opt in to this. `endpoints` lists the members, as "alpha:9000,beta:9000".
+    The service must accept calls. `endpoints` lists the members, as "alpha:9000,beta:9000".
     `timeout` limits each call, in seconds. The client connects at its first call. The process's
     clients share an embedded media driver, unless `settings` has "aeron.dir".
 

@@ -38,7 +38,7 @@ std::optional<std::int64_t> OutcomeLog::append(OutcomeEntry::Kind kind, OutcomeE
 /// Format 2 begins before the first call, so a cluster that has only plain clients never gets it.
 [[gnu::noinline]] bool OutcomeLog::log_elapsed(ConstBytes message, std::int64_t now_ns,
                                                std::int64_t timestamp) {
-    // Only a service that has not asked for calls needs the format before a probe.
+    // A probe begins the format only where a service might take it for a command (ONC-16).
     if (!is_logged() && CallEnvelope::read(message)->kind == CallEnvelope::Kind::probe &&
         (!replica_.ctx.offers_calls || planted(Fault::probe_before_calls_begin)))
         return true;

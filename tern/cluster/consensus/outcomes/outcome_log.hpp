@@ -112,7 +112,6 @@ class OutcomeLog {
     [[nodiscard]] std::int32_t common_format(std::int32_t presumed) const;
     [[nodiscard]] bool log_elapsed(ConstBytes message, std::int64_t now_ns, std::int64_t timestamp);
     [[nodiscard]] bool append_elapsed(std::int64_t now_ns, std::int64_t timestamp);
-    /// Says why format 2 cannot begin. It is empty if it can.
     [[nodiscard]] bool begin_format(std::int64_t timestamp);
     /// Begins the newest format if that is due. Returns false under back pressure.
     [[nodiscard]] bool raise_format(std::int64_t timestamp);
