@@ -69,8 +69,8 @@ struct ArchiveContext {
     // Files.
     std::int32_t segment_file_length = 128 * 1024 * 1024;
     std::int32_t file_io_max_length = 1024 * 1024;
-    int file_sync_level = 0;          ///< 0 none, 1 data, 2 data and metadata
-    int catalog_file_sync_level = 0;  ///< at least file_sync_level
+    int file_sync_level = 1;          ///< 0 none, 1 data, 2 data and metadata
+    int catalog_file_sync_level = 1;  ///< at least file_sync_level
     std::int64_t catalog_capacity = 1024 * 1024;
     std::int64_t low_storage_space_threshold = 128 * 1024 * 1024;
     std::int32_t error_buffer_length = 1024 * 1024;

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "tern/driver/configuration.hpp"
-#include "tern/node/profile.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/platform/idle_strategy.hpp"
 
@@ -14,7 +13,6 @@ BackupNodeContext BackupNodeContext::from_properties(const Properties& propertie
     BackupNodeContext context{.driver = driver::driver_context_from(properties, platform),
                               .archive = archive::ArchiveContext::from_properties(properties),
                               .backup = cluster::BackupContext::from_properties(properties)};
-    context.backup.file_sync_level = sync_by_default(context.archive, properties);
     read_credentials(context.backup.credentials, properties, platform.storage);
     context.driver.spies_simulate_connection = true;  // as upstream
     return context;

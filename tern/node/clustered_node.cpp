@@ -14,7 +14,6 @@
 #include "tern/memory/written_publications.hpp"
 #include "tern/node/damaged_files.hpp"
 #include "tern/node/member_schedule.hpp"
-#include "tern/node/profile.hpp"
 #include "tern/node/security_settings.hpp"
 #include "tern/node/shared_event_log.hpp"
 #include "tern/platform/idle_strategy.hpp"
@@ -227,7 +226,6 @@ NodeContext NodeContext::from_properties(const Properties& properties,
             "tern.archive.auth.file is supported only by `tern archive`, because a cluster's "
             "members and services connect to its archives without credentials");
     }
-    context.module.file_sync_level = sync_by_default(context.archive, properties);
     context.threading = parse_threading(properties.get("tern.node.threading", "shared"));
     warn_of_upstreams_threading(properties, context.threading);
     context.idle_strategy = properties.get("tern.node.idle.strategy", context.module.idle_strategy);

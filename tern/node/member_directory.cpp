@@ -49,6 +49,19 @@ bool is_member_in_use(const std::string& cluster_directory, const platform::Plat
     }
 }
 
+/// Whether a member has run in this directory without --data, and so without retention.
+bool is_moved_member(const std::string& cluster_directory, platform::Storage& storage) {
+    const auto state = cluster::MemberStateFile(storage, cluster_directory).state();
+    if (state && state->member_id == -1) return false;  // `tern restore` has written it.
+    try {
+        const cluster::ClusterDirectory files(storage, cluster_directory);
+        return !files.has_module() ||
+               !files.open_module().fields().aeron_directory.contains(cluster::kDriverPrefix);
+    } catch (const Error&) {  // A crash can leave a mark file incomplete.
+        return true;
+    }
+}
+
 bool is_raised(const std::string& cluster_directory, platform::Storage& storage) {
     if (!storage.exists(join_path(cluster_directory, cluster::kNodeStateFileName))) return false;
     try {
@@ -162,12 +175,36 @@ std::optional<MemberDirectory> MemberDirectory::open(Properties& properties,
         directory.security_file_.empty() && platform.storage.exists(file)) {
         directory.security_file_ = platform::read_property_text(file, platform.storage);
     }
-    if (const auto file = join_path(*path, kGuardsFileName); platform.storage.exists(file))
-        recall_guards(platform::read_property_text(file, platform.storage), file, properties);
-    directory.guards_file_ = format_guards(properties);
+    directory.keep_guards(properties);
     require_private_network(directory.member_, properties);
     derive_founding(request, properties);
     return directory;
+}
+
+void MemberDirectory::keep_guards(Properties& properties) {
+    platform::Storage& storage = platform_.storage;
+    const auto file = join_path(found_.path, kGuardsFileName);
+    const bool has_file = storage.exists(file);
+    if (has_file) recall_guards(platform::read_property_text(file, storage), file, properties);
+    keeps_history_ = found_.is_in_use && !is_data_directory(found_.path, storage) &&
+                     !properties.find(kRetentionGuard) && is_moved_member(parts_.front(), storage);
+    if (keeps_history_) properties.set(kRetentionGuard, "0");
+    const bool is_authenticated =
+        properties.find(kCertsFlag.setting) || properties.find(kUsersFlag.setting);
+    has_open_events_ = is_authenticated && found_.is_in_use && found_.record && !has_file &&
+                       !properties.find(kReadersGuard);
+    // A member without guards must be able to start on a full disk.
+    const std::string text = format_guards(properties);
+    if (has_file || is_authenticated || text != format_guards({})) guards_file_ = text;
+}
+
+void MemberDirectory::require_event_readers(FunctionRef<bool()> has_events) const {
+    if (!has_open_events_ || !has_events()) return;
+    throw ConfigurationError(fmt::format(
+        "every caller could read this service's events so far, which now needs a right. List the "
+        "readers in {}, or set it to * to admit all. Also give tern.cluster.consumer.owners for "
+        "each consumer that is not named after its caller. Nothing was changed",
+        kReadersGuard));
 }
 
 std::string MemberDirectory::describe() const {
@@ -207,6 +244,11 @@ void MemberDirectory::check_address() const {
 void MemberDirectory::claim() const {
     check_address();
     write_files(true);
+    if (keeps_history_) {
+        say("this member keeps its whole history, as it did without --data. To delete old "
+            "snapshots and log, start it with -D{}=3",
+            kRetentionGuard);
+    }
 }
 
 void MemberDirectory::restore_files() const { write_files(false); }
@@ -222,10 +264,7 @@ void MemberDirectory::write_files(bool is_first) const {
             cluster::replace_whole_file(storage, found_.path, path, as_bytes(text));
     };
     write(kSecurityFileName, security_file_);
-    // A member without guards must be able to start on a full disk.
-    if (guards_file_ != format_guards({}) ||
-        storage.exists(join_path(found_.path, kGuardsFileName)))
-        write(kGuardsFileName, guards_file_);
+    write(kGuardsFileName, guards_file_);
     if (is_first ? found_.record == member_ : is_data_directory(found_.path, storage)) return;
     for (const std::string& part : parts_) create_durably(storage.absolute(part), storage);
     try {

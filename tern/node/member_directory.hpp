@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tern/base/function_ref.hpp"
 #include "tern/base/properties.hpp"
 #include "tern/cluster/service/data_directory.hpp"
 #include "tern/cluster/service/program_arguments.hpp"
@@ -32,6 +33,9 @@ class MemberDirectory {
     /// One line for the log.
     [[nodiscard]] std::string describe() const;
 
+    /// Throws ConfigurationError if an earlier release let every caller read the service's events,
+    /// and nobody has said who may now.
+    void require_event_readers(FunctionRef<bool()> has_events) const;
     /// Checks that the member can run on this machine, and only then creates the directory and
     /// stores member.conf. Call it once everything else has been validated. Throws Error.
     void claim() const;
@@ -41,14 +45,17 @@ class MemberDirectory {
   private:
     MemberDirectory(DataDirectoryState found, MemberRecord member, std::vector<std::string> parts,
                     const platform::Platform& platform);
+    void keep_guards(Properties& properties);
     void check_address() const;
     void write_files(bool is_first) const;
 
     DataDirectoryState found_;
     MemberRecord member_;
     std::vector<std::string> parts_;  // the cluster and archive directories
-    std::string security_file_;       // empty if there is none
+    std::string security_file_;       // These two are empty if there is no such file.
     std::string guards_file_;
+    bool keeps_history_ = false;
+    bool has_open_events_ = false;
     platform::Platform platform_;
 };
 

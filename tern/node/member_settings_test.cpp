@@ -9,6 +9,7 @@
 #include "tern/base/duration.hpp"
 #include "tern/cluster/consensus/consensus_module_context.hpp"
 #include "tern/node/profile.hpp"
+#include "tern/archive/archive_context.hpp"
 
 namespace tern::node {
 namespace {
@@ -126,8 +127,8 @@ TEST(MemberProperties, TheLogIsSyncedUnlessLevelZeroIsSet) {
     for (const auto& [given, level] : {std::pair("", 1), std::pair("0", 0), std::pair("2", 2)}) {
         Properties properties;
         properties.set("AERON_ARCHIVE_FILE_SYNC_LEVEL", given);
-        auto archive = archive::ArchiveContext::from_properties(properties);
-        EXPECT_EQ(sync_by_default(archive, properties), level);
+        const auto archive = archive::ArchiveContext::from_properties(properties);
+        EXPECT_EQ(archive.file_sync_level, level);
         EXPECT_EQ(archive.catalog_file_sync_level, level);
     }
 }

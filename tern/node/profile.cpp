@@ -21,13 +21,6 @@ void set_default(Properties& properties, std::string_view name, const std::strin
     if (!properties.find(name)) properties.set(name, value);
 }
 
-int sync_by_default(archive::ArchiveContext& archive, const Properties& properties) {
-    if (!properties.find("aeron.archive.file.sync.level")) archive.file_sync_level = 1;
-    if (!properties.find("aeron.archive.catalog.file.sync.level"))
-        archive.catalog_file_sync_level = archive.file_sync_level;
-    return archive.file_sync_level;
-}
-
 /// A member checksums its recordings without any setting.
 void derive_safe_defaults(Properties& properties) {
     set_default(properties, "tern.cluster.founding.needs.all", "true");

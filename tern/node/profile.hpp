@@ -5,7 +5,6 @@
 #include <string>
 #include <string_view>
 
-#include "tern/archive/archive_context.hpp"
 #include "tern/base/properties.hpp"
 
 namespace tern::node {
@@ -13,10 +12,6 @@ namespace tern::node {
 struct NodeContext;
 
 void set_default(Properties& properties, std::string_view name, const std::string& value);
-
-/// Both kinds, and backups, sync unless level 0 is set explicitly. `archive` has been read from
-/// `properties`. Returns its level.
-int sync_by_default(archive::ArchiveContext& archive, const Properties& properties);
 
 /// A native member needs the first before its context is read, and the second afterwards.
 void derive_safe_defaults(Properties& properties);

@@ -18,8 +18,8 @@ constexpr auto kGuardSwitches = std::to_array<std::string_view>(
     {kTrustedNetworkFlag.setting, kJoinFlag.setting, "tern.cluster.restart.needs.admission",
      "tern.cluster.confirm.replies"});
 constexpr auto kGuardValues = std::to_array<std::string_view>(
-    {kLogFormatGuard, kSyncLevelGuard, "tern.cluster.retention.snapshots",
-     "tern.cluster.consumer.owners", "tern.cluster.event.readers"});
+    {kLogFormatGuard, kSyncLevelGuard, kRetentionGuard,
+     "tern.cluster.consumer.owners", kReadersGuard});
 
 /// A value that is weaker than the default must be given at every start.
 bool is_worth_remembering(std::string_view guard, const Properties& properties) {

@@ -11,6 +11,8 @@
 namespace tern::node {
 
 inline constexpr std::string_view kGuardsFileName = "guards.conf";
+inline constexpr std::string_view kRetentionGuard = "tern.cluster.retention.snapshots";
+inline constexpr std::string_view kReadersGuard = "tern.cluster.event.readers";
 inline constexpr cluster::SettingFlag kJoinFlag{"--join", "tern.cluster.join", true};
 inline constexpr cluster::SettingFlag kTrustedNetworkFlag{"--trusted-network",
                                                           "tern.node.trusted.network", true};

@@ -111,6 +111,7 @@ void run_module(const PartOptions& options) {
     const Properties properties = read_configuration(options.configuration, platform);
     ClusterParts parts = read_parts(properties, platform);
     cluster::ConsensusModuleContext& context = parts.module;
+    context.may_archive_skip_syncs = !properties.find("aeron.archive.file.sync.level");
     context.validate();
     context.error_handler = process.error_handler();
     context.termination_hook = process.termination_hook();

@@ -85,6 +85,43 @@ TEST_F(SafeDefaults, AMemberNoticesOlderFilesButNotAnotherOwnerOrMode) {
     await_health(1);
 }
 
+TEST_F(SafeDefaults, AMemberThatMovesToADataDirectoryKeepsItsHistory) {
+    const Words flags{"--members", "localhost:9000", "--service", "counter"};
+    const auto guards = [&] {
+        const std::string path = data(0) + "/guards.conf";
+        return platform_.storage.exists(path) ? platform::read_property_text(path, platform_.storage)
+                                              : "";
+    };
+    const auto run_once = [&](Words words) {
+        words.insert(words.end(), flags.begin(), flags.end());
+        start(0, words);
+        await_log(0, ": ready");
+        stop(0);
+        shell("rm 0/data/member.conf");
+    };
+    run_once({});
+    run_once({"-Daeron.dir=" + scratch_.path() + "/driver"});  // It has only lost its member.conf.
+    EXPECT_THAT(guards(), ::testing::Not(HasSubstr("retention")));
+    run_once({});  // Its mark file is now like that of a member without --data.
+    EXPECT_THAT(guards(), HasSubstr("tern.cluster.retention.snapshots=0"));
+}
+
+TEST_F(SafeDefaults, AnUpgradedMemberWithEventsMustBeToldWhoReadsThem) {
+    const std::string secret = scratch_.path() + "/secret";
+    run({"tern", "certs", "secret", secret});
+    const Words bank{"example_bank_member"};
+    const auto run_once = [&](const Words& flags) {
+        start(0, flags, bank);
+        await_health(0);
+        stop(0);
+    };
+    run_once({"--members", "localhost:9000", "--certs", secret});
+    run_once({});
+    shell("rm 0/data/guards.conf");  // This is a directory of Tern 1.1.
+    EXPECT_THAT(run_on(0, {bank[0], "--data", data(0)}, 2), HasSubstr("event.readers"));
+    run_once({"-Dtern.cluster.event.readers=etl"});
+}
+
 TEST_F(SafeDefaults, OtherUsersCanReadNoFileOfAMember) {
     found_three();
     const std::string is_private = "test -z \"$(find {} ! -type l -perm /007)\"";

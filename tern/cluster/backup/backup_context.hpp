@@ -32,7 +32,7 @@ struct BackupContext {
     std::string cluster_directory = "aeron-cluster";
     std::string mark_file_directory{};  ///< empty: the cluster directory
     std::int32_t error_buffer_length = 1024 * 1024;
-    std::int32_t file_sync_level = 0;  ///< `aeron.archive.file.sync.level`
+    std::int32_t file_sync_level = 1;  ///< `aeron.archive.file.sync.level`
 
     /// Required: the members' consensus endpoints, "host:port,host:port".
     std::string consensus_endpoints{};

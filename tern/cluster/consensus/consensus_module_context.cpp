@@ -92,7 +92,7 @@ void read_identity(ConsensusModuleContext& ctx, const Properties& p) {
         p.get_int("tern.cluster.log.format", kLogFormat, kPreviousLogFormat, kLogFormat));
     ctx.snapshot_log_length = p.get_size("tern.cluster.snapshot.log.length", 0, 0, INT64_MAX);
     ctx.retained_snapshots = get_i32(p, "tern.cluster.retention.snapshots", 0, 0);
-    ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 0, 0);
+    ctx.file_sync_level = get_i32(p, "aeron.archive.file.sync.level", 1, 0);
     ctx.time_unit =
         time_unit_of(p.get("aeron.cluster.clock", "io.aeron.cluster.MillisecondClusterClock"));
     ctx.idle_strategy = p.get("aeron.cluster.idle.strategy", ctx.idle_strategy);

@@ -72,7 +72,9 @@ struct ConsensusModuleContext {
     /// a start is refused, because a lost recording.log looks like this.
     bool is_new_log_allowed = false;
     std::int32_t error_buffer_length = 1024 * 1024;
-    std::int32_t file_sync_level = 0;  ///< `aeron.archive.file.sync.level`, as upstream
+    std::int32_t file_sync_level = 1;  ///< `aeron.archive.file.sync.level`, as upstream
+    /// A separate archive may be Aeron's, which does not sync unless that level is set.
+    bool may_archive_skip_syncs = false;
 
     // Channels (CLF-16).
     std::string ingress_channel;  ///< required

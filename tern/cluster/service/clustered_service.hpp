@@ -159,6 +159,7 @@ struct ServiceInterfaces {
     std::shared_ptr<CallDispatcher> calls{};  ///< for Tern's own use, like the next
     std::shared_ptr<ServiceStore> store{};
     bool is_state_in_store = false;  ///< The service has a store, and saves nothing else.
+    bool has_events = false;  ///< It is known before on_start.
     bool reads_only_store = false;   ///< It keeps nothing from one callback to the next either.
 
     void apply_entry(FunctionRef<void()> callback) const {

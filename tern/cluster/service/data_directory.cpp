@@ -60,7 +60,7 @@ void apply_data_directory(Properties& properties, const platform::Platform& plat
     derive("aeron.dir",
            platform.storage.is_directory("/dev/shm") ? "/dev/shm"
                                                      : platform.system.temporary_directory(),
-           fmt::format("aeron-member-{:016x}", hash_of_path(data)));
+           fmt::format("{}{:016x}", kDriverPrefix, hash_of_path(data)));
 }
 
 }  // namespace tern::cluster

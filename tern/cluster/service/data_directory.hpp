@@ -13,6 +13,8 @@ namespace tern::cluster {
 inline constexpr std::string_view kDataDirectorySetting = "tern.node.data";
 inline constexpr std::string_view kClusterSubdirectory = "cluster";
 inline constexpr std::string_view kArchiveSubdirectory = "archive";
+/// The name of a native member's driver directory begins with this.
+inline constexpr std::string_view kDriverPrefix = "aeron-member-";
 /// This file marks a directory as a data directory.
 inline constexpr std::string_view kMemberFileName = "member.conf";
 

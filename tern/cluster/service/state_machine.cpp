@@ -67,6 +67,7 @@ void StateMachine::on_query(std::string_view /*caller*/, ConstBytes /*request*/,
 
 ServiceInterfaces StateMachine::service_interfaces() {
     ServiceInterfaces interfaces{.has_calls = calls_ != nullptr, .metrics = &metrics_};
+    interfaces.has_events = !event_options_.empty();
     if (calls_) interfaces.tables = &calls_->tables();
     if (has_queries_) interfaces.query = std::bind_front(&StateMachine::on_query, this);
     if (calls_ && !event_options_.empty()) interfaces.events = [this] { return calls_->events(); };

@@ -189,6 +189,10 @@ std::optional<RestartNote> run_until_exec(Properties properties, const MemberPro
     const std::string cluster_directory =
         platform.storage.absolute(context.module.cluster_directory);
     before.check_directory(cluster_directory);
+    if (directory && make_service) {
+        directory->require_event_readers(
+            [&] { return make_service()->service_interfaces().has_events; });
+    }
 
     std::exception_ptr factory_error;
     if (context.container)

@@ -79,6 +79,8 @@ class ArchiveBench {
         // By default, Aeron 1.47 allocates a whole log buffer when it is created. That is before
         // the timing of a recording starts, but within the timing of a replay.
         settings_.insert(settings_.begin(), "aeron.term.buffer.sparse.file=true");
+        // Only Tern's archive syncs by default.
+        settings_.insert(settings_.begin(), "aeron.archive.file.sync.level=0");
         const char* mode = options.threading == "shared" ? "SHARED" : "DEDICATED";
         settings_.push_back(fmt::format("aeron.threading.mode={}", mode));
         settings_.push_back(fmt::format("aeron.archive.threading.mode={}", mode));

@@ -48,9 +48,6 @@ Properties relay_properties(const RelayCommandOptions& options,
         properties.set(name, properties.get(name, value));
     };
     set_default("aeron.archive.control.channel", "aeron:udp?endpoint=" + options.listen);
-    set_default("aeron.archive.file.sync.level", "1");
-    set_default("aeron.archive.catalog.file.sync.level",
-                properties.get("aeron.archive.file.sync.level", ""));
     set_default("tern.archive.frame.checksums", "true");
     set_default("aeron.dir.delete.on.shutdown", "true");
     return properties;

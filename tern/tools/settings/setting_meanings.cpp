@@ -456,11 +456,10 @@ constexpr SettingMeaning kArchive[] = {
     {"aeron.archive.file.sync.level",
      "Controls whether recorded data is synced to disk before it is acknowledged: 0 (no), 1 "
      "(fdatasync) or 2 (fsync). At level 0, a power failure can lose acknowledged data (see "
-     "docs/durability.md). In a member or a backup, the default is 1."},
+     "docs/durability.md). Aeron's default is 0."},
     {"aeron.archive.catalog.file.sync.level",
      "Controls whether changes to the catalog are synced to disk: 0 (no), or 1 or 2 (yes). It must "
-     "be at least aeron.archive.file.sync.level. In a member or a backup, the default is that "
-     "level."},
+     "be at least aeron.archive.file.sync.level, which is also its default."},
     {"aeron.archive.record.checksum",
      "Selects one of Aeron's checksums, CRC-32 or CRC-32C, to store with each recorded frame. They "
      "cover payloads only. If it is unset, tern.archive.frame.checksums applies."},

@@ -114,6 +114,11 @@ int ModuleConnection::await_resources() {
             "this member does not sync its log to disk, so a power failure can lose acknowledged "
             "commands. Set aeron.archive.file.sync.level=1 and "
             "aeron.archive.catalog.file.sync.level=1 (docs/durability.md)");
+    } else if (!core_.is_single_member() && core_.ctx.may_archive_skip_syncs) {
+        core_.notify(
+            "this member cannot tell whether its separate archive syncs, so it recovers from the "
+            "others after every reboot. Set aeron.archive.file.sync.level=1 and "
+            "aeron.archive.catalog.file.sync.level=1 for both (docs/durability.md)");
     }
     core_.archive = std::make_unique<archive::AsyncArchiveClient>(archive_context(), *core_.aeron,
                                                                   core_.platform);

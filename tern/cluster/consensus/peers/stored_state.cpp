@@ -71,7 +71,7 @@ StartState assess_files(const MemberStateFile& file, const GenerationMarker& mar
 
     const auto boot_id = read_boot_id(storage);
     const bool has_lost_power = !state.boot_id.empty() && state.boot_id != boot_id;
-    state.boot_id = context.file_sync_level == 0 ? boot_id : "";
+    state.boot_id = context.file_sync_level == 0 || context.may_archive_skip_syncs ? boot_id : "";
     // At level 1, the file is the only record of who the members are.
     const bool is_missing =
         !file.state() && storage.exists(platform::join_path(files.directory(), kHistoryFileName));
