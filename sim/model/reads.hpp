@@ -17,12 +17,15 @@ inline void begin_round(World& world, const Member& asker) {
 inline void confirm_round(const Options& options, World& world, int self) {
     const Member& own = nth(world.members, self);
     const bool has_committed = own.applied > nth(own.base, own.term());
-    const auto vote =
-        rules::confirm_read({Term(world.round.term), {}},
-                            {{own.terms.term(), {}},
-                             own.is_voter(),
-                             own.leads(),
-                             has_committed ? std::optional(Position(own.applied)) : std::nullopt});
+    const int index_of_reads = options.read_ignores_early_commit
+                                   ? int{own.applied}
+                                   : std::max<int>(own.applied, own.early);
+    const auto vote = rules::confirm_read(
+        {Term(world.round.term), {}},
+        {{own.terms.term(), {}},
+         own.is_voter(),
+         own.leads(),
+         has_committed ? std::optional(Position(index_of_reads)) : std::nullopt});
     if (!vote) return;
     if (vote->counts) world.round.counted |= 1 << self;
     if (vote->read_index) world.round.index = number(*vote->read_index);

@@ -131,12 +131,14 @@ void Steps::deaths(int self) {
     });
     // A leader's last entries may be with followers, and not yet in its own recording.
     const Member& dying = member(self);
-    const bool has_unrecorded = dying.state == State::leader && dying.length > dying.applied &&
+    const int recorded =
+        std::max<int>(dying.applied, options_.unrecorded_announced ? Small(0) : dying.early);
+    const bool has_unrecorded = dying.state == State::leader && dying.length > recorded &&
                                 nth(dying.log, dying.length - 1) == dying.term();
     if (!has_unrecorded) return;
     play("is killed before it has recorded its last entries, and starts again", self, kNone,
          [&](Turn& turn, Member& killed) {
-             while (killed.length > killed.applied &&
+             while (killed.length > recorded &&
                     nth(killed.log, killed.length - 1) == killed.term()) {
                  --killed.length;
                  nth(killed.log, killed.length) = 0;
@@ -243,6 +245,14 @@ void Steps::leader(int self) {
             if (position == 0) return;
             turn.send(self, other,
                       {.kind = Kind::commit_position, .term = own.term(), .committed = position});
+        });
+        if (options_.early == 0 || own.state != State::leader || !own.is_voter() ||
+            !rules::is_pair_a_quorum(kMembers))
+            continue;
+        play("announces how far it has recorded to", self, other, [&](Turn& turn, Member& changed) {
+            changed.early = own.length;
+            turn.send(self, other,
+                      {.kind = Kind::commit_position, .term = own.term(), .position = own.length});
         });
     }
     bool may_replay =
@@ -357,6 +367,7 @@ void Steps::copies(int self) {
             nth(changed.log, changed.length) = nth(leader->log, changed.length);
             ++changed.length;
             if (changed.state == State::live) {
+                commit_early(changed);
                 apply_up_to(changed, std::min<int>(changed.length, changed.notified()));
             }
         });

@@ -112,6 +112,7 @@ void forget_leadership(Member& member) {
     member.leader = kNone;
     member.is_behind = member.replicated_term = member.replication_base = member.replication_stop =
         0;
+    member.early = 0;
     member.others = {};
 }
 
@@ -161,6 +162,11 @@ void apply_up_to(Member& member, int position) {
         if (is_first) write_row(member, nth(member.log, at), at, kNone);
     }
     member.applied = std::max<int>(member.applied, position);
+}
+
+void commit_early(Member& follower) {
+    if (follower.is_voter())
+        follower.terms.on_commit_position(Position(std::min<int>(follower.early, follower.length)));
 }
 
 int quorum_position(const Member& leader, int self) {
@@ -395,6 +401,8 @@ void Turn::on_commit_position(int self, int from, const Message& message) const 
     const bool is_old = (member.state == State::live || !options_.commit_of_any_term) &&
                         message.term != member.term();
     if (member.leader != from || is_old) return;
+    if (member.state == State::live) member.early = std::max<int>(member.early, message.position);
+    commit_early(member);
     hear_commit_position(member, message.committed);
     if (member.state == State::follower_replay) replay_log(member);
 }

@@ -67,6 +67,8 @@ void forget_leadership(Member& member);
 void write_row(Member& member, int term, int base, int end);
 /// Its services read the log up to there; a replay and a catch-up write the rows that they meet.
 void apply_up_to(Member& member, int position);
+/// What a follower and its leader have both recorded is committed.
+void commit_early(Member& follower);
 /// What enough of the others have, and not more than the leader has itself.
 [[nodiscard]] int quorum_position(const Member& leader, int self);
 /// The leader has entries that are committed only once a quorum has stored its term (CON-6.20).

@@ -102,6 +102,7 @@ struct Member {
     Small voted;      ///< the last term in which it voted; kept only for `own_term_forgotten`
     Small leader;     ///< whom it follows; kNone
     Small applied;    ///< by its services
+    Small early;      ///< how far a leader has announced that it has recorded (CON-7.12)
     Small is_behind;  ///< needs catch-up before it joins the live log
     Small replicated_term;
     Small replication_base;
@@ -144,8 +145,8 @@ enum class Kind : std::uint8_t {
 struct Message {
     Kind kind = Kind::none;
     Small term = 0;
-    Small log_term = 0;  ///< of the sender's last row
-    Small position = 0;
+    Small log_term = 0;   ///< of the sender's last row
+    Small position = 0;   ///< commit_position: how far the leader has recorded, or 0
     Small next_term = 0;  ///< new_term: the one after the receiver's last
     Small next_base = 0;
     Small next_end = 0;
@@ -221,6 +222,8 @@ struct Options {
     bool tail_announced = false;
     bool commit_of_any_term = false;
     bool read_without_quorum = false;
+    bool unrecorded_announced = false;
+    bool read_ignores_early_commit = false;
 
     // Bounds.
     int start = 2;  ///< see initial_world()
@@ -230,6 +233,7 @@ struct Options {
     int wipes = 0;
     int snapshots = 0;
     int reads = 0;  ///< 1 adds rounds of reads
+    int early = 0;  ///< 1 lets followers commit early
     int late = 0;   ///< messages under way at a time; the others are read at once, or lost
     int steps = 0;  ///< 0: any number
     int violations = kLeaderLacksAcknowledged | kOtherEntryCommitted | kFollowerHasOtherLog |

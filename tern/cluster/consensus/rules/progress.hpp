@@ -78,6 +78,12 @@ class Progress {
     bool is_catching_up_ = false;
 };
 
+/// Whether the leader needs exactly one more voter. That voter then knows by itself that an entry
+/// is committed, once both have recorded it (CON-7.12).
+[[nodiscard]] constexpr bool is_pair_a_quorum(std::size_t voter_count) {
+    return quorum_of(voter_count) == 2;
+}
+
 /// The highest position that a quorum holds. `matches` has one element for each member, the leader
 /// included, and is reordered.
 [[nodiscard]] inline Position quorum_match(std::span<Position> matches) {
