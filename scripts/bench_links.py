@@ -41,6 +41,18 @@ def measure(hosts: Hosts, rounds: int, options: list[str]) -> None:
         print(f"{name:<24}{base:>12.0f}{cells}")
 
 
+def compare_latency(hosts: Hosts, rounds: int, baseline: Path, options: list[str]) -> None:
+    hosts.line.delay_s = 0.001
+    parts = ["--only=echo", "--messages=300", "--warm-up=50", *options]
+    p50s: dict[str, list[float]] = {str(baseline): [], hosts.tern: []}
+    for _ in range(rounds):
+        for program, values in p50s.items():
+            report = json.loads(output_of(program, *hosts.command(*parts)[1:]))
+            values += [p50 for each in report.values() for p50 in each["round trip 32 B p50, us"]]
+    before, after = map(median, p50s.values())
+    print(f"p50 with a 2 ms round trip: {after:.0f} us, {after / before:.2f} of the baseline's")
+
+
 def run_isolated(tern: str, parent: Path) -> int:
     with tempfile.TemporaryDirectory(prefix="tern-bench-", dir=parent.resolve()) as data:
         command = [*ISOLATED, sys.executable, *sys.argv, f"--tern={tern}", f"--inside={data}"]
@@ -59,6 +71,7 @@ def main() -> int:
     parser.add_argument("--dir", type=Path, default="/var/tmp", help="parent of the members' data")
     parser.add_argument("--rounds", type=int, default=5, help="number of rounds (default: 5)")
     parser.add_argument("--column", action="append", help="a system (default: 'calls single')")
+    parser.add_argument("--baseline", type=Path, help="compare the p50 with this tern instead")
     parser.add_argument("--check", action="store_true", help="test --hosts instead of measuring")
     parser.add_argument("--inside", type=Path, help=argparse.SUPPRESS)
     arguments, options = parser.parse_known_args()
@@ -74,7 +87,12 @@ def main() -> int:
         check(hosts)
     else:
         columns = [f"--column={name}" for name in arguments.column or ["calls single"]]
-        measure(hosts, arguments.rounds, columns + options)
+        if arguments.baseline:
+            compare_latency(
+                hosts, arguments.rounds, arguments.baseline.resolve(), columns + options
+            )
+        else:
+            measure(hosts, arguments.rounds, columns + options)
     return 0
 
 

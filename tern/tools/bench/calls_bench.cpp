@@ -51,6 +51,7 @@ class CallsSide {
             client_, [this] { return cluster_.cpu_time_ns(); }, turn_ns_, figures);
         if (is_saturated) return load.measure_throughput();
         load.measure_round_trips({.warm_up_messages = kRoundTrips / 10, .messages = kRoundTrips});
+        load.measure_rate(1000);
     }
 
   private:
@@ -81,7 +82,7 @@ std::array<ClusterFigures, 2> measure_calls_round(const CallsBenchOptions& optio
 void print_calls_rows(const std::vector<CallsRow>& rows, bool is_json) {
     nlohmann::ordered_json json;
     if (!is_json) {
-        fmt::print("\n{:<34}{:>12}{:>12}{:>8}  95 % interval\n", "geometric mean of rounds",
+        fmt::print("\n{:<40}{:>12}{:>12}{:>8}  95 % interval\n", "geometric mean of rounds",
                    "baseline", "this", "ratio");
     }
     for (const CallsRow& row : rows) {
@@ -95,7 +96,7 @@ void print_calls_rows(const std::vector<CallsRow>& rows, bool is_json) {
                           {"ratio_low", low},
                           {"ratio_high", high}};
         if (is_json) continue;
-        fmt::print("{:<34}{:>12.2f}{:>12.2f}{:>8.3f}  {:.3f} to {:.3f}\n", row.name,
+        fmt::print("{:<40}{:>12.2f}{:>12.2f}{:>8.3f}  {:.3f} to {:.3f}\n", row.name,
                    geometric_mean(baseline), geometric_mean(own), mean, low, high);
     }
     if (is_json) fmt::print("{}\n", json.dump());
@@ -103,13 +104,15 @@ void print_calls_rows(const std::vector<CallsRow>& rows, bool is_json) {
 
 void compare_calls(const CallsBenchOptions& options) {
     const platform::Platform platform = platform::posix::make_platform();
-    std::vector<CallsRow> rows{{"round trip 32 B p50, us", &ClusterFigures::p50_us},
-                               {"round trip 32 B p99, us", &ClusterFigures::p99_us},
-                               {"CPU time of a round trip, us", &ClusterFigures::cpu_us},
-                               {"32 B, calls/s", &ClusterFigures::small_per_second},
-                               {"32 B, CPU time of a call, us", &ClusterFigures::small_cpu_us},
-                               {"1 KiB, calls/s", &ClusterFigures::large_per_second},
-                               {"1 KiB, CPU time of a call, us", &ClusterFigures::large_cpu_us}};
+    std::vector<CallsRow> rows{
+        {"round trip 32 B p50, us", &ClusterFigures::p50_us},
+        {"round trip 32 B p99, us", &ClusterFigures::p99_us},
+        {"CPU time of a round trip, us", &ClusterFigures::cpu_us},
+        {"1,000 calls/s, CPU time of a call, us", &ClusterFigures::rate_cpu_us},
+        {"32 B, calls/s", &ClusterFigures::small_per_second},
+        {"32 B, CPU time of a call, us", &ClusterFigures::small_cpu_us},
+        {"1 KiB, calls/s", &ClusterFigures::large_per_second},
+        {"1 KiB, CPU time of a call, us", &ClusterFigures::large_cpu_us}};
     for (int round = 0; round < options.rounds; ++round) {
         fmt::print(stderr, "round {} of {}\n", round + 1, options.rounds);
         const auto figures = measure_calls_round(options, round, platform.clock);
@@ -147,7 +150,7 @@ void add_calls_bench(Command& bench) {
         .in_range(0.05, 1.0)
         .show_default();
     command.add_flag("--json", options->json, "Print all rounds as one JSON object");
-    command.footer("Example: ./dev bench calls -Dtern.cluster.confirm.replies=true");
+    command.footer("Example: ./dev bench calls");
     command.run([options] { compare_calls(*options); });
 }
 

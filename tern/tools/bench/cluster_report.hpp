@@ -44,6 +44,7 @@ struct ClusterFigures {
     std::vector<double> small_with_work_per_second;
     std::vector<double> large_with_work_per_second;
     std::vector<double> small_cpu_us;
+    std::vector<double> rate_cpu_us;
     std::vector<double> large_per_second;
     std::vector<double> large_cpu_us;
     std::vector<double> close_ms;

@@ -75,7 +75,7 @@ class LoadRound {
 
     void measure_rate(int rate) {
         (void)at_rate(rate);  // warm-up
-        const auto latencies = at_rate(rate);
+        const auto latencies = with_cpu_time(figures_.rate_cpu_us, [&] { return at_rate(rate); });
         figures_.rate_p50_us.push_back(percentile_us(latencies, 0.5));
         figures_.rate_p99_us.push_back(percentile_us(latencies, 0.99));
     }
